@@ -65,9 +65,9 @@ func (a *app) pnLeave(dir *string) *cobra.Command {
 	c := a.pnChange(dir, &cobra.Command{
 		Use: "leave [PN]", Short: "Hand over a PN's users and remove it from the ring",
 		Long: "Make a PN, by default this one, hand its users over to the others, stop, and delete its settings. Phones that\n" +
-			"registered through it must register at another PN.",
+			"registered through it must register at another PN. Calls over its media relay or its trunks are released.",
 	}, "has left the ring", ring.PlanLeave, func(ctx context.Context, c p2p.Client, pn string) error { return c.LeaveRing(ctx, pn, force) })
-	c.Flags().BoolVar(&force, "force", false, "leave even as the last super node or with queued call records, and lose that data")
+	c.Flags().BoolVar(&force, "force", false, "leave even as the last super node or with queued call records, and lose that data; end emergency calls too")
 	return c
 }
 

@@ -94,6 +94,8 @@ func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message))
 	case interval > 0 && interval < ua.MinInterval && ua.Supports(m, "timer"): // RFC 4028 §8.1
 		return 422, func(resp *sipmsg.Message) { resp.AddNamed("Min-SE", strconv.Itoa(int(ua.MinInterval/time.Second))) }
 	case m.ToTag() != "":
+	case m.Method() == "INVITE" && p.halves.leaving:
+		return 503, nil
 	case m.Method() == "OPTIONS" && target.User == "":
 		return 200, nil
 	case m.Method() == "PUBLISH" && notifier.EventOf(m) == "":

@@ -21,6 +21,8 @@ type hangUp struct {
 	IBCF  bool           `cbor:"2,keyasint,omitzero"`
 	Side  side           `cbor:"3,keyasint"`
 	Done  release.Result `cbor:"4,keyasint"` // by the orders before it
+	// CallIDs selects further calls, but none at the IBCF.
+	CallIDs []string `cbor:"5,keyasint,omitempty"`
 }
 
 // HangUp is that of admin.Source. A call is ended by the IBCF of its trunk, or else by the caller's
@@ -36,20 +38,29 @@ func (p *PN) HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, error)
 	if _, ok := p.state().Trunk(h.Trunk); !ok && h.Trunk != "" {
 		return api.HangUpResult{}, api.Errorf(api.NotFound, "there is no trunk %.64q", h.Trunk).Advise("see 'bellwether trunk list'")
 	}
-	var sum release.Result
-	silent := ""
-	for _, q := range []hangUp{{IBCF: true}, {Side: callerSide}, {Side: calleeSide}} {
-		if q.Order, q.Done = order, sum; q.IBCF && len(p.state().Trunks()) == 0 {
-			continue
-		}
-		failed := askAll(context.WithoutCancel(ctx), p, hangUpService, q, func(_ chord.Peer, r release.Result) { sum.Add(r) })
-		if len(failed) > 0 {
+	sum, silent := p.hangUpEverywhere(context.WithoutCancel(ctx), hangUp{Order: order, IBCF: len(p.state().Trunks()) > 0})
+	return api.HangUpResult{Ended: append([]string{}, sum.Ended...), Emergency: append([]string{}, sum.Emergency...)},
+		callreport.HangUpError(order, sum, silent)
+}
+
+// hangUpEverywhere gives an order to the IBCFs if it is for them, and then to the halves of each side.
+func (p *PN) hangUpEverywhere(ctx context.Context, q hangUp) (sum release.Result, silent string) {
+	sum.Add(q.Done)
+	ask := func() {
+		q.Done = sum
+		if failed := askAll(ctx, p, hangUpService, q, func(_ chord.Peer, r release.Result) { sum.Add(r) }); len(failed) > 0 {
 			silent = "PN " + string(failed[0])
 		}
 	}
+	if q.IBCF {
+		ask()
+	}
+	for _, s := range []side{callerSide, calleeSide} {
+		q.IBCF, q.Side = false, s
+		ask()
+	}
 	sum.Compact()
-	return api.HangUpResult{Ended: append([]string{}, sum.Ended...), Emergency: append([]string{}, sum.Emergency...)},
-		callreport.HangUpError(order, sum, silent)
+	return sum, silent
 }
 
 // namedUser returns the user whom an operator means.
@@ -70,7 +81,7 @@ func (p *PN) answerHangUp(q hangUp) (r release.Result, _ error) {
 	o := q.Order
 	for _, h := range slices.Collect(p.halves.all()) {
 		switch {
-		case h.Side != q.Side || !o.Selects(h.CallID, []string{h.User}, h.Trunks):
+		case h.Side != q.Side || !o.Selects(h.CallID, []string{h.User}, h.Trunks) && !slices.Contains(q.CallIDs, h.CallID):
 		case slices.Contains(q.Done.Emergency, h.CallID), h.invite == nil && slices.Contains(q.Done.Ended, h.CallID): // its BYEs are under way
 		case h.Emergency && !o.Emergency:
 			r.Emergency = append(r.Emergency, h.CallID)
@@ -91,6 +102,9 @@ func (p *PN) release(h *half, cause string) {
 	if h.invite != nil {
 		h.invite.Cancel(cause)
 		return
+	}
+	if h.gone() {
+		p.cdrs.bye(h.key.dialog, noBye)
 	}
 	p.endCall(h.key.dialog, ending{At: time.Now(), By: cdr.Network, Reason: cause})
 	for sender, d := range h.Dialogs {

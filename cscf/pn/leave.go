@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/cscf/service/release"
 	"bellwether/ha/chord"
 )
 
@@ -48,8 +49,10 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 		return errors.New("no other super node is up, so the subscribers would be lost; give --force to leave anyway")
 	case !force && self.CallRecords > 0:
 		return fmt.Errorf("call records are queued there for the cluster (%d); give --force to leave anyway", self.CallRecords)
-	case !force && inProgress > 0 && p.calls != nil: // a standalone ring hands them over as expired
-		return fmt.Errorf("calls are in progress there, whose records would be lost (%d); wait, or give --force", inProgress)
+	case !force && inProgress > 0 && p.calls != nil:
+		return fmt.Errorf("calls are in progress there, whose records would end early (%d); wait, or give --force", inProgress)
+	case !force && len(p.releaseCarried(ctx, release.Order{DryRun: true}).Emergency) > 0:
+		return errors.New("an emergency call would be cut off; wait, or give --force")
 	}
 	if p.cfg.Trust != nil {
 		if err := p.cfg.Trust.Leaving(ctx, force); err != nil {
@@ -64,11 +67,12 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 		return fmt.Errorf("%w; give --force to leave anyway", err)
 	}
 	p.wg.Go(func() {
+		p.refuseCalls()
 		p.media.Close() // which stores its recordings in the ring
 		if err := p.audio.node.HandOver(p.ctx, time.Since(began)); err != nil {
 			p.cfg.Log.Warn("the last recordings may have fewer copies", "err", err)
 		}
-		if err := p.handOverRecords(p.ctx); err != nil {
+		if err := p.closeCalls(); err != nil {
 			p.cfg.Log.Warn("the last call records are only in this PN's directory", "err", err)
 		}
 		p.copies.leaving.Store(true)

@@ -168,12 +168,19 @@ func (p *PN) recordedCalls() int {
 	return max(0, open)
 }
 
-// handOverRecords returns when another PN has all call records. Those of calls that have had no BYE end as expired.
+// handOverRecords returns when another PN has all complete call records.
 func (p *PN) handOverRecords(ctx context.Context) error {
 	if p.replicator == nil {
 		return nil
 	}
-	p.cdrs.expire(time.Now(), 0)
+	if err := p.awaitDelivery(ctx); err != nil {
+		return err
+	}
+	return p.replicator.HandOver(ctx)
+}
+
+// awaitDelivery returns when a file or the cluster has all complete call records.
+func (p *PN) awaitDelivery(ctx context.Context) error {
 	for _, queued := p.cdrs.count(); queued > 0; _, queued = p.cdrs.count() {
 		if cause := p.cdrs.failure(); cause != "" {
 			return fmt.Errorf("call records are not stored: %s", cause)
@@ -182,5 +189,5 @@ func (p *PN) handOverRecords(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	return p.replicator.HandOver(ctx)
+	return nil
 }

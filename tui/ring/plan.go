@@ -179,6 +179,7 @@ func (p Plan) cells() (lines []draw.Cell) {
 	}
 	if p.Action == Leave {
 		add(draw.Normal, "Its phones must register at another PN.")
+		add(draw.Normal, "Calls over its media relay or its trunks are released.")
 	}
 	if p.Refusal != "" {
 		add(draw.Bad, "Refused without force: %s.", p.Refusal)

@@ -32,15 +32,18 @@ func TestPlans(t *testing.T) {
   37.5 % of the circle to c, about 76 users
   12.5 % of the circle to b, about 25 users
 Its phones must register at another PN.
+Calls over its media relay or its trunks are released.
 Attach to another super node: o.
 Afterwards: 2 super nodes, 2 copies of each user.
 Warning: With two super nodes, the ring survives one failure, not two.`},
 		{"an ordinary node moves no user, and its call records need force", PlanLeave, square(), "o", `o stops and hands over no users.
 Its phones must register at another PN.
+Calls over its media relay or its trunks are released.
 Refused without force: o would lose 2 call records that the cluster does not have yet.
 Afterwards: 3 super nodes, 3 copies of each user.`},
 		{"the last super node needs force", PlanLeave, alone, "a", `a stops and hands over no users.
 Its phones must register at another PN.
+Calls over its media relay or its trunks are released.
 Refused without force: a is the last super node that is up: the ring would lose 101 users; promote o first.
 Warning: The plan leaves out 2 PNs that are down.`},
 		{"a promoted node takes a part from each", PlanPromote, square(), "o", `o becomes a super node and takes over about 50 users.

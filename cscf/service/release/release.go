@@ -22,6 +22,7 @@ const (
 	Operator          = `Q.850;cause=31;text="ended by an operator"`
 	SubscriberRemoved = `Q.850;cause=31;text="subscriber removed"`
 	TrunkRemoved      = `Q.850;cause=31;text="trunk removed"`
+	PNLeft            = `Q.850;cause=31;text="PN left"`
 	DurationLimit     = `Q.850;cause=102;text="duration limit reached"`
 	MediaTimeout      = `Q.850;cause=102;text="media timeout"`
 	SessionExpired    = `Q.850;cause=102;text="session expired"`
@@ -32,7 +33,7 @@ const (
 
 // IsCause reports whether a Reason is one of the causes.
 func IsCause(reason string) bool {
-	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP}, reason)
+	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP}, reason)
 }
 
 // Listed is a Call-ID as the list of calls shows it. Queries and results have this form.

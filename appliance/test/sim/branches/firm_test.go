@@ -51,6 +51,7 @@ type branch struct {
 	*pn.PN   // nil while it does not run
 	number   int
 	ordinary bool
+	trust    pn.Trust
 	host     *virtual.Host
 	lan      machine.Machine // of the phones
 	desks    []*desk
@@ -135,7 +136,7 @@ func (b *branch) start() {
 	roots, serving := x509.NewCertPool(), make(chan *pn.PN, 1)
 	roots.AddCert(b.ca.Leaf)
 	cfg := pn.Config{
-		Home: home.Network{Domain: domain}, Secret: make([]byte, 32), SIP: netip.AddrPortFrom(b.address(), 5060), Machine: m, Log: log,
+		Home: home.Network{Domain: domain}, Secret: make([]byte, 32), SIP: netip.AddrPortFrom(b.address(), 5060), Machine: m, Log: log, Trust: b.trust,
 		AudioDir: "/pn/voicemail", Stored: func() int64 { return store.Stats().Bytes }, Serving: func(p *pn.PN) { serving <- p },
 		Ring: overlay.Config{
 			Self: chord.Peer(b.peer()), Listener: listener, Ordinary: b.ordinary, Store: store, Log: log, Roots: roots,
