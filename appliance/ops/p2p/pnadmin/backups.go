@@ -13,6 +13,7 @@ import (
 	"bellwether/appliance/ops/backup"
 	"bellwether/controller/api"
 	"bellwether/controller/monitor"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/cscf/pn"
 	"bellwether/media/mediaserver/kv"
 )
@@ -30,6 +31,17 @@ func (s *Source) newKeeper() *backup.Keeper {
 			return slices.ContainsFunc(st.Ring.PNs, func(m api.PN) bool { return m.Address == s.cfg.Self && m.Tier == api.SuperNode })
 		},
 	})
+}
+
+// backupAlarms replaces a remedy that a PN lacks.
+func (s *Source) backupAlarms() []api.Alarm {
+	all := s.backups.Alarms()
+	for i, a := range all {
+		if d, _ := alarm.Find(a.Code); d.Code == alarm.BackupHookFailed.Code {
+			all[i].WhatToDo = "fix the backup_hook of PN " + s.cfg.Self + " or its destination; 'bellwether backup create' there retries at once"
+		}
+	}
+	return all
 }
 
 func (s *Source) readRing(ctx context.Context) backup.Ring {

@@ -75,7 +75,7 @@ func (s *Source) figures() monitor.PN {
 func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, error) {
 	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Complete(), Calls: s.pn.CallsBegun()}
 	r.Subscribers, r.Registered = s.pn.CountUsers()
-	r.Alarms = s.alarms.own.Update(append(s.figures().Alarms(), s.backups.Alarms()...), r.Clock)
+	r.Alarms = s.alarms.own.Update(append(s.figures().Alarms(), s.backupAlarms()...), r.Clock)
 	return json.Marshal(r)
 }
 
