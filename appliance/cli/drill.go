@@ -41,6 +41,9 @@ func (a *app) drill() *cobra.Command {
 		Example: "  bellwether drill --yes\n  bellwether drill --yes --json",
 		Args:    exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.pnHome() != "" {
+				return api.Errorf(api.Unsupported, "a drill is for a cluster, and this is a PN").Advise("run 'bellwether check', or rehearse with 'bellwether demo --p2p'")
+			}
 			if a.hooks.Drill == nil {
 				return errors.New("this program has no drill; use a complete build of bellwether")
 			}

@@ -18,6 +18,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/ops/checkup"
+	"bellwether/appliance/ops/p2p"
 	"bellwether/appliance/ops/setup"
 	"bellwether/appliance/ops/support"
 	"bellwether/appliance/trust/identity"
@@ -26,12 +27,18 @@ import (
 
 func (a *app) check() *cobra.Command {
 	return &cobra.Command{
-		Use: "check", Short: "Check that this machine is ready to run its node", Args: exactly(), SuggestFor: []string{"doctor", "preflight"},
+		Use: "check", Short: "Check that this machine is ready to run its node or PN", Args: exactly(), SuggestFor: []string{"doctor", "preflight"},
 		Long: "Check this node's configuration, addresses, ports, clock, disk, kernel buffers and certificates, and print\n" +
-			"a remedy for each finding. The node need not be running. Warnings leave the exit code at 0.",
-		PreRunE: a.readsData,
-		RunE: func(*cobra.Command, []string) (err error) {
-			all := checkup.All(a.config)
+			"a remedy for each finding. The node need not be running. Warnings leave the exit code at 0.\n" +
+			"On a machine that runs only a PN, check that, and name the PNs that it cannot reach.",
+		PreRunE: a.readsNodeOrPN,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			var all []checkup.Finding
+			if dir := a.pnHome(); dir != "" {
+				all = checkup.PN(cmd.Context(), dir)
+			} else {
+				all = checkup.All(a.config)
+			}
 			if a.json {
 				err = a.print(all)
 			} else {
@@ -58,13 +65,17 @@ func (a *app) supportBundle() *cobra.Command {
 	var since time.Duration
 	c := &cobra.Command{
 		Use: "support-bundle [FILE]", Short: "Collect diagnostics for support, without secrets", Args: between(0, "a FILE"),
-		Long: "Write the version, checks, configuration, status, metrics and log of this node into a new .tar.gz. Identities,\n" +
-			"credentials, URLs and all addresses but those of nodes are masked. If a secret is found in what is left,\n" +
-			"nothing is written. Nothing is sent anywhere.",
-		PreRunE: a.readsData,
+		Long: "Write the version, checks, configuration, status, metrics and log of this node or PN into a new .tar.gz.\n" +
+			"Identities, credentials, URLs and all addresses but those of nodes are masked. If a secret is found in what\n" +
+			"is left, nothing is written. Nothing is sent anywhere.",
+		PreRunE: a.readsNodeOrPN,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := append(args, time.Now().UTC().Format("bellwether-support-20060102T150405.tar.gz"))[0]
-			all, err := support.Gather(cmd.Context(), a.config, a.hooks.Version, since.Abs())
+			gather, of := support.Gather, a.config
+			if dir := a.pnHome(); dir != "" {
+				gather, of = support.GatherPN, dir
+			}
+			all, err := gather(cmd.Context(), of, a.hooks.Version, since.Abs())
 			if err == nil {
 				err = support.Write(name, all)
 			}
@@ -186,6 +197,18 @@ func (a *app) starter() string {
 func (a *app) readsData(c *cobra.Command, _ []string) error {
 	if _, err := os.ReadDir(identity.Dir(a.dataDir())); errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("permission denied for the node's files; run 'sudo %s'", c.CommandPath())
+	}
+	return nil
+}
+
+// readsNodeOrPN is readsData for a command that also serves a PN.
+func (a *app) readsNodeOrPN(c *cobra.Command, args []string) error {
+	dir := a.pnHome()
+	if dir == "" {
+		return a.readsData(c, args)
+	}
+	if _, err := p2p.Load(dir); errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("permission denied for the PN's files; run 'sudo %s'", c.CommandPath())
 	}
 	return nil
 }

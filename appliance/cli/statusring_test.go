@@ -7,37 +7,53 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"bellwether/appliance/ops/p2p"
 )
 
-func TestTheOrdinaryCommandsFindAPN(t *testing.T) {
+// startPN runs a PN until stop or the end of the test. Its log is the file "log" of its directory.
+func startPN(t *testing.T, number byte, s p2p.Settings) (dir string, stop func()) {
 	dir, err := os.MkdirTemp("", "pn") // short enough for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	ring, _ := p2p.NewRing("example.org", nil) // the domain is valid
+	log, err := os.Create(filepath.Join(dir, "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = log.Close(), os.RemoveAll(dir) })
+	if s.Bootstrap == "" {
+		s.Ring, _ = p2p.NewRing("example.org", nil) // the domain is valid
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ready, ended := make(chan struct{}), make(chan error, 1)
-	n := p2p.Node{Dir: dir, Version: "v1", Log: slog.New(slog.DiscardHandler), Ready: func(p2p.Settings) { close(ready) }}
-	address := netip.AddrFrom4([4]byte{127, 128 | byte(os.Getpid()>>8), byte(os.Getpid()), 1})
-	go func() {
-		ended <- n.Create(ctx, p2p.Settings{Ring: ring, Address: address, SIPPort: 15060, RingPort: 17500})
-	}()
-	defer func() {
+	n := p2p.Node{Dir: dir, Version: "v1", Log: slog.New(slog.NewTextHandler(log, nil)), Ready: func(p2p.Settings) { close(ready) }}
+	s.Address, s.SIPPort, s.RingPort = pnAddress(number), 15060, 17500
+	go func() { ended <- n.Create(ctx, s) }()
+	stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-ended; err != nil {
 			t.Error(err)
 		}
-	}()
+	})
+	t.Cleanup(stop)
 	select {
 	case <-ready:
 	case err := <-ended:
 		ended <- err
 		t.Fatal(err)
 	}
+	return dir, stop
+}
+
+func pnAddress(number byte) netip.Addr {
+	return netip.AddrFrom4([4]byte{127, 128 | byte(os.Getpid()>>8), byte(os.Getpid()), number})
+}
+
+func TestTheOrdinaryCommandsFindAPN(t *testing.T) {
+	dir, _ := startPN(t, 1, p2p.Settings{})
 	t.Setenv(pnDirVariable, dir)
 	csv, file := filepath.Join(dir, "users.csv"), filepath.Join(dir, "monday.tar")
 	write(t, csv, "username,password\n1001,first-secret\n")
@@ -53,6 +69,7 @@ func TestTheOrdinaryCommandsFindAPN(t *testing.T) {
 		{"backup restore --node-only --yes " + file, "has a PN already", Failed},
 		{"backup restore --yes " + file, "Adds         1 subscriber", OK},
 		{"subscriber export", "1001@example.org,sip:1001@example.org,example.org\n", OK},
+		{"drill --yes", "a drill is for a cluster, and this is a PN; run", Failed},
 		{"ban list", "a ring has no list of bans", Failed},
 		{"cluster srv", "is for a cluster", Failed},
 	} {

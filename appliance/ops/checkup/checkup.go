@@ -1,4 +1,4 @@
-// Package checkup looks whether a machine is fit to run its node, and says for each
+// Package checkup looks whether a machine is fit to run its node or its PN, and says for each
 // finding what to do.
 //
 // It changes nothing, and needs no node to run. What it cannot look at is a finding, too.
@@ -6,6 +6,7 @@ package checkup
 
 import (
 	"cmp"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -137,9 +138,13 @@ func addresses(cfg *config.Config) Finding {
 	return Finding{What: "addresses", Result: OK, Text: fmt.Sprintf("%s for nodes, %s for phones", cfg.Cluster.Address.Addr(), cfg.SIP.Address)}
 }
 
+func listens(socket string) bool {
+	c, err := net.DialTimeout("unix", socket, time.Second)
+	return err == nil && c.Close() == nil
+}
+
 func ports(cfg *config.Config) Finding {
-	if c, err := net.DialTimeout("unix", cfg.AdminSocket(), time.Second); err == nil {
-		c.Close()
+	if listens(cfg.AdminSocket()) {
 		return Finding{What: "ports", Result: OK, Text: "in use by the running node"}
 	}
 	wanted := map[int][]netip.AddrPort{unix.SOCK_STREAM: {cfg.Cluster.Address, cfg.Metrics.Listen, cfg.Console.Listen}}
@@ -157,6 +162,11 @@ func ports(cfg *config.Config) Finding {
 		wanted[unix.SOCK_DGRAM] = append(wanted[unix.SOCK_DGRAM], proxy...)
 		wanted[unix.SOCK_STREAM] = slices.Concat(wanted[unix.SOCK_STREAM], proxy, cfg.BalancerAddresses())
 	}
+	return freePorts(wanted)
+}
+
+// freePorts tries addresses, by type of socket.
+func freePorts(wanted map[int][]netip.AddrPort) Finding {
 	for kind, all := range wanted {
 		for _, at := range all {
 			if at.IsValid() && inUse(kind, at) {
@@ -252,6 +262,10 @@ func forPhones(cfg *config.Config) Finding {
 	if cfg.Standalone {
 		whom = "browsers"
 	}
+	return expiry(c, whom, replace)
+}
+
+func expiry(c *x509.Certificate, whom, replace string) Finding {
 	f := Finding{"tls", Warning, "the certificate for " + whom + " expires on " + c.NotAfter.Format(time.DateOnly), replace}
 	if !sipcert.Ending(c, time.Now()) {
 		f.Result, f.Do = OK, ""

@@ -9,6 +9,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/media/stream"
 )
 
 // media checks the relay's port range: the cluster's if the node runs, else the default.
@@ -22,8 +23,21 @@ func media(cfg *config.Config) Finding {
 			ports = s.Value
 		}
 	}
+	return mediaPorts(cfg, ports, ephemeralPorts())
+}
+
+// pnMedia checks the relay's range of a PN, which is fixed.
+func pnMedia() Finding {
+	f := mediaPorts(new(config.Config), fmt.Sprintf("%d-%d", stream.RingRelayPorts.Low, stream.RingRelayPorts.High), ephemeralPorts())
+	if f.Result != OK {
+		f.Do = "change the kernel's range"
+	}
+	return f
+}
+
+func ephemeralPorts() string {
 	ephemeral, _ := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range") // if unreadable, nothing overlaps
-	return mediaPorts(cfg, ports, string(ephemeral))
+	return string(ephemeral)
 }
 
 func mediaPorts(cfg *config.Config, ports, ephemeral string) Finding {

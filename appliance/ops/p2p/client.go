@@ -19,8 +19,11 @@ import (
 // Client reaches the running PN of a directory. It is an api.RingSource and a kv.Store.
 type Client struct{ Dir string }
 
+// Socket is the path of the PN's admin socket.
+func (c Client) Socket() string { return filepath.Join(c.Dir, socketFile) }
+
 func (c Client) dial(ctx context.Context) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", filepath.Join(c.Dir, socketFile))
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", c.Socket())
 	if err != nil {
 		if _, err := Load(c.Dir); err != nil {
 			return nil, err

@@ -103,7 +103,7 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 
 // Admin returns a client of the PN's admin API. It fails with api.Unsupported if the PN is of version 0.1.0.
 func (c Client) Admin(ctx context.Context) (*api.Client, error) {
-	client := api.Over(filepath.Join(c.Dir, socketFile), func(ctx context.Context) (net.Conn, error) {
+	client := api.Over(c.Socket(), func(ctx context.Context) (net.Conn, error) {
 		conn, err := c.dial(ctx)
 		if errors.Is(err, fs.ErrPermission) {
 			return nil, api.Errorf(api.Unreachable, "permission denied for the PN of %s", c.Dir).Advise("run this with sudo")

@@ -67,19 +67,39 @@ func (n Node) saveKeyring(k *ringca.Keyring) error {
 	return nil
 }
 
+var errUncertified = errors.New("this PN has no valid certificate for its address, so the others refuse it; run bellwether pn ca install")
+
+// readKeyring returns a new keyring if none is stored.
+func readKeyring(dir string, s Settings) (k *ringca.Keyring, stored bool, err error) {
+	file := filepath.Join(dir, TrustFile)
+	b, err := smallfile.Read(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return ringca.New(s.owner(), !s.CA), false, nil
+	} else if err != nil {
+		return nil, false, err
+	} else if k, err = ringca.Decode(s.owner(), b); err != nil {
+		return nil, false, fmt.Errorf("read %s: %w; restore it, or remove it and run bellwether pn ca install", file, err)
+	}
+	return k, true, nil
+}
+
+// CheckKeyring reports why the ring would refuse the PN of a directory. A holder certifies itself when it starts.
+func CheckKeyring(dir string, s Settings) error {
+	k, _, err := readKeyring(dir, s)
+	if err == nil && !k.Certified() && !k.Derived() && !k.Holder() {
+		return errUncertified
+	}
+	return err
+}
+
 // openTrust reads the PN's keyring. A directory of version 0.1.0 gets one.
 func (n Node) openTrust(s Settings, dial dialer) (*trust, error) {
 	t := &trust{node: n, settings: s, dial: dial, wake: make(chan struct{}, 1), linked: map[chord.Peer]bool{}}
-	file := filepath.Join(n.Dir, TrustFile)
-	var k *ringca.Keyring
-	b, err := smallfile.Read(file)
-	if t.unsaved = errors.Is(err, fs.ErrNotExist); t.unsaved {
-		k, err = ringca.New(s.owner(), !s.CA), nil
-	} else if err != nil {
+	k, stored, err := readKeyring(n.Dir, s)
+	if err != nil {
 		return nil, err
-	} else if k, err = ringca.Decode(s.owner(), b); err != nil {
-		return nil, fmt.Errorf("read %s: %w; restore it, or remove it and run bellwether pn ca install", file, err)
 	}
+	t.unsaved = !stored
 	t.keyring.Store(k)
 	if k.Holder() { // whose address may have changed
 		err = t.learn(func(k *ringca.Keyring) (*ringca.Keyring, error) { return k.Recertify(time.Now()) })
@@ -88,7 +108,7 @@ func (n Node) openTrust(s Settings, dial dialer) (*trust, error) {
 		n.Log.Error("certify this PN", "err", err)
 	}
 	if k := t.keyring.Load(); !k.Certified() && !k.Derived() {
-		n.Log.Error("this PN has no valid certificate for its address, so the others refuse it; run bellwether pn ca install")
+		n.Log.Error(errUncertified.Error())
 	}
 	return t, nil
 }

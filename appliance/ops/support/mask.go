@@ -13,7 +13,7 @@ import (
 
 var (
 	// What names a person or a call: a field of the log, a URI, anything with an @, a number.
-	field  = regexp.MustCompile(`\b(user|identity|who|call|key|target|detail|known)(=|": ?)("(?:[^"\\]|\\.)*"|[^\s",]+)`)
+	field  = regexp.MustCompile(`\b(user|identity|who|call|call_id|caller|mailbox|key|target|detail|known)(=|": ?)("(?:[^"\\]|\\.)*"|[^\s",]+)`)
 	quote  = regexp.MustCompile(`\\"(?:\\\\\\"|[^"\n])*\\"`) // inside a text, as of what a phone said
 	person = regexp.MustCompile(`(?i)\b(?:sips?|tel):[^\s"'<>,\\]+|[^\s"'<>,=\\]+@[^\s"'<>,\\]+|\+\d{6,}`)
 	host   = regexp.MustCompile(`\d+\.\d+\.\d+\.\d+|[0-9a-fA-F]*:[0-9a-fA-F:]*(?:[0-9a-fA-F]|::)`)
@@ -59,7 +59,7 @@ func (m *masker) mask(text string) string {
 
 // secretShape is what tokens, keys, and the HA1, K and OPc of subscribers look like. Those
 // never leave the node, so anything of their length counts as one.
-var secretShape = regexp.MustCompile(`bwjoin1-\S|bwbackup1-\S|PRIVATE KEY|\b(?:[0-9a-fA-F]{32}){1,2}\b`)
+var secretShape = regexp.MustCompile(`bwjoin1-\S|bwpn[12]-\w|bwbackup1-\S|PRIVATE KEY|\b(?:[0-9a-fA-F]{32}){1,2}\b`)
 
 // secretIn returns the number of the first line with a secret, 0 if there is none.
 func secretIn(text string, known []string) int {

@@ -1,7 +1,7 @@
-// Package support gathers what somebody needs who is to help with a node, in one file that
+// Package support gathers what somebody needs who is to help with a node or a PN, in one file that
 // can be given away.
 //
-// It sends nothing. Only what Gather lists is in it: no file of the node as it is, no
+// It sends nothing. Only what Gather or GatherPN lists is in it: no file of the node as it is, no
 // subscribers, calls, traces or audit log.
 //
 // Invariants: identities, credentials, URLs and all addresses but those of nodes are masked;
@@ -50,28 +50,36 @@ type File struct {
 	Text string `json:"-"`
 }
 
-// Gather returns the parts for the node of a configuration file, with the log of so long.
-func Gather(ctx context.Context, file, version string, since time.Duration) ([]File, error) {
-	var all []File
-	add := func(name string, get func(context.Context) ([]byte, error)) {
-		ctx, cancel := context.WithTimeout(ctx, askWithin)
-		defer cancel()
-		text, err := get(ctx)
-		if err != nil {
-			text = fmt.Appendln(text, "unavailable:", err)
-		}
-		all = append(all, File{name, string(text)})
+type bundle []File
+
+func (b *bundle) add(ctx context.Context, name string, get func(context.Context) ([]byte, error)) {
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	text, err := get(ctx)
+	if err != nil {
+		text = fmt.Appendln(text, "unavailable:", err)
 	}
+	*b = append(*b, File{name, string(text)})
+}
+
+// ofMachine returns the parts that a node and a PN have alike.
+func ofMachine(ctx context.Context, version string, since time.Duration, units ...string) (all bundle) {
 	command := func(name string, args ...string) {
-		add(name, func(ctx context.Context) ([]byte, error) {
+		all.add(ctx, name, func(ctx context.Context) ([]byte, error) {
 			return exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()
 		})
 	}
 	all = append(all, File{"version.txt", fmt.Sprintln("bellwether", version, runtime.Version(), runtime.GOARCH, runtime.NumCPU(), "cores")})
 	command("kernel.txt", "uname", "-srv")
-	command("units.txt", "systemctl", "show", "--property=Id,ActiveState,SubState,Result,NRestarts,ExecMainStartTimestamp", "bellwether", "bellwether-addresses")
+	command("units.txt", append([]string{"systemctl", "show", "--property=Id,ActiveState,SubState,Result,NRestarts,ExecMainStartTimestamp"}, units...)...)
 	command("log.txt", "journalctl", "--quiet", "--output=short-iso", "--unit=bellwether*", "--lines="+maxLines, fmt.Sprintf("--since=-%.0fs", since.Seconds()))
-	add("check.json", func(context.Context) ([]byte, error) { return indented(checkup.All(file), nil) })
+	return all
+}
+
+// Gather returns the parts for the node of a configuration file, with the log of so long.
+func Gather(ctx context.Context, file, version string, since time.Duration) ([]File, error) {
+	all := ofMachine(ctx, version, since, "bellwether", "bellwether-addresses")
+	all.add(ctx, "check.json", func(context.Context) ([]byte, error) { return indented(checkup.All(file), nil) })
 	cfg, err := config.Load(file)
 	if err != nil { // check.json tells
 		return clean(all, newMasker(), nil)
@@ -85,10 +93,10 @@ func Gather(ctx context.Context, file, version string, since time.Duration) ([]F
 	admin := api.New(cfg.AdminSocket())
 	defer admin.Close()
 	cfg.Text = "" // nobody knows what its comments say
-	add("config.json", func(context.Context) ([]byte, error) { return indented(withoutSecrets(*cfg), nil) })
-	add("settings.json", func(ctx context.Context) ([]byte, error) { return indented(admin.Settings(ctx)) })
-	add("metrics.txt", func(ctx context.Context) ([]byte, error) { return metrics(ctx, cfg.Metrics.Listen) })
-	add("status.json", func(ctx context.Context) ([]byte, error) {
+	all.add(ctx, "config.json", func(context.Context) ([]byte, error) { return indented(withoutSecrets(*cfg), nil) })
+	all.add(ctx, "settings.json", func(ctx context.Context) ([]byte, error) { return indented(admin.Settings(ctx)) })
+	all.add(ctx, "metrics.txt", func(ctx context.Context) ([]byte, error) { return metrics(ctx, cfg.Metrics.Listen) })
+	all.add(ctx, "status.json", func(ctx context.Context) ([]byte, error) {
 		s, err := admin.Status(ctx)
 		for _, n := range s.Nodes {
 			a, _ := netip.ParseAddr(n.Service)
@@ -130,19 +138,25 @@ func metrics(ctx context.Context, at netip.AddrPort) ([]byte, error) {
 // secrets are the lines of a node's keys, its passwords, and what may be secret of its webhook.
 func secrets(cfg *config.Config) (all []string) {
 	dir := cfg.Node.DataDir
-	for _, file := range []string{
-		filepath.Join(identity.Dir(dir), pki.NodeKeyFile), filepath.Join(identity.CADir(dir), pki.CAKeyFile), backup.KeyFile(dir), cfg.TLS.Key,
-	} {
-		text, _ := os.ReadFile(file) // not each node has each
-		all = append(all, strings.Fields(string(text))...)
-	}
+	all = wordsOf(filepath.Join(identity.Dir(dir), pki.NodeKeyFile), filepath.Join(identity.CADir(dir), pki.CAKeyFile), backup.KeyFile(dir), cfg.TLS.Key)
 	all = append(all, cfg.WebCall.Password, cfg.WebCall.VisitorSecret, cfg.WebCall.TURNSecret, cfg.WebCall.WebhookSecret, cfg.HEP.Password)
 	for _, webhook := range []string{cfg.Alarms.Webhook, cfg.WebCall.Webhook} {
 		if u, err := url.Parse(webhook); err == nil {
 			all = append(all, u.User.String(), u.RawQuery)
 		}
 	}
-	return slices.DeleteFunc(all, func(s string) bool { return len(s) < 12 })
+	return slices.DeleteFunc(all, tooShort)
+}
+
+// tooShort reports whether a text might be in a bundle by chance.
+func tooShort(s string) bool { return len(s) < 12 }
+
+func wordsOf(files ...string) (all []string) {
+	for _, file := range files {
+		text, _ := os.ReadFile(file) // not each node has each
+		all = append(all, strings.Fields(string(text))...)
+	}
+	return all
 }
 
 func clean(all []File, m *masker, known []string) ([]File, error) {
