@@ -8,7 +8,7 @@
 //
 // Invariants:
 //   - Only an initial INVITE begins a session. The SDP of other calls is not changed.
-//   - A rewritten message leaves when the standby has its session.
+//   - A rewritten message leaves when the standby has its session, but see Edge.Unauthenticated.
 //   - After the first answer, an offer changes the media only when it is answered.
 //   - Encryption between phones passes unchanged, unless state.MediaSRTPSetting says
 //     otherwise. Keys are never logged.
@@ -70,6 +70,10 @@ type Edge struct {
 	RequireSDES bool // with SDES: refuse every stream without it, except in an emergency call
 
 	Emergency bool // the call may use the reserved ports, and is not relayed rather than refused
+
+	// Unauthenticated says that a later proxy checks the caller. The session is stored only
+	// from a response above 100 that is no refusal, and leaves nothing if it ends before.
+	Unauthenticated bool
 }
 
 // Config describes the group of an ALG.
@@ -164,6 +168,7 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 		if from == access && e.Flow.Remote.IsValid() && sameFamily(e.Flow.Remote.Addr(), g.Peer.Addr()) {
 			g.Peer = e.Flow.Remote
 		}
+		g.unauthenticated = g.unauthenticated && (from == access || m.Status() <= 100)
 		refusal = a.negotiate(g, tag, m, from)
 		a.save(l, g)
 	}
@@ -181,7 +186,7 @@ func (a *ALG) Release(callID string, e Edge) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, g := range a.calls[callID] {
+	for _, g := range slices.Backward(a.calls[callID]) {
 		if g.Edge == e.ID && g.Trunk == e.Trunk {
 			a.end(g)
 		}

@@ -79,7 +79,7 @@ func (a *ALG) writeResumes(p control.Poll) (writes map[string]chan struct{}, cha
 	writes = map[string]chan struct{}{}
 	for id, resume := range p.Resume {
 		g := a.live[id]
-		if writes[id] = nil; g == nil || !current || p.Handovers[id] != g.Handovers && p.Gateway != 0 {
+		if writes[id] = nil; g == nil || g.unauthenticated || !current || p.Handovers[id] != g.Handovers && p.Gateway != 0 {
 			continue
 		}
 		if g.resumeSafe == nil || !bytes.Equal(resume, g.Resume) || !isClosed(g.resumeSafe) && time.Since(g.storedAt) >= resumeRetry {

@@ -69,6 +69,8 @@ type leg struct {
 	report   session.Report
 	ended    bool
 
+	unauthenticated bool // see Edge
+
 	heard [2]time.Time // see hear
 }
 
@@ -102,6 +104,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 	}
 	g.Gateway, g.RequireSDES = a.gateway, e.RequireSDES && !e.Emergency
 	g.Transit, g.CoreNAT, g.Pinhole = e.Transit, e.CoreNAT, a.cfg.Site.Masqueraded(peer)
+	g.unauthenticated = e.Unauthenticated
 	g.Ports.Low, g.Ports.High = st.MediaPorts()
 	remotes := [2]netip.Addr{access: peer}
 	if from == core {

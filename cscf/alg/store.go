@@ -88,6 +88,9 @@ func (a *ALG) save(l *transaction.Layer, g *leg) {
 // write stores a session if it has changed. The call's messages in l, which may be nil,
 // wait for the standby.
 func (a *ALG) write(l *transaction.Layer, g *leg) (changed bool) {
+	if g.unauthenticated {
+		return true
+	}
 	record := g.encode()
 	if g.ended || bytes.Equal(record, g.stored) {
 		return false
@@ -129,7 +132,11 @@ func (a *ALG) end(g *leg) {
 	g.ended, g.seen, g.stored = true, time.Now(), nil
 	a.ports.release(g)
 	delete(a.live, g.ID)
-	a.cfg.Store.Delete(a.cfg.Group, keyPrefix+g.ID, nil)
+	if g.unauthenticated {
+		a.forget(g)
+	} else {
+		a.cfg.Store.Delete(a.cfg.Group, keyPrefix+g.ID, nil)
+	}
 	a.publish(g.ID)
 }
 

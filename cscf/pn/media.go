@@ -134,7 +134,7 @@ func (p *PN) mediaOfCaller(j *job, m *sipmsg.Message) (refusal int) {
 	contact, _ := sipmsg.ParseNameAddr(top(m, sipmsg.Contact))
 	j.media.sender = &alg.Edge{
 		ID: edgeID(f), Flow: f, User: j.caller, NAT: namesOther(contact.URI, f),
-		Emergency: j.emergency || j.caller != "" && isEmergency(m),
+		Emergency: j.emergency || j.caller != "" && isEmergency(m), Unauthenticated: j.caller == "",
 	}
 	return p.invite(j, m, crossing{*j.media.sender, alg.FromAccess})
 }
