@@ -122,3 +122,20 @@ func TestPhonesHearEachOtherThroughAPBXWithDirectMedia(t *testing.T) {
 		w.equal([]any{err, got[12]}, []any{nil, 7 + i})
 	}
 }
+
+func TestTheGatewayIsToldWhoHasSentSDPThatNamesItsMachine(t *testing.T) {
+	const own, first = "198.51.100.1", "192.0.2.9"
+	for transit, want := range map[bool]string{false: "203.0.113.7", true: first} {
+		run(t, fmt.Sprint("transit ", transit), func(w *world) {
+			w.edge.Transit = transit
+			for from, status := range []int{access: 0, core: 200} {
+				m := w.message(Direction(from), status, "1 INVITE", sdpAt(own, audio))
+				sdp.SetSource(m, netip.MustParseAddr(first))
+				w.equal(w.alg.Pass(nil, m, Direction(from), w.edge), 0)
+				w.has(string(m.Bytes()), "!"+sdp.SourceHeader)
+			}
+			w.equal(w.stream(0).Access.Sender, want)
+			w.equal(w.stream(0).Core.Sender, first)
+		})
+	}
+}

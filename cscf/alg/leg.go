@@ -195,6 +195,9 @@ func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool
 	if s.Public, s.Signalling = g.CorePublic, g.CoreNAT; side == access {
 		s.Public, s.Signalling, s.Pinhole = g.Public, g.Peer.Addr().Unmap(), g.Pinhole
 	}
+	if s.Sender = s.Signalling; side == core || g.Transit {
+		s.Sender = cmp.Or(m.Source, m.RTP.Addr())
+	}
 	if g.isWebRTC(side) {
 		s.WebRTC = &session.WebRTC{Seed: g.derive("certificate"), RemoteUfrag: m.Ufrag, RemoteFingerprint: m.Fingerprint, Active: m.Setup == "passive"}
 		s.WebRTC.Ufrag, s.WebRTC.Pwd = g.iceCredentials(index)

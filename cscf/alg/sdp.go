@@ -30,7 +30,7 @@ type media struct {
 
 	Mid, Ufrag, Fingerprint, Setup string `json:",omitempty"`
 
-	Source  netip.Addr `json:",omitzero"`  // of the core side: see sdp.Source
+	Source  netip.Addr `json:",omitzero"`  // unless the side is a user agent: see sdp.Source
 	Hairpin bool       `json:",omitempty"` // of the access side: RTP is a relay's port in another of its calls
 
 	Forward profile `json:",omitzero"` // in an offer: the profile for the other side

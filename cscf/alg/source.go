@@ -17,7 +17,7 @@ import (
 // SDP that enters the core unchanged gets sdp.SourceHeader, for the other party's relay or
 // the media server.
 func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
-	if from == access {
+	if from == access && !e.Transit {
 		m.RemoveNamed(sdp.SourceHeader)
 	}
 	body, peer := m.Body(), e.Flow.Remote.Addr().Unmap()
@@ -25,7 +25,6 @@ func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	switch unchanged := bytes.Equal(body, m.Body()); {
 	case from == access && unchanged:
 		sdp.SetSource(m, peer)
-	case from == access:
 	case unchanged && e.Trunk != "":
 		m.RemoveNamed(sdp.SourceHeader)
 		a.noteShown(m, e)

@@ -61,7 +61,8 @@ func (p *PN) loadRelay() error {
 		return stream.IsRingRTP(port) || p.cfg.Calls != nil && stream.NodePorts.Contains(port)
 	}
 	p.relay = relay.New(relay.Config{
-		Log: p.cfg.Log, Allow: d.Allow, DSCP: func() int { return p.state().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
+		Log: p.cfg.Log, Allow: d.Allow, AllowSource: d.AllowSource,
+		DSCP: func() int { return p.state().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
 	})
 	return nil
 }

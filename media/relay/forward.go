@@ -62,7 +62,7 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 		return nil, false
 	}
 	learned := from != c.Destination()
-	if learned && (!s.mayReach(from) || s.call.gateway.ports[from] != nil) {
+	if learned && (!c.mayAnswer(from) || s.call.gateway.ports[from] != nil) {
 		return nil, false
 	}
 	if packet, ok = s.decrypt(datagram); !ok {
@@ -78,7 +78,7 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 
 func (c *component) admitWebRTC(datagram []byte, from netip.AddrPort) (packet []byte, ok bool) {
 	s := c.side
-	if from != c.Source() && !s.mayReach(from) {
+	if from != c.Source() && !c.mayAnswer(from) {
 		return nil, false
 	}
 	packet, ok = s.endpoint.Receive(datagram, from)
@@ -151,7 +151,7 @@ func (s *side) send(packet []byte, control bool, now time.Time) (*side, []byte) 
 		c = &s.rtcp
 	}
 	// A refusal is not final: a node that starts may have judged by an old state.
-	if c.allowed = c.allowed || s.mayReach(c.Destination()); c.allowed && !c.internal {
+	if c.allowed = c.allowed || s.mayReach(c.Destination()) || c.mayAnswer(c.Source()); c.allowed && !c.internal {
 		_ = c.socket.WriteTo(packet, c.Destination())
 	}
 	return nil, nil

@@ -7,7 +7,7 @@
 //
 // A side accepts packets from one source, and sends only to that source or to the address
 // in SDP. It never sends to a multicast, broadcast or unspecified address, or to one that
-// Config.Allow refuses. Two sides of the gateway exchange packets only if each names the
+// its Config refuses. Two sides of the gateway exchange packets only if each names the
 // other, and then in memory. Forwarding does not allocate. A packet that cannot be
 // forwarded is dropped.
 //
@@ -35,13 +35,17 @@ import (
 // wakeups and adds delay.
 const period = 500 * time.Microsecond
 
-// Config configures a Gateway. Allow must not block or call the Gateway.
+// Config configures a Gateway. Its functions must not block or call the Gateway.
 type Config struct {
 	// Allow reports whether a session with these Ports may send to an address; nil allows
 	// all. A permission lasts until the next Put or source.
 	Allow func(to netip.AddrPort, ports session.PortRange) bool
-	Log   *slog.Logger // nil: no log
-	DSCP  func() int   // as in udp.Options
+	// AllowSource, if not nil, may allow a peer that Allow refuses. It is asked only about a
+	// source of packets, with the port in the peer's SDP or under ICE. sender is that of session.Side.
+	AllowSource func(source netip.AddrPort, sender netip.Addr) bool
+
+	Log  *slog.Logger // nil: no log
+	DSCP func() int   // as in udp.Options
 }
 
 // Gateway forwards the media of its sessions. It is safe for concurrent use.

@@ -101,6 +101,12 @@ func (d Destinations) Allow(to netip.AddrPort, earlier session.PortRange) bool {
 	return d.allowLocal(to) && (!d.IsLocal(to.Addr()) || d.Own.IsLoopback() || isRelay || d.IsRTP != nil && d.IsRTP(port))
 }
 
+// AllowSource reports whether media may go back to a party on this machine or a node's, which
+// has sent a packet from source. sender is where its SDP has come from.
+func (d Destinations) AllowSource(source netip.AddrPort, sender netip.Addr) bool {
+	return sender.IsValid() && d.IsLocal(sender) && d.allowLocal(source)
+}
+
 // allowLocal is Allow for a peer that may run on a node's machine.
 func (d Destinations) allowLocal(to netip.AddrPort) bool {
 	st := d.state()

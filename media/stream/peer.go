@@ -8,8 +8,7 @@ import (
 )
 
 // Peer is the far end of a user agent's RTP or RTCP: a Latch under the rule of Destinations.
-// Unlike a peer of the relay, it may run on a node's machine if its SIP or its packets
-// come from there.
+// It may run on a node's machine if its SIP or its packets come from there.
 type Peer struct {
 	Destinations Destinations
 

@@ -79,6 +79,8 @@ type Side struct {
 	// Signalling is the address that the peer's SIP comes from. A source is learned only
 	// at this address or at that of Remote (RFC 7362 §5).
 	Signalling netip.Addr `json:",omitzero"`
+	// Sender is the address from which the peer's SDP has come to its first proxy.
+	Sender netip.Addr `json:",omitzero"`
 	// Version is that of the peer's SDP. After a change, the source is learned again.
 	Version uint64 `json:",omitempty"`
 
