@@ -65,7 +65,8 @@ type Edge struct {
 	NAT    bool   // a NAT was seen before, as at registration
 	SDES   bool   // offer RTP/SAVP
 
-	CoreNAT netip.Addr // of a NAT in front of the core side's peer, if there is one
+	CoreNAT   netip.Addr // of a NAT in front of the core side's peer, if there is one
+	KeepAlive bool       // with Transit: this relay is behind a NAT, and both peers are relays
 
 	RequireSDES bool // with SDES: refuse every stream without it, except in an emergency call
 

@@ -43,6 +43,7 @@ type leg struct {
 	CoreNAT    netip.Addr `json:",omitzero"`
 	Transit    bool       `json:",omitempty"`
 	Pinhole    bool       `json:",omitempty"` // of the access side
+	KeepAlive  bool       `json:",omitempty"`
 
 	Secret      []byte // all keys are derived from it
 	Terminates  bool   `json:",omitempty"` // encryption ends at the relay
@@ -104,7 +105,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 	}
 	g.Gateway, g.RequireSDES = a.gateway, e.RequireSDES && !e.Emergency
 	g.Transit, g.CoreNAT, g.Pinhole = e.Transit, e.CoreNAT, a.cfg.Site.Masqueraded(peer)
-	g.unauthenticated = e.Unauthenticated
+	g.KeepAlive, g.unauthenticated = e.KeepAlive, e.Unauthenticated
 	g.Ports.Low, g.Ports.High = st.MediaPorts()
 	remotes := [2]netip.Addr{access: peer}
 	if from == core {
@@ -190,7 +191,7 @@ func (g *leg) session(st *state.State) session.Session {
 }
 
 func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool) session.Side {
-	s := session.Side{Local: netip.AddrPortFrom(g.Local[side], g.port(side, index)), Mux: mux, Version: m.Version}
+	s := session.Side{Local: netip.AddrPortFrom(g.Local[side], g.port(side, index)), Mux: mux, Version: m.Version, KeepAlive: g.KeepAlive}
 	s.Splice = g.Trunk != "" && m.Mode == terminated // a transfer changes the phone, and direct media the trunk's source
 	if s.Public, s.Signalling = g.CorePublic, g.CoreNAT; side == access {
 		s.Public, s.Signalling, s.Pinhole = g.Public, g.Peer.Addr().Unmap(), g.Pinhole

@@ -156,6 +156,8 @@ func (w *world) Report(id string) (r session.Report, ok bool) {
 	return r, true
 }
 
+func (*world) KeepAlive(string) {}
+
 func (w *world) Changes() (changes []session.Report) {
 	w.locked(func() { changes, w.changes = w.changes, nil })
 	return changes

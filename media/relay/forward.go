@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"bytes"
 	"net/netip"
 	"time"
 
@@ -49,9 +50,9 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 		return nil, false
 	}
 	ssrc, valid := secure.SSRC(datagram)
-	quiet := s.held
+	quiet, empty := s.held, bytes.Equal(datagram, emptyRTP[:])
 	switch {
-	case s.kind == session.Opaque, isKeyAgreement(datagram):
+	case s.kind == session.Opaque, isKeyAgreement(datagram), empty:
 		if ssrc, valid = c.SSRC(), true; from != c.Source() {
 			ssrc++ // nothing shows that this is the same sender
 		}
@@ -72,6 +73,9 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 	if learned {
 		c.allowed, c.internal = true, false
 		s.call.changed()
+	}
+	if empty {
+		return nil, true
 	}
 	return packet, true
 }
@@ -155,15 +159,6 @@ func (s *side) send(packet []byte, control bool, now time.Time) (*side, []byte) 
 		_ = c.socket.WriteTo(packet, c.Destination())
 	}
 	return nil, nil
-}
-
-// emptyRTP has no payload, and the payload type 20, which is unassigned.
-var emptyRTP = [12]byte{0x80, 20}
-
-func (s *side) openPinhole() {
-	if c := &s.rtp; s.Pinhole && c.socket != nil && !c.Source().IsValid() && s.mayReach(c.Destination()) && s.call.gateway.ports[c.Destination()] == nil {
-		_ = c.socket.WriteTo(emptyRTP[:], c.Destination()) // an error is a lost packet
-	}
 }
 
 // resolve finds out, after a change of any session, whether the peer is in this gateway.

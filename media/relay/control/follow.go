@@ -32,6 +32,7 @@ type Gateway interface {
 	Put(session.Session) error
 	Delete(id string) (session.Report, bool)
 	Report(id string) (session.Report, bool)
+	KeepAlive(id string)
 	Changes() []session.Report
 	Keyed() <-chan struct{}
 	Stored(id string, resume []byte)
@@ -200,6 +201,7 @@ func (f *follower) nextPoll(now time.Time) Poll {
 	if now.Sub(f.reported) >= reportInterval {
 		f.reported, p.Resume = now, f.unacknowledged()
 		for id := range f.sessions {
+			f.Gateway.KeepAlive(id)
 			if r, ok := f.Gateway.Report(id); ok {
 				p.Reports = append(p.Reports, r)
 			}

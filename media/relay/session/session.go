@@ -87,6 +87,9 @@ type Side struct {
 	// Pinhole has an empty RTP packet (RFC 6263 §4.6) sent to a peer that has not been heard yet,
 	// so that a masquerading router in front of the gateway lets the peer's packets in.
 	Pinhole bool `json:",omitempty"`
+	// KeepAlive has that packet sent from both ports, also at each Gateway.KeepAlive. The peer is
+	// another gateway, which learns the router's ports from it and does not forward it.
+	KeepAlive bool `json:",omitempty"`
 
 	// Splice makes one stream of this peer's Audio, whatever its sources: one SSRC, and
 	// continuous sequence numbers and timestamps. The packets must not be encrypted end to end.

@@ -1,0 +1,27 @@
+package relay
+
+// emptyRTP has no payload, and the payload type 20, which is unassigned.
+var emptyRTP = [12]byte{0x80, 20}
+
+// KeepAlive sends the packets of session.Side.KeepAlive. They replace lost ones, and keep a
+// router's mappings while the call is silent.
+func (g *Gateway) KeepAlive(id string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if c := g.calls[id]; c != nil {
+		for _, s := range c.sides {
+			if s.KeepAlive {
+				s.openPinhole()
+			}
+		}
+	}
+}
+
+func (s *side) openPinhole() {
+	for _, c := range s.components() {
+		due := s.KeepAlive || s.Pinhole && c == &s.rtp && !c.Source().IsValid()
+		if to := c.Destination(); due && c.socket != nil && s.mayReach(to) && s.call.gateway.ports[to] == nil {
+			_ = c.socket.WriteTo(emptyRTP[:], to) // an error is a lost packet
+		}
+	}
+}
