@@ -155,14 +155,6 @@ func (s *side) mayReach(to netip.AddrPort) bool {
 	return stream.MayReach(to, s.Public) && (allow == nil || allow(to, s.call.portRange))
 }
 
-// mayAnswer is mayReach for an address from which a packet has come.
-func (c *component) mayAnswer(source netip.AddrPort) bool {
-	s := c.side
-	allow := s.call.gateway.config.AllowSource
-	named := s.endpoint != nil || source.Port() == s.Remote.Port() || c == &s.rtcp && source.Port() == s.RemoteRTCP.Port()
-	return s.mayReach(source) || named && allow != nil && stream.MayReach(source, s.Public) && allow(source, s.Sender)
-}
-
 func (s *side) configureWebRTC(stored webrtc.State) error {
 	if s.endpoint == nil {
 		s.endpoint = webrtc.NewEndpoint(s.rtp.socket, *s.certificate, s.options(), s.call.gateway.signalKeys, s.call.gateway.config.Log)

@@ -49,6 +49,7 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 	if s.resolve(); s.rtp.internal {
 		return nil, false
 	}
+	from = c.sourceOf(from)
 	ssrc, valid := secure.SSRC(datagram)
 	quiet, empty := s.held, bytes.Equal(datagram, emptyRTP[:])
 	switch {

@@ -39,3 +39,15 @@ func TestAPeerOnTheGatewaysMachine(t *testing.T) {
 		})
 	}
 }
+
+func TestALocalPeerMaySendFromTheGatewaysAddress(t *testing.T) {
+	n := newNode(t)
+	s, stream, local, remote := newSession(t)
+	n.config.Allow = func(to netip.AddrPort, _ session.PortRange) bool { return to == remote.addr }
+	n.config.AllowSource = func(_ netip.AddrPort, sender netip.Addr) bool { return sender == host(2) }
+	stream.Access.Sender = host(2)
+	must(t, n.Put(s))
+	n.drops(newPhone(t, address(host(1)), local.to), audio(1, 1))
+	passes(t, newPhone(t, netip.AddrPortFrom(host(1), local.addr.Port()), local.to), remote, audio(1, 1))
+	passes(t, remote, local, audio(2, 1))
+}
