@@ -123,7 +123,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	case m.ToTag() != "" && len(tokens) == 2 && tokens[0] != tokens[1]: // the sender's own, and that of the other phone
 		p.setStage(m, inDialog)
 		m.Add(sipmsg.Route, tokens[1])
-		followHub(m, tokens)
+		p.sealer.followHubs(scope, m, tokens)
 		if m.Method() == "NOTIFY" { // which may form the dialog (RFC 6665 §4.3)
 			m.Set(sipmsg.RecordRoute, p.recordRoute(scope, p.tokenOf(m, f), secure))
 		}
@@ -160,7 +160,7 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 	if hub, ok := p.detour(m, t); ok {
 		return hub, true
 	}
-	hub := passedHub(m)
+	hubs := passedHubs(m)
 	// A phone that challenges its caller must not get an answer that the ring would take.
 	for _, h := range []sipmsg.Header{sipmsg.Route, sipmsg.Authorization, sipmsg.ProxyAuthorization} {
 		m.Remove(h)
@@ -169,7 +169,7 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 		m.Remove(sipmsg.RecordRoute) // the dialog has its route set
 	} else {
 		t.PN = p.self
-		m.Push(sipmsg.RecordRoute, withHub(p.recordRoute(scopeOf(m), t, m.Secure()), hub))
+		m.Push(sipmsg.RecordRoute, p.sealer.withHubs(scopeOf(m), p.recordRoute(scopeOf(m), t, m.Secure()), hubs))
 	}
 	return transaction.Peer{Flow: flow}, true
 }

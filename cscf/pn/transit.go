@@ -1,78 +1,93 @@
 package pn
 
 import (
-	"cmp"
-	"maps"
+	"crypto/hmac"
+	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
-	"bellwether/ha/chord/overlay"
 )
 
 // If the PNs of caller and callee cannot send each other media, a hub relays it: a PN that takes
 // packets from both, and may be one of the two. The callee's PN sends the INVITE to the hub and gets it
 // back, and names the hub in its Record-Route. Later requests go there from their sender's PN.
+//
+// A hub that only connects outwards has to send first, to relays that learn its router's ports. So
+// it makes hubs of the other two PNs as well.
 
 const (
-	// transitHeader has a step of a request's way through the hub, and that PN.
+	// transitHeader has a hubPath.
 	transitHeader = "Bellwether-Transit"
-	toHub, atHub  = "to", "at"
-	pastHub       = "past"
-
+	// hubParameter has a MAC and the hubs, the caller's side first.
 	hubParameter = ";hub="
+	hubSeparator = "+"
+
+	// linkTimeout is how long a call waits for a link. A forwarded one takes 4 s over a satellite.
+	linkTimeout = 6 * time.Second
 )
 
-func transitOf(m *sipmsg.Message) (step string, hub chord.Peer) {
-	for value := range m.Named(transitHeader) {
-		step, name, _ := strings.Cut(value, " ")
-		return step, chord.Peer(name)
-	}
-	return "", ""
+// The steps of a hubPath.
+const (
+	awaitsLink   = "link" // at the callee's PN, which has none to the caller's
+	toHub, atHub = "to", "at"
+	pastHubs     = "past"
+)
+
+// hubPath is a request's way through its hubs.
+type hubPath struct {
+	step   string
+	passed int // of hubs
+	hubs   []chord.Peer
 }
 
-func setTransit(m *sipmsg.Message, step string, hub chord.Peer) {
-	m.RemoveNamed(transitHeader)
-	m.AddNamed(transitHeader, step+" "+string(hub))
-}
-
-// hubFor returns the hub for a call from another PN, or "" if it needs none.
-func (p *PN) hubFor(caller chord.Peer) chord.Peer {
-	switch r, _ := p.ring.Route(caller); {
-	case r.Via != "":
-		supers, _, _ := p.ring.Members()
-		return cmp.Or(bestHub(p.ring.Between(caller), supers), r.Via)
-	case translated(caller, r.Remote):
-		return p.self
-	case translated(p.self, r.Seen):
-		return caller
-	}
-	return ""
-}
-
-// bestHub returns the nearest of the PNs that most surely take packets from both sides, or "". The
-// one that forwards their link may itself only connect outwards, which no super node does.
-func bestHub(routes map[chord.Peer]overlay.Route, supers []chord.Peer) chord.Peer {
-	if len(routes) == 0 {
-		return ""
-	}
-	doubt := func(pn chord.Peer) int {
-		switch {
-		case translated(pn, routes[pn].Remote):
-			return 2
-		case slices.Contains(supers, pn):
-			return 0
+func splitHubs(list string) (hubs []chord.Peer) {
+	for name := range strings.SplitSeq(list, hubSeparator) {
+		if name != "" {
+			hubs = append(hubs, chord.Peer(name))
 		}
-		return 1
 	}
-	return slices.MinFunc(slices.Collect(maps.Keys(routes)), func(a, b chord.Peer) int {
-		return cmp.Or(cmp.Compare(doubt(a), doubt(b)), cmp.Compare(routes[a].RTT, routes[b].RTT))
-	})
+	return hubs
+}
+
+func joinHubs(hubs []chord.Peer) string {
+	names := make([]string, len(hubs))
+	for i, hub := range hubs {
+		names[i] = string(hub)
+	}
+	return strings.Join(names, hubSeparator)
+}
+
+func hubPathOf(m *sipmsg.Message) hubPath {
+	for value := range m.Named(transitHeader) {
+		step, rest, _ := strings.Cut(value, " ")
+		number, list, _ := strings.Cut(rest, " ")
+		passed, err := strconv.ParseUint(number, 10, 8)
+		if h := (hubPath{step, int(passed), splitHubs(list)}); err == nil && (h.passed < len(h.hubs) || step != toHub && step != atHub) {
+			return h
+		}
+	}
+	return hubPath{}
+}
+
+func (h hubPath) set(m *sipmsg.Message) {
+	m.RemoveNamed(transitHeader)
+	m.AddNamed(transitHeader, strings.TrimSpace(fmt.Sprint(h.step, " ", h.passed, " ", joinHubs(h.hubs))))
+}
+
+// next returns the path behind the present hub.
+func (h hubPath) next() hubPath {
+	if h.step, h.passed = toHub, h.passed+1; h.passed == len(h.hubs) {
+		h.step = pastHubs
+	}
+	return h
 }
 
 // callerOf returns the PN at which an initial request has entered the ring.
@@ -81,88 +96,174 @@ func (p *PN) callerOf(m *sipmsg.Message) chord.Peer {
 	return t.PN
 }
 
-// detour makes an initial INVITE for a flow of this PN go to a hub first, if it needs one.
+// detour makes an initial INVITE for a flow of this PN go to a hub first, if it needs one. If only a
+// new link can tell, it goes to this PN, where it waits without holding up the other targets.
 func (p *PN) detour(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
-	if step, _ := transitOf(m); step != "" || !isInitial(m) {
+	if !isInitial(m) || hubPathOf(m).step != "" {
 		return transaction.Peer{}, false
 	}
-	hub := p.hubFor(p.callerOf(m))
-	if hub == "" {
+	caller, to := p.callerOf(m), p.self
+	if r, linked := p.ring.Route(caller); !linked && caller != p.self && caller != "" {
+		hubPath{step: awaitsLink}.set(m)
+	} else if to = p.hubFor(caller, r); to != "" {
+		t.PN = p.self
+		hubPath{atHub, 0, []chord.Peer{to}}.set(m)
+	} else {
 		return transaction.Peer{}, false
 	}
-	t.PN = p.self
-	m.Set(sipmsg.Route, p.entry(scopeOf(m), t, false))
-	setTransit(m, atHub, hub)
-	return p.peerOf(hub), true
+	p.spiral(m, t)
+	return p.peerOf(to), true
 }
 
-// passedHub takes from an INVITE the hub that it has passed, or "".
-func passedHub(m *sipmsg.Message) chord.Peer {
-	step, hub := transitOf(m)
-	if m.RemoveNamed(transitHeader); step != pastHub {
-		return ""
+// spiral routes an INVITE to a flow, with the count of hops as in setStage.
+func (p *PN) spiral(m *sipmsg.Message, t flowToken) {
+	hops, _ := m.MaxForwards()
+	m.Set(sipmsg.Route, strings.TrimSuffix(p.entry(scopeOf(m), t, false), ">")+";hops="+strconv.Itoa(hops)+">")
+}
+
+// passedHubs takes from a request the hubs that it has passed. Only those of an initial INVITE count.
+func passedHubs(m *sipmsg.Message) []chord.Peer {
+	h := hubPathOf(m)
+	if m.RemoveNamed(transitHeader); h.step != pastHubs || !isInitial(m) {
+		return nil
 	}
-	return hub
+	return h.hubs
 }
 
-// withHub adds a hub, if there is one, to an entry of Record-Route.
-func withHub(entry string, hub chord.Peer) string {
-	if hub == "" {
+// hubsMAC keeps a phone from naming an address that its PN would then connect to.
+func (s *sealer) hubsMAC(scope, list string) string {
+	mac := s.mac(scope, []byte(hubParameter+list))
+	return tokenEncoding.EncodeToString(mac[:])
+}
+
+// withHubs adds the hubs, if there are any, to an entry of Record-Route.
+func (s *sealer) withHubs(scope, entry string, hubs []chord.Peer) string {
+	if len(hubs) == 0 {
 		return entry
 	}
-	return strings.TrimSuffix(entry, ">") + hubParameter + string(hub) + ">"
+	list := joinHubs(hubs)
+	return strings.TrimSuffix(entry, ">") + hubParameter + s.hubsMAC(scope, list) + hubSeparator + list + ">"
 }
 
-// followHub sends a request of a dialog to the hub in its route set.
-func followHub(m *sipmsg.Message, entries []string) {
-	for _, entry := range entries {
+// followHubs sends a request of a dialog to the hubs in its route set, which begins with the sender's entry.
+func (s *sealer) followHubs(scope string, m *sipmsg.Message, entries []string) {
+	for i, entry := range entries {
 		a, _ := sipmsg.ParseNameAddr(entry)
-		_, name, _ := strings.Cut(a.URI, hubParameter)
-		if name, _, _ = strings.Cut(name, ";"); name != "" {
-			setTransit(m, toHub, chord.Peer(name))
+		_, value, _ := strings.Cut(a.URI, hubParameter)
+		value, _, _ = strings.Cut(strings.ToLower(value), ";")
+		if mac, list, ok := strings.Cut(value, hubSeparator); ok && hmac.Equal([]byte(mac), []byte(s.hubsMAC(scope, list))) {
+			hubs := splitHubs(list)
+			if i == 0 { // the callee sends
+				slices.Reverse(hubs)
+			}
+			hubPath{toHub, 0, hubs}.set(m)
 		}
 	}
 }
 
-// transit takes a request to its hub, or through the ALG there. It reports false if the request is to be routed on.
+// transit takes a request to its next hub, or through the ALG there. It reports false if the request is to be routed on.
 func (p *PN) transit(j *job, m *sipmsg.Message) bool {
-	switch step, hub := transitOf(m); step {
-	case toHub:
-		if _, up := p.ring.Route(hub); !up && hub != p.self { // it is down, or the phone has made it up
-			m.RemoveNamed(transitHeader)
-			return false
+	switch h := hubPathOf(m); {
+	case h.step == awaitsLink:
+		if caller := p.callerOf(m); !p.ring.Connect(caller) {
+			return p.awaitLink(j, m, caller)
 		}
-		next := m.Clone()
-		setTransit(next, atHub, hub)
-		p.forward(j, m, [][]transaction.Target{{{Message: next, To: p.peerOf(hub)}}})
-		return true
-	case atHub:
-		status := p.passAtHub(j, m)
-		p.refuseMedia(j, status)
-		return status != 0
+		m.RemoveNamed(transitHeader)
+	case h.step == toHub:
+		return p.sendToHub(j, m, h)
+	case h.step == atHub && isInitial(m):
+		return p.inviteAtHub(j, m, h)
+	case h.step == atHub:
+		return p.leaveHub(j, m, h, p.passAtHub(j, m))
 	}
 	return false
 }
 
-func (p *PN) passAtHub(j *job, m *sipmsg.Message) (refusal int) {
-	m.RemoveNamed(transitHeader)
-	if callee, ok := p.flowOf(m); ok && isInitial(m) && j.r != nil {
-		caller := p.callerOf(m)
-		source, nat := p.sourceOf(caller)
-		if !nat {
-			p.lan.note(source, p.cfg.Public)
-		}
-		e := alg.Edge{
-			ID: edgeID(callee.PN, callee.Remote, callee.Conn), Transit: true, Policy: state.RelayAlways,
-			Flow: sipmsg.Flow{Remote: netip.AddrPortFrom(source, 0)}, User: string(caller), NAT: nat, Emergency: isEmergency(m),
-		}
-		if source, nat := p.sourceOf(callee.PN); nat {
-			e.CoreNAT = source
-		}
-		setTransit(m, pastHub, p.self)
-		j.media.transit = &crossing{e, alg.FromAccess}
-		return p.invite(j, m, *j.media.transit)
+// awaitLink routes an INVITE again in a moment, until linkTimeout. Its result is that of transit, as in the following.
+func (p *PN) awaitLink(j *job, m *sipmsg.Message, to chord.Peer) bool {
+	if time.Since(j.start) >= linkTimeout {
+		return p.withoutMediaPath(j, m, to)
 	}
+	p.after(retryDelay, func() { p.route(j, m) })
+	return true
+}
+
+// withoutMediaPath refuses an INVITE with 480, which leads to a mailbox. An emergency call is tried anyway.
+func (p *PN) withoutMediaPath(j *job, m *sipmsg.Message, to chord.Peer) bool {
+	const remedy = "let them reach each other, or run a PN that both reach"
+	refused := j.r != nil && !isEmergency(m)
+	p.cfg.Log.Warn("a call has no media path between this PN and a peer; "+remedy, "peer", to, "call", clip(m.CallID()), "refused", refused)
+	if !refused {
+		h := hubPathOf(m)
+		hubPath{step: pastHubs, hubs: h.hubs[:min(h.passed, len(h.hubs))]}.set(m)
+		return false
+	}
+	j.r.Reply(480, "No Media Path", func(resp *sipmsg.Message) {
+		resp.Add(sipmsg.Warning, "399 "+p.cfg.Home.Domain+" "+sipmsg.Quote(fmt.Sprintf("no media path between the PNs %s and %s; %s", p.self, to, remedy)))
+		p.account(j, resp)
+	})
+	return true
+}
+
+func (p *PN) sendToHub(j *job, m *sipmsg.Message, h hubPath) bool {
+	hub := h.hubs[h.passed]
+	if _, linked := p.ring.Route(hub); !linked && p.ring.IsDown(hub) {
+		if isInitial(m) {
+			return p.withoutMediaPath(j, m, hub)
+		}
+		return p.leaveHub(j, m, h, 0) // a BYE must still arrive
+	}
+	next := m.Clone()
+	if callee, ok := p.flowOf(m); ok && isInitial(m) {
+		p.spiral(next, callee)
+	}
+	hubPath{atHub, h.passed, h.hubs}.set(next)
+	p.forward(j, m, [][]transaction.Target{{{Message: next, To: p.peerOf(hub)}}})
+	return true
+}
+
+func (p *PN) leaveHub(j *job, m *sipmsg.Message, h hubPath, refusal int) bool {
+	p.refuseMedia(j, refusal)
+	h.next().set(m)
+	return refusal != 0 || p.transit(j, m)
+}
+
+// inviteAtHub begins a session between the PNs before and after this one.
+func (p *PN) inviteAtHub(j *job, m *sipmsg.Message, h hubPath) bool {
+	callee, ok := p.flowOf(m)
+	caller := p.callerOf(m)
+	if !ok || caller == "" || j.r == nil {
+		return false
+	}
+	all := slices.Concat([]chord.Peer{caller}, h.hubs, []chord.Peer{callee.PN})
+	before, after := all[h.passed], all[h.passed+2]
+	for _, pn := range []chord.Peer{before, after} {
+		if pn != p.self && (!p.ring.Connect(pn) || !p.ring.Direct(pn)) {
+			return p.awaitLink(j, m, pn)
+		}
+	}
+	between := before != p.self && after != p.self
+	if between && len(h.hubs) == 1 && (p.masqueradedFor(before) || p.masqueradedFor(after)) {
+		hubPath{toHub, 0, all}.set(m)
+		return p.transit(j, m)
+	}
+	source, nat := p.sourceOf(before)
+	if !nat {
+		p.lan.note(source, p.cfg.Public)
+	}
+	e := alg.Edge{
+		ID: edgeID(callee.PN, callee.Remote, callee.Conn), Transit: true, Policy: state.RelayAlways, KeepAlive: between && len(h.hubs) > 1,
+		Flow: sipmsg.Flow{Remote: netip.AddrPortFrom(source, 0)}, User: string(caller), NAT: nat, Emergency: isEmergency(m),
+	}
+	if source, nat := p.sourceOf(after); nat {
+		e.CoreNAT = source
+	}
+	j.media.transit = &crossing{e, alg.FromAccess}
+	return p.leaveHub(j, m, h, p.invite(j, m, *j.media.transit))
+}
+
+// passAtHub passes a request of a dialog.
+func (p *PN) passAtHub(j *job, m *sipmsg.Message) (refusal int) {
 	for _, from := range []alg.Direction{alg.FromAccess, alg.FromCore} {
 		if id := p.alg.EdgeOf(m, from, true); id != 0 && m.ToTag() != "" {
 			j.media.transit = &crossing{alg.Edge{ID: id, Transit: true}, from}
@@ -170,37 +271,4 @@ func (p *PN) passAtHub(j *job, m *sipmsg.Message) (refusal int) {
 		}
 	}
 	return 0
-}
-
-// hostOf returns the address in a PN's name.
-func hostOf(pn chord.Peer) netip.Addr {
-	at, _ := netip.ParseAddrPort(string(pn))
-	return at.Addr()
-}
-
-// translated reports whether a PN's link comes from a NAT that its name does not declare. Links
-// within one machine pass none.
-func translated(pn chord.Peer, source netip.Addr) bool {
-	return source.IsValid() && !source.IsLoopback() && source != hostOf(pn)
-}
-
-// sourceOf returns the address from which a PN's packets come, and whether that is such a NAT's.
-func (p *PN) sourceOf(pn chord.Peer) (source netip.Addr, nat bool) {
-	if pn == p.self {
-		return p.cfg.SIP.Addr(), false
-	}
-	if r, _ := p.ring.Route(pn); translated(pn, r.Remote) {
-		return r.Remote, true
-	}
-	return hostOf(pn), false
-}
-
-// masqueraded reports whether any PN sees this one behind such a NAT.
-func (p *PN) masqueraded() bool {
-	for _, r := range p.ring.Routes() {
-		if translated(p.self, r.Seen) {
-			return true
-		}
-	}
-	return false
 }

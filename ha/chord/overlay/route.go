@@ -44,6 +44,17 @@ func (o *Overlay) route(p chord.Peer) (r Route, linked bool) {
 	return r, false
 }
 
+// Connect reports whether a peer has a link, and else begins to open one. It does not block.
+func (o *Overlay) Connect(p chord.Peer) (linked bool) {
+	o.step(func(now time.Time) {
+		if _, linked = o.route(p); o.sessions[p] == nil && now.Sub(o.warmth.began[p]) > heartbeatTimeout && !o.node.Left() {
+			o.warmth.began[p] = now
+			o.dialIfDue(now, o.session(now, p))
+		}
+	})
+	return linked
+}
+
 // Direct reports whether a peer is up, and reached without another peer in between.
 func (o *Overlay) Direct(p chord.Peer) bool {
 	r, linked := o.Route(p)

@@ -58,6 +58,8 @@ type branch struct {
 	dir      string // of the files of call records, which are real ones
 	stop     func()
 	joined   chan struct{} // closed when Start has returned
+
+	journalSize func() int64 // in bytes
 }
 
 type desk struct {
@@ -146,6 +148,7 @@ func (b *branch) start() {
 			},
 		},
 	}
+	b.journalSize = func() int64 { return store.Stats().LogBytes }
 	queue, err := ha.OpenJournal("/pn/calls", ha.Options{Identity: b.peer(), Log: log}.On(process))
 	b.must(err)
 	if b.dir == "" {
