@@ -30,7 +30,7 @@ func (c *component) named() netip.AddrPort {
 // sourceOf returns the source that a packet counts as having. Within a machine, Linux gives that
 // of a socket without an address the address of its destination.
 func (c *component) sourceOf(from netip.AddrPort) netip.AddrPort {
-	if s := c.side; from.Addr() == s.Local.Addr() && from.Addr() != s.Sender && c.isLocalPeer(from) {
+	if s, a := c.side, from.Addr(); a == s.Local.Addr() && a != c.named().Addr() && a != s.Signalling && c.isLocalPeer(from) {
 		return netip.AddrPortFrom(s.Sender, from.Port())
 	}
 	return from
