@@ -19,6 +19,15 @@ func (s *Site) NewHost(t testing.TB, host int) (netns.Namespace, netip.Addr) {
 	return s.nat.NewHost(t, host), s.nat.Private.Addr(1)
 }
 
+// Machine is NewHost for the PN's own namespace.
+func (s *Site) Machine() (netns.Namespace, netip.Addr) { return s.machine, s.nat.Private.Addr(1) }
+
+// RandomisePorts has the router masquerade each new flow with a random port.
+func (s *Site) RandomisePorts(t testing.TB) {
+	t.Helper()
+	s.nat.Router.Run(t, "nft insert rule ip nat post oifname eth0 masquerade fully-random")
+}
+
 // JoinOutwards adds an ordinary node whose router forwards no port. It is not among the Sites.
 func (r *Ring) JoinOutwards(t testing.TB) *Site {
 	t.Helper()

@@ -31,8 +31,9 @@ import (
 // Site is a PN with its network.
 type Site struct {
 	*localring.PN
-	Public netip.Addr
-	nat    netns.NAT
+	Public  netip.Addr
+	nat     netns.NAT
+	machine netns.Namespace
 }
 
 // Ring is the sites of one domain. They take the hosts 1 to 49 and 101 to 149 of the LAN.
@@ -59,10 +60,10 @@ func Start(t testing.TB, public netns.LAN, domain string, size int) *Ring {
 }
 
 // Join adds a site, which lasts as long as the test of Start.
-func (r *Ring) Join(t testing.TB) *Site {
+func (r *Ring) Join(t testing.TB, flags ...string) *Site {
 	t.Helper()
 	s := r.newSite(t)
-	s.Flags = append(s.Flags, "--public-address", s.Public.String())
+	s.Flags = append(slices.Concat(s.Flags, flags), "--public-address", s.Public.String())
 	s.nat.Map(t, 1, s.Public)
 	if len(r.Sites) == 0 {
 		must(t, s.Found(r.domain))
@@ -78,7 +79,8 @@ func (r *Ring) newSite(t testing.TB) *Site {
 	t.Helper()
 	r.added++
 	s := &Site{Public: r.lan.Addr(r.added), nat: netns.NewNAT(r.t, r.lan, 100+r.added, [3]byte{172, 16, byte(r.added)}, "")}
-	s.PN = &localring.PN{Binary: e2e.Binary(t), Prefix: s.nat.NewHost(r.t, 1).Prefix(), Flags: []string{
+	s.machine = s.nat.NewHost(r.t, 1)
+	s.PN = &localring.PN{Binary: e2e.Binary(t), Prefix: s.machine.Prefix(), Flags: []string{
 		"--address", s.nat.Private.Addr(1).String(), "--tls-certificate", r.Certificate, "--tls-key", r.key,
 	}}
 	s.Dir = e2e.Dir(t)
