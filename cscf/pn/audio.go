@@ -162,7 +162,7 @@ func (a *ringAudio) upgraded() bool {
 	return a.marked
 }
 
-// watchUsage logs when the disk gets short of room for audio, since a PN has no alarms.
+// watchUsage logs when the disk gets short of room for audio.
 func (a *ringAudio) watchUsage() {
 	for nearly, full := false, false; sleep(a.ctx, warnEvery); {
 		u := a.store.Usage()

@@ -57,13 +57,7 @@ func splitHubs(list string) (hubs []chord.Peer) {
 	return hubs
 }
 
-func joinHubs(hubs []chord.Peer) string {
-	names := make([]string, len(hubs))
-	for i, hub := range hubs {
-		names[i] = string(hub)
-	}
-	return strings.Join(names, hubSeparator)
-}
+func joinHubs(hubs []chord.Peer) string { return strings.Join(names(hubs), hubSeparator) }
 
 func hubPathOf(m *sipmsg.Message) hubPath {
 	for value := range m.Named(transitHeader) {
