@@ -61,6 +61,7 @@ func (a *ringAudio) enter() {
 	if _, a.marked = kv.Find(a.Shared(formatKey), filesName); a.marked {
 		a.view.Store(&filestore.View{Active: true, Partial: true, Upgraded: true})
 	}
+	a.reportMark() // the copy may have come just before the PN stopped
 	a.wg.Go(func() { a.store.Run(a.ctx) })
 }
 
@@ -156,10 +157,14 @@ func (a *ringAudio) upgraded() bool {
 	if _, a.marked = kv.Find(records, filesName); !a.marked && whole && (a.founder || time.Since(a.allSince) >= upgradeAfter) {
 		a.marked = a.Put(a.ctx, formatKey, kv.Record{Name: filesName, Value: []byte{1}}) == nil
 	}
+	a.reportMark()
+	return a.marked
+}
+
+func (a *ringAudio) reportMark() {
 	if a.marked && a.cfg.Upgraded != nil {
 		a.cfg.Upgraded()
 	}
-	return a.marked
 }
 
 // watchUsage logs when the disk gets short of room for audio.
