@@ -158,6 +158,7 @@ func (c *change) run(cmd *Command) Result {
 	case cmd.RemoveSubscriber != nil:
 		if r = c.removeSubscriber(cmd.RemoveSubscriber.IMPI); r.Err == nil {
 			c.s.dial.putCaller(Caller{IMPI: cmd.RemoveSubscriber.IMPI})
+			c.s.dial.putMMTel(MMTel{IMPI: cmd.RemoveSubscriber.IMPI})
 		}
 	case cmd.ResyncAKA != nil:
 		r = c.resyncAKA(cmd.ResyncAKA)

@@ -51,8 +51,10 @@ type dialPlan struct {
 	addresses          []TrunkAddresses
 	outgoing, incoming routeTrie // by Route.key, then by priority
 	routeCount         int
-	numbers            tree[*Route] // by Route.numberKeys
-	callers            tree[Caller] // by IMPI
+	numbers            tree[*Route]    // by Route.numberKeys
+	callers            tree[Caller]    // by IMPI
+	mmtel              tree[MMTel]     // by IMPI
+	extensions         tree[Extension] // by number
 }
 
 // DialPlanChange is a command, and a record of a snapshot. Its fields take effect in
@@ -65,6 +67,8 @@ type DialPlanChange struct {
 	PutRoutes    []Route         `cbor:"r,omitempty"` // replaces a route with the same ID
 	RemoveTrunk  string          `cbor:"d,omitempty"` // refused while a route names the trunk
 	PutCaller    *Caller         `cbor:"c,omitempty"` // with only an IMPI: removes the record
+	PutMMTel     *MMTel          `cbor:"m,omitempty"` // likewise
+	PutExtension *Extension      `cbor:"e,omitempty"` // removes an Empty one
 }
 
 // Caller is what a subscriber may call, and shows to the callee.
@@ -80,6 +84,9 @@ type Caller struct {
 func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
 
 func (d *DialPlanChange) since() int {
+	if t := d.PutTrunk; d.PutMMTel != nil || d.PutExtension != nil || t != nil && (t.CallerIDHeader != "" || t.CalledHeader != "" || t.AllowRefer) {
+		return MMTelVersion
+	}
 	if c := d.PutCaller; c != nil && (c.MaxCalls != 0 || c.MaxMinutes != 0) {
 		return CallLimitsVersion
 	}
@@ -120,6 +127,12 @@ func (d *DialPlanChange) validate() error {
 		errs = append(errs, checkText("IMPI", c.IMPI, maxName), checkClass(c.Class), checkE164(c.Number),
 			checkRange("the limit of calls", c.MaxCalls, Unlimited, maxCallLimit),
 			checkRange("the limit of minutes", c.MaxMinutes, Unlimited, maxCallLimit))
+	}
+	if d.PutMMTel != nil {
+		errs = append(errs, d.PutMMTel.Validate())
+	}
+	if d.PutExtension != nil {
+		errs = append(errs, d.PutExtension.Validate())
 	}
 	return firstError(errs...)
 }
@@ -169,6 +182,11 @@ func (c *change) changeDialPlan(d *DialPlanChange) Result {
 			return refused(NotFound, "subscriber %s is unknown", p.IMPI)
 		}
 	}
+	if p := d.PutMMTel; p != nil && !p.Empty() {
+		if _, ok := c.subscribers.get(p.IMPI); !ok {
+			return refused(NotFound, "subscriber %s is unknown", p.IMPI)
+		}
+	}
 	if err := c.s.dial.apply(d); err != nil {
 		return Result{Err: err}
 	}
@@ -190,8 +208,14 @@ func (p *dialPlan) apply(d *DialPlanChange) (err *Error) {
 	if err == nil && d.RemoveTrunk != "" {
 		err = next.removeTrunk(d.RemoveTrunk)
 	}
+	if err == nil && d.PutExtension != nil {
+		err = next.putExtension(*d.PutExtension)
+	}
 	if err != nil {
 		return err
+	}
+	if d.PutMMTel != nil {
+		next.putMMTel(*d.PutMMTel)
 	}
 	if d.PutCaller != nil {
 		next.putCaller(*d.PutCaller)
@@ -230,6 +254,12 @@ func (p *dialPlan) changes(yield func(*DialPlanChange) bool) {
 	}
 	for c := range p.callers.values() {
 		ok = ok && yield(&DialPlanChange{PutCaller: &c})
+	}
+	for u := range p.mmtel.values() {
+		ok = ok && yield(&DialPlanChange{PutMMTel: &u})
+	}
+	for e := range p.extensions.values() {
+		ok = ok && yield(&DialPlanChange{PutExtension: &e})
 	}
 }
 

@@ -68,6 +68,10 @@ type Trunk struct {
 	// ClientCert and ClientKey, in PEM, are presented to a TLS server that asks for a certificate.
 	ClientCert string `cbor:"cc,omitempty"`
 	ClientKey  string `cbor:"ck,omitempty" json:"-"`
+
+	CallerIDHeader string `cbor:"ih,omitempty"` // that carries the caller id to the trunk; "": P-Asserted-Identity
+	CalledHeader   string `cbor:"dh,omitempty"` // that has the called number; "": the Request-URI, or the usual ones
+	AllowRefer     bool   `cbor:"rf,omitempty"` // the trunk may transfer calls
 }
 
 // String omits the password.
@@ -123,6 +127,11 @@ func (t Trunk) Validate() error {
 	for _, text := range []string{t.Server, t.Proxy, t.User, t.AuthUser} {
 		if len(text) > maxName || !utf8.ValidString(text) || !printable(text) || strings.ContainsAny(text, ` <>"\`) {
 			return invalid("%.60q is too long for a server or user, or has a space, quote or bracket", text)
+		}
+	}
+	for _, header := range []string{t.CallerIDHeader, t.CalledHeader} {
+		if header != "" && !isDialable(header) {
+			return invalid("%.60q is not the name of a header, such as P-Preferred-Identity", header)
 		}
 	}
 	return firstError(

@@ -10,8 +10,10 @@ import (
 
 // The user parts of a Request-URI that select a service of the media server.
 const (
-	VoicemailUser = "voicemail"
-	AttendantUser = "attendant"
+	VoicemailUser    = "voicemail"
+	AttendantUser    = "attendant"
+	AnnouncementUser = "annc"  // RFC 4240 §3
+	ConferencePrefix = "conf=" // and the number of a room (RFC 4240 §5)
 )
 
 // IsMedia reports whether a URI of the home domain names a service of the media server.
@@ -38,6 +40,33 @@ func DepositURI(host, aor string, cause int) string {
 // AttendantURI returns the Request-URI of the attendant of aor.
 func AttendantURI(host, aor string) string {
 	return "sip:" + AttendantUser + "@" + host + ";target=" + escape(aor)
+}
+
+// RoomURI returns the Request-URI of a conference room.
+func RoomURI(host, number string) string { return "sip:" + ConferencePrefix + number + "@" + host }
+
+// Announcement names what the media server says before it hangs up.
+type Announcement string
+
+// The announcements that confirm a feature code.
+const (
+	ForwardingOn    Announcement = "forwarding-on"
+	ForwardingOff   Announcement = "forwarding-off"
+	DoNotDisturbOn  Announcement = "dnd-on"
+	DoNotDisturbOff Announcement = "dnd-off"
+	Activated       Announcement = "activated"
+	Deactivated     Announcement = "deactivated"
+	InvalidNumber   Announcement = "invalid-number"
+	Unavailable     Announcement = "unavailable"
+)
+
+// AnnouncementURI returns the Request-URI that says an announcement, and then the digits, if any.
+func AnnouncementURI(host string, a Announcement, digits string) string {
+	uri := "sip:" + AnnouncementUser + "@" + host + ";play=" + string(a)
+	if digits != "" {
+		uri += ";digits=" + escape(digits)
+	}
+	return uri
 }
 
 func escape(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+", "%20") }

@@ -1,0 +1,119 @@
+package state
+
+import (
+	"iter"
+	"reflect"
+	"strings"
+)
+
+// MMTelVersion is the first Version that has MMTel and Extension.
+const MMTelVersion = 4
+
+// The limits and defaults of MMTel and Extension.
+const (
+	MaxBlocked         = 200
+	MaxRingSeconds     = 170 // below Timer C (RFC 3261 §16.6)
+	DefaultRingSeconds = 20
+
+	maxTarget = 128
+)
+
+// Target is where a call goes on: what a phone would dial, such as 22, alice or +4930123456, or
+// MailboxPrefix and a user. "" is none.
+type Target string
+
+// MailboxPrefix begins a Target that is a user's mailbox.
+const MailboxPrefix = "mailbox:"
+
+// Mailbox returns the user of a target that is a mailbox.
+func (t Target) Mailbox() (user string, ok bool) { return strings.CutPrefix(string(t), MailboxPrefix) }
+
+// Validate checks the form of a target, and not whether it exists.
+func (t Target) Validate() error {
+	if user, _ := t.Mailbox(); t != "" && !isDialable(user) {
+		return invalid("%.60q is not a target such as 22, alice, +4930123456 or %s22", string(t), MailboxPrefix)
+	}
+	return nil
+}
+
+// isDialable reports whether a text is a user part that needs no escaping (RFC 3261 §25.1).
+func isDialable(user string) bool {
+	return user != "" && len(user) <= maxTarget && !strings.ContainsFunc(user, func(r rune) bool {
+		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && !strings.ContainsRune("0123456789+*-_.", r)
+	})
+}
+
+// MMTel is a subscriber's supplementary services (TS 24.173). Its slices must not be changed.
+type MMTel struct {
+	IMPI string `cbor:"i"`
+
+	// Communication diversion (TS 24.604).
+	ForwardAlways      Target `cbor:"u,omitempty"`
+	ForwardBusy        Target `cbor:"b,omitempty"`
+	ForwardNoAnswer    Target `cbor:"n,omitempty"`
+	ForwardUnreachable Target `cbor:"r,omitempty"`
+	RingSeconds        int    `cbor:"s,omitempty"` // until ForwardNoAnswer; 0: the mailbox's, or DefaultRingSeconds
+
+	AlsoRing     Target `cbor:"m,omitempty"` // together with the user's phones
+	DoNotDisturb bool   `cbor:"d,omitempty"` // calls are treated as busy
+	Withhold     bool   `cbor:"w,omitempty"` // the user's number from outside parties (TS 24.607)
+
+	// Incoming communication barring (TS 24.611).
+	Blocked        []string `cbor:"x,omitempty"` // callers: +E.164 or a user; a final * makes it a prefix
+	BlockAnonymous bool     `cbor:"a,omitempty"`
+}
+
+// Empty reports whether no service is set.
+func (u MMTel) Empty() bool {
+	blocked := u.Blocked
+	u.IMPI, u.Blocked = "", nil
+	return len(blocked) == 0 && reflect.ValueOf(u).IsZero()
+}
+
+// Put returns the command that stores the services, or removes Empty ones.
+func (u MMTel) Put() Command { return Command{DialPlan: &DialPlanChange{PutMMTel: &u}} }
+
+// Validate checks the services by themselves.
+func (u MMTel) Validate() error {
+	for _, caller := range u.Blocked {
+		if !isDialable(caller) {
+			return invalid("%.60q is not a caller such as +4930123456, +49900* or 22", caller)
+		}
+	}
+	if _, mailbox := u.AlsoRing.Mailbox(); mailbox {
+		return invalid("a mailbox cannot ring together with the phones")
+	}
+	return firstError(checkText("IMPI", u.IMPI, maxName),
+		u.ForwardAlways.Validate(), u.ForwardBusy.Validate(), u.ForwardNoAnswer.Validate(), u.ForwardUnreachable.Validate(), u.AlsoRing.Validate(),
+		checkRange("the ring time in seconds", u.RingSeconds, 0, MaxRingSeconds),
+		checkRange("the number of blocked callers", len(u.Blocked), 0, MaxBlocked))
+}
+
+// MMTel returns a subscriber's services; false if they are Empty.
+func (s *State) MMTel(impi string) (MMTel, bool) {
+	u, ok := s.dial.mmtel.get(impi)
+	u.IMPI = impi
+	return u, ok
+}
+
+// MMTelOf is MMTel for the subscriber of a canonical identity. Empty services may lack the IMPI.
+func (s *State) MMTelOf(identity string) (MMTel, bool) {
+	if s.dial.mmtel.n == 0 {
+		return MMTel{}, false
+	}
+	impi, _ := s.PrivateIdentity(identity)
+	return s.MMTel(impi)
+}
+
+// AllMMTel goes through the subscribers that have services.
+func (s *State) AllMMTel() iter.Seq[MMTel] { return s.dial.mmtel.values() }
+
+func (p *dialPlan) putMMTel(u MMTel) {
+	users := open(p.mmtel)
+	if u.Empty() {
+		users.remove(u.IMPI)
+	} else {
+		users.put(u.IMPI, u)
+	}
+	p.mmtel = users.fixed()
+}
