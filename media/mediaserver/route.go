@@ -39,6 +39,8 @@ func (s *Server) route(asked ivr.Service) (func(ivr.Call), int) {
 	switch {
 	case u.User == service.AttendantUser:
 		return s.attend(targetOf(u), caller)
+	case u.User == service.AnnouncementUser:
+		return announce(u)
 	case u.User != service.VoicemailUser:
 		return nil, 404
 	case u.Params.Has("target"):

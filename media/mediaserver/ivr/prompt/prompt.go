@@ -95,6 +95,25 @@ var (
 	NoMailbox      = define("Sorry, there is no such mailbox.")
 )
 
+// The prompts that confirm a feature code.
+var (
+	ForwardingOn    = define("Call forwarding is on.")
+	ForwardingOff   = define("Call forwarding is off.")
+	DoNotDisturbOn  = define("Do not disturb is on.")
+	DoNotDisturbOff = define("Do not disturb is off.")
+	Activated       = define("Activated.")
+	Deactivated     = define("Deactivated.")
+	InvalidNumber   = define("Sorry, that is not a valid number.")
+)
+
+// The prompts of a conference room.
+var (
+	ConferencePIN      = define("Please enter the conference pin, then press the pound key.")
+	ConferenceWrongPIN = define("That pin is not valid for this conference.")
+	ConferenceAlone    = define("You are the only person in this conference.")
+	ConferenceFull     = define("Sorry, this conference is full.")
+)
+
 var (
 	units = words("zero one two three four five six seven eight nine ten eleven twelve thirteen fourteen fifteen " +
 		"sixteen seventeen eighteen nineteen")
