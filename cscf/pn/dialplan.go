@@ -115,6 +115,10 @@ func (p *PN) refreshPlan(keys ...string) {
 			err = p.applyRoutes(before, changed)
 		case strings.HasPrefix(key, callersPrefix):
 			err = p.applyCallers(changed)
+		case strings.HasPrefix(key, mmtelPrefix):
+			err = p.applyMMTel(changed)
+		case strings.HasPrefix(key, extensionsPrefix):
+			err = p.applyExtensions(changed)
 		case strings.HasPrefix(key, directoryPrefix):
 			err = p.applyDirectory(changed)
 		}
@@ -270,9 +274,9 @@ func (p *PN) storePlan(ctx context.Context, changes changeSet) error {
 	return err
 }
 
-// ChangeDialPlan stores what some commands change of trunks, routes, callers and the settings
-// of the dial plan; new routes before removals. sites has the trunks that they put. After an
-// error a part may be stored.
+// ChangeDialPlan stores what some commands change of trunks, routes, callers, users' services,
+// extensions and the settings of the dial plan; new routes before removals. sites has the trunks
+// that they put. After an error a part may be stored.
 func (p *PN) ChangeDialPlan(ctx context.Context, cmds []state.Command, sites dialplan.Sites) error {
 	leftovers, puts, removals, trunkRemovals := changeSet{}, changeSet{}, changeSet{}, changeSet{}
 	for _, cmd := range cmds {
@@ -300,6 +304,7 @@ func (p *PN) ChangeDialPlan(ctx context.Context, cmds []state.Command, sites dia
 		if removals.remove(d.RemoveRoutes); d.RemoveTrunk != "" {
 			trunkRemovals.add(trunkPrefix+d.RemoveTrunk, trunkName, nil)
 		}
+		puts.addServices(d)
 		if c := d.PutCaller; c != nil && *c == (state.Caller{IMPI: c.IMPI}) {
 			puts.add(shardOf(callersPrefix, c.IMPI, userShards), c.IMPI, nil)
 		} else if c != nil {

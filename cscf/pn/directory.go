@@ -97,6 +97,9 @@ func (p *PN) applyDirectory(changed map[string][]byte) error {
 		if caller := p.plan.applied[shardOf(callersPrefix, impi, userShards)][impi]; caller != nil && l.Subscriber {
 			cmds = append(cmds, putCaller(impi, caller))
 		}
+		if services := p.plan.applied[mmtelKey(impi)][impi]; services != nil && l.Subscriber {
+			cmds = append(cmds, putMMTel(impi, services))
+		}
 	}
 	return p.applyCommands(cmds...)
 }
@@ -193,6 +196,9 @@ func (p *PN) directoryChanges(changed map[string]bool, audit bool) changeSet {
 		p.list(changes, aor, want)
 		if impi := aor[len("sip:"):]; (removed || !want.Subscriber) && p.state().Caller(impi) != (state.Caller{IMPI: impi}) {
 			changes.add(shardOf(callersPrefix, impi, userShards), impi, nil)
+		}
+		if u, ok := p.state().MMTel(aor[len("sip:"):]); ok && (removed || !want.Subscriber) {
+			changes.add(mmtelKey(u.IMPI), u.IMPI, nil)
 		}
 	}
 	return changes
