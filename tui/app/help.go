@@ -44,12 +44,27 @@ func newHelp(m *Model) help {
 		add(k)
 	}
 	h.entries = append(h.entries, entry{}, entry{name: "EVERYWHERE"})
+	free := func(key string) bool { // the screen's own comes first
+		return !slices.ContainsFunc(keys, func(k view.Key) bool { return slices.Contains(k.On, key) })
+	}
 	for _, g := range m.global() {
-		if !slices.ContainsFunc(keys, func(k view.Key) bool { return slices.Contains(k.On, g.On[0]) }) { // the screen's own comes first
+		if free(g.On[0]) && !slices.ContainsFunc(m.tabs, func(t tab) bool { return t.key == g.On[0] }) {
 			add(g.Key)
 		}
 	}
 	add(view.Key{On: []string{"ctrl+c"}, Help: "quit at once"})
+	for s, name := range sectionNames {
+		heading := []entry{{}, {name: strings.ToUpper(name)}}
+		if m.c.NoCluster && section(s) == clusterSection {
+			heading[1].name = "RING"
+		}
+		for _, t := range m.tabs {
+			if t.section() == section(s) && free(t.key) {
+				h.entries, heading = append(h.entries, heading...), nil
+				add(view.Key{On: []string{t.key}, Help: t.name()})
+			}
+		}
+	}
 	if l, ok := top.screen.(view.Legend); ok {
 		h.legend = l.Legend()
 		h.entries = append(h.entries, entry{}, entry{name: "LEGEND"})

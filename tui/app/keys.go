@@ -138,6 +138,8 @@ func (m *Model) click(at tea.Mouse) tea.Cmd {
 		for _, p := range m.places() {
 			if at.X -= draw.Width(p.text); at.X < 0 && p.tab >= 0 {
 				return m.turn(p.tab)
+			} else if at.X < 0 {
+				break
 			}
 		}
 		return nil

@@ -87,7 +87,8 @@ func TestAClickOpensThePageThatIsUnderIt(t *testing.T) {
 		w.tell(size)
 		for _, i := range w.m.listed() {
 			tab, line := w.m.tabs[i], strings.Split(w.text(), "\n")[1]
-			w.tell(tea.MouseClickMsg{X: strings.Index(line, tab.key), Y: 1, Button: tea.MouseLeft})
+			before, _, _ := strings.Cut(" "+line, " "+tab.key)
+			w.tell(tea.MouseClickMsg{X: len([]rune(before)), Y: 1, Button: tea.MouseLeft})
 			if got := w.m.top().screen.Title(); got != tab.name() {
 				t.Errorf("%d columns: a click on %s opens %s", size.Width, tab.key, got)
 			}

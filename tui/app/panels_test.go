@@ -23,13 +23,6 @@ func (w *window) find(text string) (x, y int) {
 	return 0, 0
 }
 
-func TestEveryTabHasItsNameAt80Columns(t *testing.T) {
-	w := sit(t, "")
-	w.hides("Router web", "Router ring")
-	w.m.c.Status.Workers = append(w.m.c.Status.Workers, api.Worker{Kind: "webcall"}, api.Worker{Kind: "pn"})
-	w.shows("1Home 2Workers 3Nodes 4Users 5Calls 6Subs 7Alarms 8Events 9Set 0Router web ring")
-}
-
 func TestTheDetailFollowsTheSelection(t *testing.T) {
 	w := sit(t, "")
 	w.press("3")

@@ -31,7 +31,7 @@ func TestWhatTheOperatorSeesWhenTheNodeGoes(t *testing.T) {
 		s.shows(100*time.Millisecond, "NO CONNECTION: no node is running here")
 
 		s.Send(newsMsg{Status: crowd(3, "x"), At: time.Now(), Access: api.Access{Role: api.Operator}})
-		s.shows(200*time.Millisecond, "Home", "x0", "x2", "next node")
+		s.shows(200*time.Millisecond, "Overview", "x0", "x2", "next node")
 		s.shows(6*time.Second, "LOST 5s ago", "x0", "x2")
 		s.Send(tea.KeyPressMsg{Code: '2', Text: "2"})
 		s.Send(tea.KeyPressMsg{Code: 'F', Text: "F"})

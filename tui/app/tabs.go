@@ -2,7 +2,6 @@ package app
 
 import (
 	"slices"
-	"strings"
 
 	"bellwether/controller/api"
 	callpages "bellwether/tui/calls"
@@ -61,7 +60,7 @@ func (m Model) listed() []int {
 				out = append(out, i)
 			}
 		}
-		return out
+		return m.bySection(out)
 	}
 	for i, t := range m.tabs {
 		if t.kind == "" || i == m.tab || t.kind == withTrunks && m.c.Status.Trunks > 0 ||
@@ -69,89 +68,13 @@ func (m Model) listed() []int {
 			out = append(out, i)
 		}
 	}
-	return out
+	return m.bySection(out)
 }
 
 // neighbour is the listed tab so many places after the current one.
 func (m Model) neighbour(by int) int {
 	listed := m.listed()
 	return listed[(slices.Index(listed, m.tab)+by+len(listed))%len(listed)]
-}
-
-// place is a part of the tab line: a page that a click opens, or a title.
-type place struct {
-	text string
-	tab  int // -1: none
-}
-
-// The forms of a tab, from the widest to the narrowest.
-const (
-	padded  = iota // " 1 Overview "
-	spaced         // "1 Overview "
-	joined         // "1Overview "
-	short          // "1Home "
-	keyOnly        // "1 ", but for the current tab
-	hidden         // but for the current tab
-)
-
-// places is the widest form of the tab line that fits. It ends with the titles of the open
-// screens where no frame shows them.
-func (m Model) places() []place {
-	titles := m.titles()[1:]
-	if m.geometry(m.layers[m.lowest()]).framed {
-		titles = nil
-	}
-	var places []place
-	for form := padded; form <= hidden; form++ {
-		places = nil
-		for _, i := range m.listed() {
-			places = append(places, place{m.tabs[i].draw(form, i == m.tab), i})
-		}
-		if n := len(titles); n > 1 && form >= keyOnly {
-			titles = []string{"…", titles[n-1]}
-		}
-		for _, t := range titles {
-			places = append(places, place{draw.Title.In(" > " + t), -1})
-		}
-		if draw.Width(tabLine(places)) <= m.w {
-			break
-		}
-	}
-	return places
-}
-
-func (t tab) draw(form int, current bool) string {
-	key, label, gap := t.key, t.label, " "
-	if form >= short {
-		label = t.short
-	}
-	if form >= joined {
-		gap = ""
-		if strings.EqualFold(label[:1], key) {
-			label = label[1:]
-		}
-	}
-	switch {
-	case current && form == padded:
-		return draw.Chosen.In(" " + key + gap + label + " ")
-	case current:
-		return draw.Chosen.In(key+gap+label) + " "
-	case form == hidden:
-		return ""
-	case form == keyOnly:
-		return draw.KeyCap.In(t.key) + " "
-	case form == padded:
-		return " " + draw.KeyCap.In(key) + gap + label + " "
-	}
-	return draw.KeyCap.In(key) + gap + label + " "
-}
-
-func tabLine(places []place) string {
-	var line strings.Builder
-	for _, p := range places {
-		line.WriteString(p.text)
-	}
-	return line.String()
 }
 
 // titles are those of the page and of the screens that are open over it, but for dialogs.
