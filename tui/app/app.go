@@ -208,7 +208,7 @@ func (m Model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		m.take(msg)
 		cmd = tea.Batch(m.feed.next, m.tellAll(view.News{}))
 		if first && view.Standalone(m.c.Status) && m.tab == 0 && len(m.layers) == 1 {
-			cmd = tea.Batch(cmd, m.turn(m.listed()[0]))
+			cmd = tea.Batch(cmd, m.turn(slices.IndexFunc(m.tabs, func(t tab) bool { return t.key == "w" })))
 		}
 		if back && strings.Contains(m.said, notConnected) {
 			m.said = ""
