@@ -3,8 +3,8 @@
 //
 // A dialogue is plain sequential code on a Call. A Call runs on a Line, which is a
 // Session with its SIP dialog and RTP stream, or the fake of package ivrtest. All audio
-// at these interfaces is mu-law at 8 kHz. There is no RTCP, and no detection of keys in the
-// audio.
+// at these interfaces is mu-law at 8 kHz, whatever the codec of the call; a mixer uses a Leg
+// instead. There is no RTCP.
 //
 // Another server can continue a call from its records: the SIP session, the dialogue's last
 // Checkpoint, and the recording in progress.

@@ -9,38 +9,29 @@ import (
 
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/ua"
-	"bellwether/media/codec/g711"
+	"bellwether/media/codec"
 	"bellwether/media/offer"
 	"bellwether/media/stream"
 )
 
 var (
-	errNoG711 = errors.New("no audio with PCMU or PCMA over RTP, or SRTP with SDES")
-	errKeys   = errors.New("the encryption is not the one offered")
-
-	ownEvent  = offer.Codec{PT: 101, Name: offer.TelephoneEvent, Rate: g711.Rate, Fmtp: "0-15"}
-	ownCodecs = []offer.Codec{{PT: 0, Name: offer.PCMU, Rate: g711.Rate}, {PT: 8, Name: offer.PCMA, Rate: g711.Rate}}
+	errNoCodec = errors.New("no audio with PCMU, PCMA, G722 or opus over RTP, or SRTP with SDES")
+	errKeys    = errors.New("the encryption is not the one offered")
 )
-
-func lawOf(c offer.Codec) g711.Law {
-	if c.Name == offer.PCMA {
-		return g711.PCMA
-	}
-	return g711.PCMU
-}
 
 // media is the result of an offer and its answer.
 type media struct {
 	remote  netip.AddrPort
 	version uint64 // of the o= line
 	audio   offer.Codec
-	events  []uint8 // payload types
-	sends   bool    // false: on hold, or not negotiated yet
+	offered offer.Codec // audio in the server's offer, where its payload type may differ
+	events  []uint8     // payload types
+	sends   bool        // false: on hold, or not negotiated yet
 
 	ours, theirs offer.Crypto
 }
 
-func (m media) isEvent(pt uint8) bool { return slices.Contains(m.events, pt) }
+func (m media) isEvent(pt uint8) bool { return pt != m.audio.PT && slices.Contains(m.events, pt) }
 
 // descriptions are the last ones of both sides. They are stored.
 type descriptions struct {
@@ -55,23 +46,24 @@ type negotiation struct {
 	port      uint16 // 0: there is no socket
 	local     offer.Session
 	audio     int // index of the m-line in use
-	event     offer.Codec
+	wideband  bool
+	share     codec.Share
 	agreed    media
 	configure func(m media, signalling netip.Addr)
 }
 
 func newNegotiation(local netip.AddrPort, configure func(media, netip.Addr)) negotiation {
-	return negotiation{port: local.Port(), event: ownEvent, configure: configure, local: offer.Session{ID: uint64(rand.Uint32()), Addr: local.Addr()}}
+	return negotiation{port: local.Port(), configure: configure, local: offer.Session{ID: uint64(rand.Uint32()), Addr: local.Addr()}}
 }
 
 // restore continues a predecessor's negotiation, with its keys, at this server's address.
 func (n *negotiation) restore(d descriptions) {
-	former, i, m, err := usable(d.Local)
+	former, i, _, err := usable(d.Local)
 	if n.descriptions = d; err != nil {
 		return
 	}
 	n.local.ID, n.local.Version = former.ID, former.Version
-	n.describe(former, i, m).Crypto = former.Media[i].Crypto
+	n.describe(former, i, former.Media[i].Codecs...).Crypto = former.Media[i].Crypto
 	_ = n.accept(d.Remote, sdp.Address(d.Source)) // the answer may have been due
 }
 
@@ -85,26 +77,21 @@ func usable(text []byte) (*offer.Session, int, media, error) {
 		codecs := offer.Common(m.Codecs, ownCodecs)
 		if m.Kind == offer.Audio && m.Port != 0 && m.Addr.IsValid() && len(codecs) > 0 && m.IsRTP() {
 			result := media{remote: netip.AddrPortFrom(m.Addr, m.Port), version: remote.Version, audio: codecs[0], sends: m.Direction.Receives(), theirs: m.Crypto}
-			if event, ok := offer.Find(m.Codecs, ownEvent); ok {
-				result.events = []uint8{event.PT}
-			}
+			result.events = eventTypes(m.Codecs)
 			return remote, i, result, nil
 		}
 	}
-	return nil, 0, media{}, errNoG711
+	return nil, 0, media{}, errNoCodec
 }
 
 // describe makes local accept the m-line i of a description and no other, and returns that line.
-func (n *negotiation) describe(d *offer.Session, i int, use media) *offer.Media {
+func (n *negotiation) describe(d *offer.Session, i int, codecs ...offer.Codec) *offer.Media {
 	n.audio, n.local.Media = i, nil
 	for _, m := range d.Media {
 		n.local.Media = append(n.local.Media, m.Rejected())
 	}
 	m := &n.local.Media[i]
-	if m.Port, m.Codecs = n.port, []offer.Codec{use.audio}; len(use.events) > 0 {
-		n.event.PT = use.events[0]
-		m.Codecs = append(m.Codecs, n.event)
-	}
+	m.Port, m.Codecs = n.port, codecs
 	return m
 }
 
@@ -117,13 +104,19 @@ func (n *negotiation) Answer(d ua.Description) ([]byte, error) {
 	if n.port == 0 {
 		return nil, stream.ErrNoPorts
 	}
-	m := n.describe(remote, i, result)
+	if result.audio, err = n.choose(remote.Media[i].Codecs); err != nil {
+		return nil, err
+	}
+	m := n.describe(remote, i, asOwn(result.audio))
+	if event, ok := eventFor(remote.Media[i].Codecs, result.audio); ok {
+		m.Codecs = append(m.Codecs, event)
+	}
 	m.Direction, m.Crypto = remote.Media[i].Direction.Reverse(), result.theirs.Answer(n.agreed.ours)
 	n.agree(result, d.SDP, sdp.Source(d.Message))
 	return n.marshal(), nil
 }
 
-// Offer implements ua.Media, with all that the server can do. The codec in use comes first.
+// Offer implements ua.Media. The codec in use comes first.
 func (n *negotiation) Offer() ([]byte, error) {
 	if n.port == 0 {
 		return nil, stream.ErrNoPorts
@@ -131,11 +124,8 @@ func (n *negotiation) Offer() ([]byte, error) {
 	if n.local.Media == nil {
 		n.local.Media = []offer.Media{{Kind: offer.Audio, Proto: "RTP/AVP", Port: n.port}}
 	}
-	m, codecs := &n.local.Media[n.audio], slices.Clone(ownCodecs)
-	if n.agreed.audio.Name == offer.PCMA {
-		slices.Reverse(codecs)
-	}
-	m.Codecs, m.Direction = append(codecs, n.event), offer.SendRecv
+	m := &n.local.Media[n.audio]
+	m.Codecs, m.Direction = n.codecsToOffer(m.Codecs), offer.SendRecv
 	return n.marshal(), nil
 }
 
@@ -155,7 +145,15 @@ func (n *negotiation) accept(answer []byte, source netip.Addr) error {
 	if !source.IsValid() && result.remote == n.agreed.remote { // an older P-CSCF states none
 		source = sdp.Address(n.Source)
 	}
-	result.events = append(result.events, n.event.PT) // phones send events with either side's payload type
+	offered, answered := n.local.Media[n.audio].Codecs, offer.Common(remote.Media[i].Codecs, ownCodecs)
+	common := append(offer.Common(answered, offered), offer.Common(answered, g711Codecs)...)
+	if len(common) == 0 {
+		return errNoCodec
+	}
+	result.audio = common[0]
+	result.offered, _ = offer.Find(offered, result.audio)
+	n.share.Force(result.audio.Name)
+	result.events = append(result.events, eventTypes(offered)...) // phones send events with either side's payload type
 	n.agree(result, answer, source)
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
+	"bellwether/media/codec"
 	"bellwether/media/stream"
 	"bellwether/media/stream/udp"
 )
@@ -41,6 +42,9 @@ type Endpoint struct {
 	Public       netip.Addr // in SDP
 	Destinations stream.Destinations
 	Serving      func() bool // whether RTP may be sent
+
+	Codecs   *codec.Budget
+	Wideband func(Service) bool // whether G.722 is better for it than G.711; may be nil
 }
 
 // Shard runs the SIP events of a call, one at a time.
@@ -146,6 +150,7 @@ func (s *Session) attach(shard Shard, resumed bool) {
 		s.socket, local = socket, netip.AddrPortFrom(s.endpoint.Public, socket.Addr().Port())
 	}
 	s.shard, s.sdp, s.active = shard, newNegotiation(local, s.configure), time.Now()
+	s.sdp.share.Budget, s.sdp.wideband = s.endpoint.Codecs, s.endpoint.Wideband != nil && s.endpoint.Wideband(s.Service())
 	// Numbers follow the clock, since some phones drop a new source whose numbers step back.
 	s.record.Frame += uint32(clockSkew / frameTime)
 	s.startAt(s.record.Frame + uint32(time.Since(time.Unix(s.record.Began, 0))/frameTime))
@@ -248,6 +253,7 @@ func (s *Session) Run(dialogue func(Call)) string {
 	}
 	s.Hangup("the dialogue has ended")
 	wg.Wait()
+	s.sdp.share.Close()
 	s.post(s.delete)
 	return context.Cause(s.call).Error()
 }

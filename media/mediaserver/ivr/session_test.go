@@ -22,7 +22,7 @@ func TestTheAnswerTakesTheFirstG711AndRejectsTheRest(t *testing.T) {
 
 func TestAnINVITEIsRefused(t *testing.T) {
 	for _, tt := range []struct{ body, header, want string }{
-		{description("9"), "Subject: G.722 only", " 488 "},
+		{description("18"), "Subject: G.729 only", " 488 "},
 		{strings.Replace(description("0"), "AVP", "SAVP", 1), "Subject: SRTP without a key", " 488 "},
 		{"v=0\r\nm=audio", "Subject: broken", " 488 "},
 		{description("0"), "Require: timer, 100rel, precondition", "Unsupported: precondition"},
@@ -57,7 +57,7 @@ func TestThe200IsRetransmittedUntilItsACK(t *testing.T) {
 
 func TestAnINVITEWithoutSDPGetsAnOffer(t *testing.T) {
 	withPhone(t, func(p *phone) {
-		p.has(p.invite(wait, ""), "m=audio 20000 RTP/AVP 0 8 101\r\n")
+		p.has(p.invite(wait, ""), "m=audio 20000 RTP/AVP 0 8 9 111 101 102\r\n")
 		p.ack(description("8"))
 		if packets, to := p.listen(time.Second); len(packets) != 50 || packets[0].PayloadType != 8 || to != phoneAddr {
 			t.Errorf("%d packets to %s", len(packets), to)
@@ -79,7 +79,7 @@ func TestHoldPausesAClip(t *testing.T) {
 		if p.ack(""); string(same.Body()) != string(first.Body()) {
 			t.Errorf("an unchanged offer changed the answer to\n%s", same.Body())
 		}
-		p.has(p.send("UPDATE", description("9")), " 488 ")
+		p.has(p.send("UPDATE", description("18")), " 488 ")
 		p.has(p.send("INVITE", description("0 96", "a=sendonly")), "a=recvonly", " 2 IN IP4")
 		p.ack("")
 		if packets, _ := p.listen(5 * time.Minute); len(packets) != 0 || len(p.requests) != 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/pion/rtp"
 
+	"bellwether/media/codec"
 	"bellwether/media/codec/g711"
 	"bellwether/media/stream"
 	"bellwether/media/stream/secure"
@@ -46,6 +47,15 @@ type rtpSession struct {
 	listening bool
 	tape      tape
 	lastKey   pressed
+	inBand    inBand
+	inbound   inbound
+	encoder   codec.Encoder // nil until the codec's first frame
+	frame     uint32        // the number of the last one
+	bridged   bool
+
+	// Buffers of the frame that is being sent.
+	pcm             [frameSamples]int16
+	payload, packet []byte
 }
 
 type pressed struct {
@@ -55,12 +65,14 @@ type pressed struct {
 }
 
 func newRTPSession(d stream.Destinations) *rtpSession {
-	return &rtpSession{peer: stream.Peer{Destinations: d}, keys: make(chan byte, maxKeys), header: rtp.Header{Version: 2, Marker: true, SSRC: rand.Uint32()}}
+	s := &rtpSession{peer: stream.Peer{Destinations: d}, keys: make(chan byte, maxKeys), header: rtp.Header{Version: 2, Marker: true, SSRC: rand.Uint32()}}
+	s.inbound = inbound{rate: codec.Narrowband, hear: s.hear}
+	return s
 }
 
 // startAt numbers the first frame. It precedes run.
 func (s *rtpSession) startAt(frame uint32) {
-	s.header.SequenceNumber, s.header.Timestamp = uint16(frame), frame*frameSamples
+	s.header.SequenceNumber, s.frame = uint16(frame), frame
 }
 
 // configure applies a negotiation. signalling is the sdp.Source of the caller's description.
@@ -69,6 +81,9 @@ func (s *rtpSession) configure(m media, signalling netip.Addr) {
 	defer s.mu.Unlock()
 	s.peer.Signal(stream.Remote(m.remote, signalling), signalling, m.version != s.media.version, time.Now())
 	s.srtp.SetKeys(m.ours, m.theirs)
+	if m.audio.Name != s.media.audio.Name {
+		s.encoder, s.header.Marker = nil, true
+	}
 	s.media = m
 }
 
@@ -114,31 +129,30 @@ func (s *rtpSession) heard() (ordered, fresh []byte) {
 	return s.tape.take(0), fresh
 }
 
-// run sends while serving reports true, until done is closed.
+// run sends while serving reports true, until done is closed or a mixer takes over.
 func (s *rtpSession) run(done <-chan struct{}, serving func() bool) {
-	began, ticker := time.Now(), time.NewTicker(frameTime)
-	defer ticker.Stop()
-	for frames := 0; ; {
-		select {
-		case <-done:
-			return
-		case <-ticker.C:
-		}
-		for due := int(time.Since(began) / frameTime); frames < due; frames++ {
-			s.send(due-frames > catchUp || !serving())
-		}
-	}
+	Pace(done, func(late bool) bool { return s.send(late || !serving()) })
 }
 
-// send sends the next frame, or only lets its time pass.
-func (s *rtpSession) send(skip bool) {
+// send sends the next frame, or only lets its time pass. It reports false once a mixer sends.
+func (s *rtpSession) send(skip bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.header.Timestamp += frameSamples; skip || !s.media.sends {
-		s.header.Marker = true
-		return
+	switch {
+	case s.bridged:
+		return false
+	case skip || !s.media.sends:
+		s.transmit(nil)
+	default:
+		s.transmit(s.nextPayload())
 	}
-	var pcm [frameSamples]int16
+	return true
+}
+
+// nextPayload encodes a frame of the clip, or of silence.
+func (s *rtpSession) nextPayload() []byte {
+	pcm := s.pcm[:]
+	clear(pcm)
 	if s.lead < leadIn {
 		s.lead++
 	} else if s.played != nil {
@@ -148,10 +162,24 @@ func (s *rtpSession) send(skip bool) {
 			s.played = nil
 		}
 	}
-	var buf [12 + frameSamples]byte
-	s.header.PayloadType = s.media.audio.PT
-	n, _ := s.header.MarshalTo(buf[:]) // the header has no extensions
-	packet := s.srtp.Encrypt(lawOf(s.media.audio).Encode(buf[:n], pcm[:]), time.Now())
+	if s.encoder == nil {
+		s.encoder, _ = codec.NewEncoder(s.media.audio.Name, codec.Narrowband) // it knows ownCodecs
+	}
+	s.payload, _ = s.encoder.Encode(s.payload[:0], pcm) // an error is a lost packet
+	return s.payload
+}
+
+// transmit sends the payload of the next frame, if it has one.
+func (s *rtpSession) transmit(payload []byte) {
+	if s.frame++; len(payload) == 0 {
+		s.header.Marker = true
+		return
+	}
+	var header [12]byte
+	s.header.PayloadType, s.header.Timestamp = s.media.audio.PT, s.frame*uint32(codec.FrameSamples(int(s.media.audio.Rate)))
+	_, _ = s.header.MarshalTo(header[:]) // it has no extensions
+	s.packet = append(append(s.packet[:0], header[:]...), payload...)
+	packet := s.srtp.Encrypt(s.packet, time.Now())
 	if to := s.peer.Destination(); to.IsValid() && packet != nil {
 		_ = s.socket.WriteTo(packet, to) // an error is a lost packet
 	}
@@ -169,19 +197,28 @@ func (s *rtpSession) receive(datagram []byte, from netip.AddrPort) {
 	if p.Unmarshal(s.srtp.Decrypt(datagram)) != nil || p.Version != 2 {
 		return
 	}
-	now, law, isEvent := time.Now(), g711.Law(p.PayloadType), s.media.isEvent(p.PayloadType)
-	if p.PayloadType == s.media.audio.PT {
-		law = lawOf(s.media.audio)
-	}
-	switch plausible := isEvent || law.Valid() || p.PayloadType == comfortNoise; {
+	now, isEvent := time.Now(), s.media.isEvent(p.PayloadType)
+	audio, isAudio := s.media.codecOf(p.PayloadType)
+	switch plausible := isEvent || isAudio || p.PayloadType == comfortNoise; {
 	case !plausible || !s.peer.Accept(from, p.SSRC, !s.media.sends, now):
 	case isEvent:
-		event := stream.EventPacket{SSRC: p.SSRC, Timestamp: p.Timestamp, Sequence: p.SequenceNumber, Marker: p.Marker, Payload: p.Payload, Rate: g711.Rate}
+		event := stream.EventPacket{SSRC: p.SSRC, Timestamp: p.Timestamp, Sequence: p.SequenceNumber, Marker: p.Marker, Payload: p.Payload, Rate: s.media.audio.Rate}
 		if key, _ := s.events.Receive(event, now); strings.IndexByte(AnyKey, key) >= 0 {
 			s.press(pressed{key: key, at: now})
 		}
-	case law.Valid() && s.listening && s.media.sends: // music on hold is no message
-		s.tape.write(p.SSRC, p.Timestamp, g711.PCMU.Encode(nil, law.Decode(nil, p.Payload)), now)
+	case isAudio && s.media.sends: // music on hold is no message, and stays out of a room
+		s.inbound.receive(audio, &p, now)
+	}
+}
+
+// hear takes the audio of a call that is not bridged.
+func (s *rtpSession) hear(sound Sound) {
+	now := time.Now()
+	if s.listening {
+		s.tape.write(sound.SSRC, sound.Timestamp, g711.PCMU.Encode(nil, sound.PCM), now)
+	}
+	for _, key := range s.inBand.hear(sound, now) {
+		s.queue(key)
 	}
 }
 
@@ -200,9 +237,14 @@ func (s *rtpSession) press(p pressed) {
 		s.lastKey = pressed{}
 		return
 	}
-	s.lastKey = p
+	if s.lastKey = p; !s.inBand.signalled(p) {
+		s.queue(p.key)
+	}
+}
+
+func (s *rtpSession) queue(key byte) {
 	select {
-	case s.keys <- p.key:
+	case s.keys <- key:
 	default:
 	}
 }
