@@ -23,7 +23,7 @@ func serviceOf(invite *sipmsg.Message) ivr.Service {
 // resumed returns the dialogue of an inherited call.
 func (s *Server) resumed(asked ivr.Service) func(ivr.Call) {
 	return func(c ivr.Call) {
-		if s.voicemail.Resume(c) || c.Ended() {
+		if s.voicemail.Resume(c) || s.rooms.Resume(c) || c.Ended() {
 			return
 		}
 		if dialogue, _ := s.route(asked); dialogue != nil {
@@ -41,6 +41,8 @@ func (s *Server) route(asked ivr.Service) (func(ivr.Call), int) {
 		return s.attend(targetOf(u), caller)
 	case u.User == service.AnnouncementUser:
 		return announce(u)
+	case isRoom(asked):
+		return s.confer(asked)
 	case u.User != service.VoicemailUser:
 		return nil, 404
 	case u.Params.Has("target"):

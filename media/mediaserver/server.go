@@ -1,4 +1,4 @@
-// Package mediaserver is the SIP user agent that runs voicemail and auto-attendants, behind a
+// Package mediaserver is the SIP user agent that runs voicemail, auto-attendants and rooms, behind a
 // proxy of a ring or a cluster. It is a transaction.User, and has sockets only for RTP.
 //
 // It authenticates nobody: the proxy states the caller in P-Asserted-Identity and its address
@@ -25,6 +25,8 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/media/codec"
+	"bellwether/media/mediaserver/conference"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemail"
@@ -82,6 +84,7 @@ type Server struct {
 	endpoint  ivr.Endpoint
 	voicemail voicemail.Service
 	calls     *calls
+	rooms     conference.Service
 	giveUp    context.CancelFunc
 }
 
@@ -109,7 +112,9 @@ func Start(cfg Config) (*Server, error) {
 		endpoint: ivr.Endpoint{
 			Context: ctx, Domain: cfg.Domain, RecordRoute: cfg.RecordRoute, Records: cfg.Records, Log: cfg.Log, Serving: cfg.Serving,
 			Listen: sockets.listen, Public: cfg.Public, Destinations: stream.NewDestinations(cfg.RTP, cfg.Public, cfg.State, cfg.Log),
+			Codecs: codec.ProcessBudget, Wideband: isRoom,
 		},
+		rooms: conference.Service{Log: cfg.Log},
 	}
 	inherited := s.endpoint.Inherit()
 	for _, session := range inherited {

@@ -93,7 +93,7 @@ func (p *proxy) deliver(m *sipmsg.Message) {
 	p.Post(func() { p.layer.Receive(must(sipmsg.Parse(m.Bytes())), from) })
 }
 
-func receive[T any](t *testing.T, c <-chan T) (v T) {
+func receive[T any](t testing.TB, c <-chan T) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:

@@ -5,8 +5,8 @@
 // the S-CSCF's decision.
 //
 // Invariants:
-//   - One group has all mailboxes: state.State.VoicemailGroup. Other workers of the
-//     kind are its partner, or idle.
+//   - One group has all mailboxes: state.State.VoicemailGroup. Every group of the
+//     kind mixes the conference rooms that state.State.RoomGroup gives it.
 //   - The media server takes requests only from an S-CSCF, so nobody else can assert
 //     an identity.
 //   - The cluster state lists who has a mailbox or an attendant, as the store says.
