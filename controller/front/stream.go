@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -428,7 +429,7 @@ func (in *inbound) streamMessages(r *reading, data []byte) (why Ending, over boo
 	return 0, false
 }
 
-var pongs = []byte("\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n\r\n")
+var pongs = bytes.Repeat([]byte("\r\n"), 4096)
 
 // message handles one message.
 func (in *inbound) message(r *reading, raw []byte) {

@@ -19,6 +19,12 @@ type queued struct {
 	framing int // leading bytes of raw that are not SIP
 }
 
+// entrySize is about what a place in a growing queue takes, in bytes: far more than a pong has.
+const entrySize = 256
+
+// size is what counts against the limits of the queues.
+func (q queued) size() int { return max(len(q.raw), entrySize) }
+
 // sender is to be told if its request cannot be sent.
 type sender struct {
 	group state.GroupID // 0: nobody
@@ -37,13 +43,13 @@ func (s *stream) send(raw []byte, from sender) bool {
 
 // enqueue is send for bytes that need no further framing.
 func (s *stream) enqueue(q queued) bool {
-	f, raw, from := s.front, q.raw, q.from
+	f, size, from := s.front, q.size(), q.from
 	s.mu.Lock()
 	if s.ended || s.finishing {
 		s.mu.Unlock()
 		return false
 	}
-	if s.bytes+len(raw) > maxStreamQueue || f.streams.queued.Load()+int64(len(raw)) > maxQueued {
+	if s.bytes+size > maxStreamQueue || f.streams.queued.Load()+int64(size) > maxQueued {
 		s.mu.Unlock()
 		f.count.drop(SocketFull)
 		s.close(QueueFull)
@@ -55,8 +61,8 @@ func (s *stream) enqueue(q queued) bool {
 		s.asker = from
 		s.asker.flow.Node = strings.Clone(from.flow.Node) // it outlives the frame's buffer
 	}
-	s.bytes += len(raw)
-	f.streams.queued.Add(int64(len(raw)))
+	s.bytes += size
+	f.streams.queued.Add(int64(size))
 	begin := !s.writing && s.nc != nil
 	s.writing = s.writing || begin
 	s.mu.Unlock()
@@ -110,7 +116,7 @@ func (s *stream) write() {
 		bufs = bufs[:0]
 		for _, q := range batch {
 			bufs = append(bufs, q.raw)
-			size += len(q.raw)
+			size += q.size()
 			s.captureSent(q.raw[q.framing:])
 		}
 		_ = s.nc.SetWriteDeadline(time.Now().Add(f.streams.Stall)) // a closed connection fails at the write
