@@ -10,6 +10,7 @@ import (
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
@@ -175,6 +176,7 @@ func (b *IBCF) incomingRoute(st *state.State, t *state.Trunk, m *sipmsg.Message)
 			d = dialplan.Incoming(st, b.cfg.Home.Domain, t, user, calling, m.CallID())
 		}
 	}
+	d = reach.Closed(st, b.cfg.Home.Domain, d, time.Now())
 	if site := b.cfg.Site; site != nil {
 		d, _ = site.Trunks().Arrange(d)
 	}

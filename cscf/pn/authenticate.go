@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -124,10 +125,19 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 	if p.dialled(j, m, a) {
 		return
 	}
-	if from, _ := m.From(); !anonymous(from.URI) && !m.WithholdsIdentity() {
-		m.Add(sipmsg.PAssertedIdentity, "<"+a.aor+">")
+	if code := reach.DialledCode(p.state(), p.cfg.Home.Domain, m); code != "" && isInitial(m) && p.identity(m.RequestURI()) != "" && !reach.WithholdOnce(m, code) {
+		p.applyCode(j, m, code)
+		return
 	}
-	if p.callOut(j, m) {
+	p.routeOn(j, m)
+}
+
+// routeOn sends an authenticated request to its target.
+func (p *PN) routeOn(j *job, m *sipmsg.Message) {
+	if from, _ := m.From(); !anonymous(from.URI) && !m.WithholdsIdentity() {
+		m.Add(sipmsg.PAssertedIdentity, "<"+j.caller+">")
+	}
+	if isInitial(m) && p.callOut(j, m, j.caller, p.callerOf(m)) {
 		return
 	}
 	if p.setStage(m, terminating); m.ToTag() != "" {

@@ -151,6 +151,7 @@ func (c *Calls) bye(dialog string, e ending) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.end(dialog, e)
+	c.end(dialog+divertedLeg, e)
 }
 
 // confirm notes that a call was up at a time, if its record is here.
@@ -160,10 +161,12 @@ func (c *Calls) confirm(dialog string, at time.Time) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r, ok := c.open[dialog]; ok && at.After(r.End) && at.After(r.Answer) {
-		r.End = at
-		c.open[dialog] = r
-		c.write(r.ID+" "+dialog, r)
+	for _, leg := range [...]string{dialog, dialog + divertedLeg} {
+		if r, ok := c.open[leg]; ok && at.After(r.End) && at.After(r.Answer) {
+			r.End = at
+			c.open[leg] = r
+			c.write(r.ID+" "+leg, r)
+		}
 	}
 }
 

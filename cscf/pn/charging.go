@@ -41,6 +41,7 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 	if resp.RemoveNamed(servedUser); j.r.From.Group != 0 && j.caller != "" {
 		resp.AddNamed(servedUser, "<"+j.caller+">")
 	}
+	by, target := j.lastDiversion(resp)
 	if !j.opensCall() || p.trackCaller(j) == nil {
 		return
 	}
@@ -51,7 +52,11 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 	again := slices.Contains([]int{401, 407, 422}, resp.Status()) // the phone sends the INVITE again
 	if resp.Status() >= 200 && !again {
 		r := recordOf(j.r.Message, resp, h, p.callee(j.r.Message, resp), string(p.self), time.Now())
-		p.cdrs.add(dialogID(r.CallID, resp.FromTag(), resp.ToTag()), r)
+		dialog := dialogID(r.CallID, resp.FromTag(), resp.ToTag())
+		if by != "" {
+			p.recordDiversion(dialog, &r, resp, by, target)
+		}
+		p.cdrs.add(dialog, r)
 		if last := p.halves.emergencies; r.Emergency {
 			p.halves.emergencies = append(last[max(0, len(last)+1-maxEmergencies):], r)
 		}

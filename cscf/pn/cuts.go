@@ -9,14 +9,14 @@ import (
 	"bellwether/ha/chord"
 )
 
-// reach is how a PN reaches the others. Its CBOR keys are on the wire.
-type reach struct {
+// linkReport is how a PN reaches the others. Its CBOR keys are on the wire.
+type linkReport struct {
 	Via  map[chord.Peer]chord.Peer `cbor:"1,keyasint,omitempty"` // of each PN with a link; "": directly
 	Down []chord.Peer              `cbor:"2,keyasint,omitempty"`
 }
 
-func (p *PN) reach() reach {
-	r := reach{Via: map[chord.Peer]chord.Peer{}}
+func (p *PN) reach() linkReport {
+	r := linkReport{Via: map[chord.Peer]chord.Peer{}}
 	for peer, route := range p.ring.Routes() {
 		r.Via[peer] = route.Via
 	}
@@ -30,7 +30,7 @@ func (p *PN) reach() reach {
 
 // cutsOf returns the pairs without a direct link, by what the PNs that are up report. A PN that
 // one takes for down makes a pair if it has reported itself, or if a third has a link to it.
-func cutsOf(reports map[chord.Peer]reach) []api.RingCut {
+func cutsOf(reports map[chord.Peer]linkReport) []api.RingCut {
 	up, cuts := map[chord.Peer]bool{}, map[[2]chord.Peer]api.RingCut{}
 	add := func(a, b, via chord.Peer) {
 		if pair := [2]chord.Peer{min(a, b), max(a, b)}; cuts[pair].Via == "" {

@@ -55,7 +55,7 @@ func (p *PN) bypassOwner(j *job, m *sipmsg.Message, to string) bool {
 // namesNoUser reports whether the identity of a dialog's party is anonymous, or a number of the dial plan.
 func (p *PN) namesNoUser(aor string) bool {
 	st := p.state()
-	return anonymous(aor) || st.RouteCount() > 0 && !dialplan.Exists(st, aor)
+	return anonymous(aor) || (st.RouteCount() > 0 || st.HasExtensions()) && !dialplan.HasUser(st, aor)
 }
 
 // continueDialog passes a request of a dialog on, at a PN that has the records of To. A phone that has

@@ -57,7 +57,7 @@ func (p *PN) Ring(ctx context.Context) (api.Ring, error) {
 	s := p.ring.Status()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	found, reports := map[chord.Peer]api.PN{}, map[chord.Peer]reach{}
+	found, reports := map[chord.Peer]api.PN{}, map[chord.Peer]linkReport{}
 	var visit func([]chord.Peer)
 	visit = func(peers []chord.Peer) { // with mu held
 		for _, peer := range peers {

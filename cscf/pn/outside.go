@@ -10,6 +10,7 @@ import (
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
@@ -48,17 +49,17 @@ func (p *PN) inDomain(uri string) string {
 	return u.String()
 }
 
-// callOut applies the dial plan to an authenticated request, and reports whether that has taken it.
-func (p *PN) callOut(j *job, m *sipmsg.Message) bool {
-	if !isInitial(m) {
-		return false
-	}
+// callOut applies the dial plan to the INVITE of a user at a PN, and reports whether that has taken it.
+func (p *PN) callOut(j *job, m *sipmsg.Message, user string, at chord.Peer) bool {
 	st, sites := p.DialPlan()
-	sites.Self = string(p.callerOf(m))
-	d, _ := p.decideAt(st, sites, j.caller, m.RequestURI(), m.CallID())
+	sites.Self = string(at)
+	d, _ := p.decideAt(st, sites, user, m.RequestURI(), m.CallID())
 	switch j.emergency = j.emergency || d.Emergency; {
+	case d.Emergency && j.diversion != "":
+		p.refuse(j, 403)
 	case len(d.Steps) > 0 || d.Cluster:
-		m.Set(sipmsg.PServedUser, "<"+j.caller+">")
+		reach.Withhold(st, uriIn(m, sipmsg.PAssertedIdentity), m)
+		m.Set(sipmsg.PServedUser, "<"+user+">")
 		p.hunt(j, m, d, sites)
 	case d.Emergency:
 		p.refuseEmergency(j)
@@ -86,6 +87,7 @@ func (p *PN) callIn(j *job, m *sipmsg.Message) bool {
 		p.hunt(j, m, d, *p.plan.sites.Load())
 	case service.IsDeposit(target):
 		p.toFlow(j, m, flowToken{PN: p.self, Transport: sipmsg.UDP})
+	case p.transferOut(j, m):
 	default:
 		p.setStage(m, terminating)
 		p.route(j, m)

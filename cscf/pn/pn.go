@@ -46,6 +46,7 @@ import (
 	"bellwether/cscf/report/cdr/replica"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/notifier"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
@@ -123,6 +124,7 @@ type PN struct {
 	lan   *lan
 
 	halves     halves
+	diverted   reach.Pending
 	cdrs       *Calls              // nil: it keeps no call records
 	replicator *replica.Replicator // nil beside a cluster
 	reports    reports

@@ -72,7 +72,7 @@ type reply struct {
 	Keys         []string          `cbor:"20,keyasint,omitempty"`
 	Up           []chord.Peer      `cbor:"21,keyasint,omitempty"`
 	Down         []chord.Peer      `cbor:"22,keyasint,omitempty"`
-	Reach        reach             `cbor:"40,keyasint,omitzero"`
+	Reach        linkReport        `cbor:"40,keyasint,omitzero"`
 	Audio        []byte            `cbor:"23,keyasint,omitempty"`
 	Body         []byte            `cbor:"24,keyasint,omitempty"`
 }

@@ -23,6 +23,8 @@ const (
 	originating stage = "orig"   // the owner of the sender: authenticate
 	terminating stage = "term"   // the owner of the Request-URI: fork to the contacts
 	inDialog    stage = "dialog" // the owner of To: pass on a request of a dialog
+	toPhones    stage = "phones" // as terminating, behind the user's services
+	diverted    stage = "cdiv"   // this PN: apply the dial plan for the user of P-Served-User
 )
 
 const (
@@ -45,6 +47,8 @@ type job struct {
 
 	halves    [2]*half // of its call that are here, by side
 	emergency bool
+	callee    string // whose redirection this PN follows
+	diversion string // see divertedHeader
 }
 
 func (p *PN) refuse(j *job, status int) {
@@ -92,7 +96,14 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	if s == inDialog && p.toTrunks(j, m) {
 		return
 	}
+	if s == diverted {
+		p.routeDiverted(j, m)
+		return
+	}
 	name := p.userOf(s, m)
+	if s == terminating && p.needsNoOwner(name) && p.followPlan(j, m, name) {
+		return
+	}
 	if name == "" {
 		if t, ok := p.flowOf(m); ok {
 			p.toFlow(j, m, t)
@@ -120,7 +131,9 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	case inDialog:
 		p.continueDialog(j, m, a)
 	default:
-		p.locate(j, m, a)
+		if s == toPhones || !p.followPlan(j, m, name) {
+			p.locate(j, m, a, s)
+		}
 	}
 }
 
@@ -136,7 +149,7 @@ func (p *PN) userOf(s stage, m *sipmsg.Message) string {
 		return p.identity(to.URI)
 	case originating:
 		return p.sender(m)
-	case terminating:
+	case terminating, toPhones:
 		return p.identity(m.RequestURI())
 	}
 	return ""
@@ -202,7 +215,7 @@ type hop struct {
 }
 
 // locate sends a request to the contacts of its user, those of the highest q first.
-func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
+func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 	slices.SortStableFunc(a.contacts, func(x, y registration.Contact) int { return y.Q - x.Q })
 	var groups [][]hop
 	q := -1
@@ -222,7 +235,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account) {
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], hop{uri.String(), flow})
 	}
-	p.offered(j, m, a, groups)
+	p.offered(j, m, a, groups, s)
 }
 
 // toFlow sends a request to one phone, and leaves its Request-URI as it is.
@@ -290,6 +303,9 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 			p.calleeResponded(j, t, resp)
 			if down && resp.Status() == 500 || p.updateOwner(j, resp) {
 				p.retry(j, m)
+				return transaction.Drop
+			}
+			if p.redirected(j, m, resp) {
 				return transaction.Drop
 			}
 			if !gone || resp.Status() != 500 {

@@ -53,12 +53,19 @@ func (p *PN) dialled(j *job, m *sipmsg.Message, sender account) bool {
 }
 
 // offered gives a request to the callee's services and phones.
-func (p *PN) offered(j *job, m *sipmsg.Message, a account, phones [][]hop) {
+func (p *PN) offered(j *job, m *sipmsg.Message, a account, phones [][]hop, s stage) {
 	if j.opensCall() {
 		m.Set(sipmsg.PCalledPartyID, "<"+a.aor+">") // for the phone's PN
 	}
 	if len(phones) == 0 && a.ofCluster {
 		phones = p.phonesInCluster(m, a.aor)
+	}
+	if s == toPhones {
+		p.toFlows(j, m, phones)
+		return
+	}
+	if j.opensCall() {
+		j.callee = a.aor
 	}
 	switch d := p.decide(j, m, a, service.Offered); {
 	case d.Target != "":

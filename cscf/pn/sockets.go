@@ -176,6 +176,7 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 	}
 	m.Remove(sipmsg.PAssertedIdentity) // no phone is trusted (RFC 3325 §5)
 	m.RemoveNamed("Remote-Party-ID")
+	m.RemoveNamed(divertedHeader)
 	p.sipMu.Lock()
 	defer p.sipMu.Unlock()
 	p.layer.Receive(m, transaction.Peer{Flow: f})

@@ -1,6 +1,7 @@
 package scscf
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -58,13 +59,13 @@ func (l *dialogs) due(e *dialogSet, m *sipmsg.Message, half string) {
 		return
 	}
 	e.Bill, e.BillHalf, e.Workers = cdr.NewID(), half, nil
-	e.Relayed = alg.Relayed(m)
+	e.Relayed, e.Diverter = alg.Relayed(m), l.c.diverter(m, half)
 	l.serves(e)
 }
 
 // bills reports whether this half of an INVITE writes its record.
 func (c *CSCF) bills(m *sipmsg.Message, half string) bool {
-	return c.cfg.Charge != nil && (half == Originating || !c.viaSCSCF(m))
+	return c.cfg.Charge != nil && (half == Originating || !c.viaSCSCF(m) || c.diverter(m, half) != "")
 }
 
 // calledIn is the Request-URI as a call record shows it. One that is too long is
@@ -208,7 +209,7 @@ func (l *dialogs) bill(e *dialogSet, status int, f farewell) {
 func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 	_, epoch := l.serves(e)
 	r := cdr.Record{
-		ID: invite.Bill, CallID: e.CallID, From: e.From, To: invite.Called, Caller: e.By, Callee: invite.Answerer, Half: e.BillHalf,
+		ID: invite.Bill, CallID: e.CallID, From: e.From, To: invite.Called, Caller: cmp.Or(e.Diverter, e.By), Callee: invite.Answerer, Half: e.BillHalf,
 		Start: invite.Started, Answer: invite.Answered, End: f.at, Status: status,
 		Outcome: f.outcome, EndedBy: f.by, Reason: f.reason, Workers: e.Workers, Epoch: epoch, TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut,
 		Emergency: e.Emergency,

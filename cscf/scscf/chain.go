@@ -142,6 +142,9 @@ func (c *CSCF) resumeCriteria(r *transaction.Request, at odi) {
 		c.dialogs.returnedEmergency(at.set, m)
 	}
 	u, _ := sipmsg.ParseURI(m.RequestURI())
+	if c.toMedia(r, m, u) {
+		return
+	}
 	identities := hss.Identities(u)
 	if at.terminating() && !slices.Contains(identities, at.User) {
 		at = odi{User: at.User, Case: ifc.OriginatingCDIV, Registered: at.Registered}

@@ -21,7 +21,7 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = b.Time(15, e.Deadline).Text(16, e.Bill).Text(17, e.BillHalf).Time(18, e.Answered).Text(19, e.Answerer)
 	b = cborenc.Array(b, 20, e.Workers, func(id *string, b cborenc.Buffer) cborenc.Buffer { return b.String(*id) })
 	b = b.Number(21).Map().Bool(1, e.Asked.UAC).Int(2, int64(e.Asked.Interval)).End()
-	b = cborenc.Array(b.Bool(42, e.Relayed).Uint(22, uint64(e.Invite)).Uint(23, e.Branch), 24, e.Forks, (*fork).encode)
+	b = cborenc.Array(b.Bool(42, e.Relayed).Uint(22, uint64(e.Invite)).Uint(23, e.Branch).Text(70, e.Diverter), 24, e.Forks, (*fork).encode)
 	b = e.UAC.encode(b.Number(25))
 	b = e.Route.encode(e.UAS.encode(b.Number(26)).Bool(27, e.Masked).Bool(28, e.OtherLeg), 29)
 	b = e.Caller.encode(b, 55).Int(51, int64(e.Upstream)).Text(52, e.FullCallID).Text(53, e.Cause).Bool(50, e.Emergency)

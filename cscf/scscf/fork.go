@@ -8,6 +8,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
 )
 
 // A phone chooses its Call-ID, From tag and CSeq, so two INVITEs that share them
@@ -29,13 +30,13 @@ type fork struct {
 	Answerer string    `cbor:"6,keyasint,omitempty"`
 }
 
-// branchOf hashes the branch with which the request of m entered the cluster.
+// branchOf hashes the branch with which the request of m entered the cluster, or left a hunt.
 func branchOf(m *sipmsg.Message) uint64 {
 	branch := ""
 	for v := range m.Elements(sipmsg.ViaHeader) {
 		via, _ := sipmsg.ParseVia(v)
 		branch = via.Branch()
-		if tok, _ := token.FromBranch(branch); len(tok) != token.Size {
+		if tok, _ := token.FromBranch(branch); len(tok) != token.Size || transaction.BeginsLeg(via) {
 			break
 		}
 	}

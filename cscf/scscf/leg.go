@@ -22,7 +22,7 @@ const (
 const transit = ""
 
 // beforeMedia is in place of a half for the pass to the callee's mailbox or attendant, if no
-// earlier pass writes the call record. It is a terminating half without a user.
+// earlier pass writes the call record, and for a diversion to a trunk. It is a terminating half without a user.
 const beforeMedia = "media"
 
 // setKey is the key of a dialog set.
@@ -90,14 +90,14 @@ func (c *CSCF) recordRoute(m *sipmsg.Message, leg uint64) {
 }
 
 // strayLegs are the legs that a response without a transaction may belong to. One that
-// has yet to pass a server says nothing about the first leg.
+// has yet to pass a server or a hunt says nothing about the first leg.
 func strayLegs(m *sipmsg.Message) []uint64 {
 	outside := false
 	for element := range m.Elements(sipmsg.ViaHeader) {
 		via, _ := sipmsg.ParseVia(element)
 		if tok, _ := token.FromBranch(via.Branch()); len(tok) != token.Size {
 			outside = true
-		} else if outside {
+		} else if outside || transaction.BeginsLeg(via) {
 			return []uint64{branchOf(m), ^branchOf(m)}
 		}
 	}

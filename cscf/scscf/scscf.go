@@ -56,6 +56,7 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/notifier/mwi"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -160,6 +161,7 @@ type CSCF struct {
 	began      time.Time
 	peers      peering.Resolver
 	odis       openODIs
+	diverted   reach.Pending
 	servers    serverHealth
 	marks      map[string]bool // of predecessors, see mark; constant after Load
 	thirdParty thirdPartyQueue

@@ -85,16 +85,16 @@ func (c *CSCF) addressedToMailbox(r *transaction.Request, m *sipmsg.Message) *se
 
 // applyServices gives a request that has passed the callee's criteria to the services and the phones.
 func (c *CSCF) applyServices(r *transaction.Request, m *sipmsg.Message, at odi, s served) {
+	if p, ok := c.planFor(r, m, at.User); ok {
+		c.hunt(r, m, c.ownHalf(m), p)
+		return
+	}
 	call := c.offered(r, m)
 	if !c.hasOwnPass(r, call, s) {
 		c.deliver(r, m, s, call)
 		return
 	}
-	half := transit
-	if c.bills(m, Terminating) {
-		half = beforeMedia
-	}
-	follow, done, ok := c.follow(r, m, half, "")
+	follow, done, ok := c.follow(r, m, c.ownHalf(m), "")
 	switch {
 	case !ok:
 	case call == nil:

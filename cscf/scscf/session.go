@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -70,7 +71,15 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 // routeOn sends m, the copy of r that has had its originating services, to its target.
 // user is the served user, who may have diverted the caller. half and impi are those of follow.
 func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, half, impi string) {
+	if code := reach.DialledCode(c.core.State(), c.cfg.Domain, m); code != "" && caller == user && c.home(m.RequestURI()) && !reach.WithholdOnce(m, code) {
+		c.applyCode(r, m, code, half, impi)
+		return
+	}
 	if c.leavesCluster(m, user) {
+		if reach.Withhold(c.core.State(), caller, m); half == transit && inHunt(m) {
+			c.divertToTrunk(r, m)
+			return
+		}
 		c.toTrunk(r, m, half, impi)
 		return
 	}
@@ -214,7 +223,7 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call
 	leg := c.legOf(r, Terminating)
 	nexthop.Until(r, func() error {
 		if r.Recovered() { // its forks are those that were rung
-			r.Forward(transaction.Forward{Response: call.ring(follow, done, leg)})
+			r.Forward(transaction.Forward{Response: c.redirecting(s.identity.URI, call.ring(follow, done, leg))})
 			return nil
 		}
 		groups, err := c.forks(m, s.contacts)
@@ -222,7 +231,7 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call
 			return err
 		}
 		c.dialogs.through(setKey(m.CallID(), m.FromTag(), leg), Terminating, groups[0][0].To.Group, false)
-		r.Forward(transaction.Forward{Groups: groups, Response: call.ring(follow, done, leg)})
+		r.Forward(transaction.Forward{Groups: groups, Response: c.redirecting(s.identity.URI, call.ring(follow, done, leg))})
 		return nil
 	}, func(err error) {
 		c.log.Warn("route to a P-CSCF", "user", s.profile.IMPI, "err", err)

@@ -64,7 +64,9 @@ func (c *CSCF) fromTrunk(r *transaction.Request) {
 		c.toTrunk(r, m, Originating, "")
 		return
 	}
-	c.retarget(m, "", time.Now())
+	if c.retarget(m, "", time.Now()); c.transferOut(r, m) {
+		return
+	}
 	follow, done, ok := c.follow(r, m, Originating, "")
 	if !ok {
 		return

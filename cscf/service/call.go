@@ -65,7 +65,7 @@ func (c *Call) Response(r *transaction.Request, t *transaction.Target, m *sipmsg
 	if t != nil && t.To.Group == c.MediaGroup && c.MediaGroup != 0 {
 		return c.targetResponse(r, t, m)
 	}
-	if m.Status() >= 300 && c.fork(eventOf(m.Status())) {
+	if m.Status() >= 300 && c.fork(EventOf(m.Status())) {
 		c.refusal = m
 		c.after(mediaTimeout, c.giveUp)
 		return transaction.Drop
@@ -86,7 +86,7 @@ func (c *Call) targetResponse(r *transaction.Request, _ *transaction.Target, m *
 
 func (c *Call) pass(t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 	if m.Status() >= 200 {
-		c.stopTimer()
+		c.Stop()
 		c.Invite, c.refusal = nil, nil // the transaction keeps the call for repeats of a 2xx
 	}
 	return c.Proxy.Pass(t, m)
@@ -132,11 +132,12 @@ func (c *Call) giveUp() {
 }
 
 func (c *Call) after(d time.Duration, fn func()) {
-	c.stopTimer()
+	c.Stop()
 	c.stop = c.Request.Layer().Env().After(d, fn)
 }
 
-func (c *Call) stopTimer() {
+// Stop ends the timer, as when the proxy takes the request elsewhere.
+func (c *Call) Stop() {
 	if c.stop != nil {
 		c.stop()
 		c.stop = nil

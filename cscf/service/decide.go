@@ -12,6 +12,7 @@
 package service
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -41,8 +42,11 @@ const (
 // causes are those of RFC 4458 §2.2.
 var causes = map[Event]int{Busy: 486, NoAnswer: 408, Unreachable: 480}
 
-// eventOf returns what a final response of the phones says about their user; 0 if nothing.
-func eventOf(status int) Event {
+// Cause is that of a diversion after the event; 302 stands for an unconditional one.
+func (e Event) Cause() int { return cmp.Or(causes[e], 302) }
+
+// EventOf returns what a final response of the phones says about their user; 0 if nothing.
+func EventOf(status int) Event {
 	switch status {
 	case 486, 600, 603:
 		return Busy
@@ -74,7 +78,7 @@ func Decide(u User, m *sipmsg.Message, e Event) Decision {
 		}
 	case e == Offered && u.Attendant:
 		return Decision{Target: AttendantURI(u.Domain, u.Identity)}
-	case !u.Mailbox() || !mayDivert(m):
+	case !u.Mailbox() || ForOnePhone(m) || RejectsMailbox(m):
 	case e == Offered:
 		return Decision{RingTime: u.RingTime()}
 	case causes[e] != 0: // the mailbox would show the caller to the callee
@@ -83,19 +87,26 @@ func Decide(u User, m *sipmsg.Message, e Event) Decision {
 	return Decision{}
 }
 
-// mayDivert is false for an INVITE that is for one dialog or one phone (RFC 5627), or whose
-// caller wants no voicemail (RFC 3841 §9.2, RFC 4596 §3.8).
-func mayDivert(m *sipmsg.Message) bool {
+// ForOnePhone reports whether an INVITE is for one dialog or one phone (RFC 5627).
+func ForOnePhone(m *sipmsg.Message) bool {
 	for range m.Named("Replaces") {
-		return false
+		return true
 	}
+	return strings.Contains(m.RequestURI(), ";gr=")
+}
+
+// RejectsMailbox reports whether the caller wants no voicemail (RFC 3841 §9.2, RFC 4596 §3.8).
+func RejectsMailbox(m *sipmsg.Message) bool {
 	for v := range m.Named("Reject-Contact") {
 		if strings.Contains(v, "msg-taker") {
-			return false
+			return true
 		}
 	}
-	return !strings.Contains(m.RequestURI(), ";gr=")
+	return false
 }
+
+// RejectMailbox makes RejectsMailbox true.
+func RejectMailbox(m *sipmsg.Message) { m.Add(sipmsg.RejectContact, `*;actor="msg-taker"`) }
 
 // Anonymous reports whether the other party must not learn who has sent a message (RFC 3323).
 func Anonymous(m *sipmsg.Message) bool {

@@ -48,6 +48,9 @@ func (r *Request) newBranch(f *Forward, t *Target, index, breadth int) *branch {
 	if !proxied {
 		via += rport
 	}
+	if t.Leg {
+		via += ";" + legParam
+	}
 	b := &branch{req: r, forward: f, target: t, index: index, id: id, via: via, own: !proxied, ring: l.env.Now().Add(l.cfg.TimerC)}
 	countHop(m)
 	m.Set(sipmsg.MaxBreadth, strconv.Itoa(breadth))

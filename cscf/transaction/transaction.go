@@ -226,6 +226,9 @@ type Target struct {
 	// Reach, if not nil, is asked for To at each sending after the first one: a
 	// phone may have reconnected meanwhile.
 	Reach func() Peer
+	// Leg marks the Via, see BeginsLeg. The role may go on after this target's refusal, so
+	// without a transaction only a 2xx of it is relayed.
+	Leg bool
 }
 
 // Forward is where a request goes and what the role wants to see of it.

@@ -93,7 +93,7 @@ var imports = map[string][]string{
 	"cscf/pn/gateway":      role("cscf/pcscf", "cscf/pn"),
 	"cscf/role":            sip("controller/machine", "cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
 	"cscf/routing/...":     sip("cscf/routing/..."),
-	"cscf/service/...":     sip("cscf/service/...", "cscf/report/...", "cscf/routing/home", "ha"),
+	"cscf/service/...":     sip("cscf/service/...", "cscf/hss", "cscf/report/...", "cscf/routing/home", "ha"),
 	"cscf/sipmsg/...":      {"cscf/sipmsg"},
 	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg"},
 

@@ -28,7 +28,7 @@ func outgoing(st *state.State, domain, caller, requestURI, callID string, limit 
 		return Decision{Local: requestURI, Number: s.number}
 	}
 	u, err := sipmsg.ParseURI(requestURI)
-	if err != nil || u.User == "" || u.Host == "" && u.Scheme != "tel" || Exists(st, u.AOR()) {
+	if err != nil || u.User == "" || u.Host == "" && u.Scheme != "tel" || HasUser(st, u.AOR()) {
 		return Decision{Local: requestURI}
 	}
 	c.setCaller(caller)
@@ -143,8 +143,28 @@ func (c *call) owner(number string) string {
 	return ""
 }
 
-// Exists reports whether a canonical identity is a subscriber's, a PSI or an attendant.
+// Dialled returns the number of a URI without its punctuation, or else its user part.
+func Dialled(u sipmsg.URI) string {
+	if dialled, ok := clean(u.User); ok {
+		return strings.TrimSuffix(dialled, "#")
+	}
+	return u.User
+}
+
+// UserOf returns the user or the number of a canonical identity.
+func UserOf(identity string) string { return userOf(identity) }
+
+// Exists reports whether a canonical identity of the home domain HasUser, or is a ring group or a room.
 func Exists(st *state.State, identity string) bool {
+	if HasUser(st, identity) {
+		return true
+	}
+	e, _ := st.Extension(userOf(identity))
+	return e.Answers() && strings.HasPrefix(identity, "sip:")
+}
+
+// HasUser reports whether a canonical identity is a subscriber's, a PSI or an attendant.
+func HasUser(st *state.State, identity string) bool {
 	if _, ok := st.SubscriptionByIdentity(identity); ok {
 		return true
 	}
@@ -158,10 +178,14 @@ func Identity(st *state.State, domain, user string) string {
 	if !isGlobal(user) {
 		tel += ";phone-context=" + domain
 	}
-	for _, identity := range []string{sipmsg.URI{Scheme: "sip", User: user, Host: domain}.AOR(), tel} {
-		if Exists(st, identity) {
+	sip := sipmsg.URI{Scheme: "sip", User: user, Host: domain}.AOR()
+	for _, identity := range []string{sip, tel} {
+		if HasUser(st, identity) {
 			return identity
 		}
+	}
+	if e, _ := st.Extension(user); e.Answers() {
+		return sip
 	}
 	return home.Network{Domain: domain}.MSISDN(st, sipmsg.URI{Scheme: "tel", User: user})
 }

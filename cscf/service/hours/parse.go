@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	_ "time/tzdata" // a minimal system has no time zones
 )
@@ -48,12 +49,19 @@ func Parse(week, zone, closedDays string) (s Schedule, err error) {
 // ParseZone reads a name of the IANA database; "" is UTC. It refuses the machine's own
 // zone, which may differ between nodes.
 func ParseZone(name string) (*time.Location, error) {
+	if zone, ok := zones.Load(name); ok {
+		return zone.(*time.Location), nil
+	}
 	zone, err := time.LoadLocation(name)
 	if err != nil || name == "Local" {
 		return nil, fmt.Errorf("the time zone %.60q is unknown; write a name such as Europe/Berlin", name)
 	}
+	zones.Store(name, zone)
 	return zone, nil
 }
+
+// zones spares each call the reading of a file.
+var zones sync.Map
 
 // items splits a list, and leaves out what is empty.
 func items(text, separators string) (all []string) {

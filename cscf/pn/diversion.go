@@ -1,0 +1,156 @@
+package pn
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/reach"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+// A user's reach.Hunt runs at the PN that would ring the phones, and a room's at the owner of its
+// number, where all callers meet. A group needs no owner, and so works in a branch that is cut off.
+
+const (
+	// divertedHeader tells the caller's PN, in a response, the identity that has diverted the call
+	// last, and to which Request-URI.
+	divertedHeader = "Bellwether-Diverted"
+	// divertedLeg follows the ID of a dialog for the record of the user who diverts it.
+	divertedLeg = " diverted"
+)
+
+// Spiral implements reach.Proxy.
+func (s serviceProxy) Spiral(m *sipmsg.Message, identity string, phones bool) (transaction.Target, bool) {
+	if m.Remove(sipmsg.Route); phones {
+		s.pn.setStage(m, toPhones)
+	} else {
+		s.pn.setStage(m, diverted)
+		m.Set(sipmsg.PServedUser, "<"+identity+">")
+	}
+	t := transaction.Target{Message: m, To: s.pn.peerOf(s.pn.self)}
+	return t, s.pn.mediaTarget(s.job, t) == 0
+}
+
+func (p *PN) callOf(m *sipmsg.Message) reach.Call {
+	return reach.CallOf(p.state(), p.cfg.Home.Domain, m, time.Now())
+}
+
+func (p *PN) startHunt(j *job, m *sipmsg.Message, plan reach.Plan) {
+	p.track(j, nil)
+	h := &reach.Hunt{Proxy: serviceProxy{p, j}, Request: j.r, Invite: m, Network: p.cfg.Home, Call: p.callOf(m), Plan: plan, Pending: &p.diverted}
+	h.Start()
+}
+
+// followPlan carries the plan of a request's callee out, and reports whether there is one.
+func (p *PN) followPlan(j *job, m *sipmsg.Message, callee string) bool {
+	if !j.opensCall() || !reach.Applies(p.state(), callee) {
+		return false
+	}
+	plan, ok := p.callOf(m).PlanFor(callee)
+	if ok {
+		p.startHunt(j, m, plan)
+	}
+	return ok
+}
+
+// needsNoOwner reports whether any PN can serve the calls for an identity.
+func (p *PN) needsNoOwner(identity string) bool {
+	e, _ := p.state().Extension(dialplan.UserOf(identity))
+	return e.Room == nil && reach.WithoutUser(p.state(), identity, time.Now())
+}
+
+// redirected follows a redirection by the callee's phones, and reports whether resp is one.
+func (p *PN) redirected(j *job, m, resp *sipmsg.Message) bool {
+	if resp.Status()/100 != 3 || j.callee == "" || j.r.Cancelled() {
+		return false
+	}
+	plan, ok := p.callOf(m).Redirection(p.cfg.Home, j.callee, resp)
+	if !ok {
+		return false
+	}
+	if j.call != nil {
+		j.call.Stop()
+	}
+	if h := j.halves[calleeSide]; h != nil {
+		p.removeHalf(h)
+		j.halves[calleeSide] = nil
+	}
+	p.startHunt(j, m, plan)
+	return true
+}
+
+// transferOut serves an outside party whom a user transfers to a trunk, and reports whether m is one.
+func (p *PN) transferOut(j *job, m *sipmsg.Message) bool {
+	user := uriIn(m, sipmsg.PServedUser)
+	if m.Remove(sipmsg.PServedUser); user == "" {
+		return false
+	}
+	plan, outside := p.callOf(m).Transfer(user, p.inDomain(m.RequestURI()))
+	if outside {
+		p.startHunt(j, m, plan)
+	} else {
+		m.SetRequestURI(plan.Steps[0].Targets[0].URI)
+	}
+	return outside
+}
+
+// routeDiverted takes a branch of a hunt.
+func (p *PN) routeDiverted(j *job, m *sipmsg.Message) {
+	user := uriIn(m, sipmsg.PServedUser)
+	m.Remove(sipmsg.PServedUser)
+	j.diversion = user + " " + m.RequestURI()
+	switch u, _ := sipmsg.ParseURI(m.RequestURI()); {
+	case !j.opensCall():
+	case service.IsDeposit(u):
+		p.toMediaServer(j, m, m.RequestURI())
+	case strings.HasPrefix(u.User, service.ConferencePrefix):
+		p.toFlow(j, m, flowToken{PN: p.self, Transport: sipmsg.UDP})
+	default:
+		site := p.callerOf(m)
+		if contacts := p.knownAccount(user).contacts; len(contacts) > 0 {
+			site = readToken(contacts[0].Path[0]).PN
+		}
+		if !p.callOut(j, m, user, site) {
+			p.setStage(m, terminating)
+			p.route(j, m)
+		}
+	}
+}
+
+func (p *PN) toMediaServer(j *job, m *sipmsg.Message, uri string) {
+	j.call = &service.Call{Proxy: serviceProxy{p, j}, Request: j.r, Invite: m}
+	j.call.Send(service.Decision{Target: uri})
+}
+
+// lastDiversion returns what divertedHeader says, and leaves that in a response for another PN.
+func (j *job) lastDiversion(resp *sipmsg.Message) (by, target string) {
+	last := cmp.Or(append(slices.Collect(resp.Named(divertedHeader)), j.diversion)...)
+	if last == "" {
+		return "", ""
+	}
+	if resp.RemoveNamed(divertedHeader); j.r.From.Group != 0 {
+		resp.AddNamed(divertedHeader, last)
+	}
+	by, target, _ = strings.Cut(last, " ")
+	return by, target
+}
+
+// recordDiversion corrects the caller's record of a diverted call, and adds that of an outside leg.
+func (p *PN) recordDiversion(dialog string, r *cdr.Record, resp *sipmsg.Message, by, target string) {
+	if trunkOf(resp) == "" {
+		if !r.Answer.IsZero() {
+			r.Callee = clip(p.callee(sipmsg.NewRequest("INVITE", target), resp))
+		}
+		return
+	}
+	leg := *r
+	leg.ID, leg.Half, leg.Caller, leg.To, leg.TrunkIn, leg.TrunkOut = cdr.NewID(), "term", clip(by), clip(target), "", trunkOf(resp)
+	r.TrunkOut = ""
+	p.cdrs.add(dialog+divertedLeg, leg)
+}

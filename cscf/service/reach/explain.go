@@ -1,0 +1,108 @@
+package reach
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/hss"
+	"bellwether/cscf/service"
+	"bellwether/cscf/service/dialplan"
+)
+
+const maxHops = 200
+
+// Hop is one line of the way of a call.
+type Hop struct {
+	Depth  int // from 0; a hop follows from the last one of the depth before
+	When   string
+	Target string
+	What   string
+}
+
+// Explain returns the way of a call to a canonical identity; none if it only rings a user's phones.
+// caller is an identity or a number, or "" if it is not known.
+func Explain(st *state.State, domain, identity, caller string, now time.Time) []Hop {
+	if caller != "" && dialplan.UserOf(caller) == "" {
+		caller = uriOf(caller, domain)
+	}
+	return Call{State: st, Domain: domain, Now: now, Caller: caller}.explain(nil, identity)
+}
+
+func (c Call) explain(hops []Hop, identity string) []Hop {
+	depth, name := len(c.Diverters), dialplan.UserOf(identity)
+	p, ok := c.PlanFor(identity)
+	switch _, box := hss.ServicesOf(c.State, identity); {
+	case !ok && box.Mailbox() && !c.Member && !c.State.UserServices(identity).Attendant:
+		return append(hops, Hop{depth, fmt.Sprintf("when busy, or after %d s", box.RingSeconds), name, "mailbox"})
+	case ok && len(p.Steps) == 0:
+		return append(hops, Hop{depth, "at once", name, fmt.Sprint("refused with ", p.refusal(p.Event))})
+	}
+	for i, s := range p.Steps {
+		if s.Phones {
+			hops = append(hops, Hop{depth, when(p, i), name, "phones" + forTime(s)})
+		}
+		for _, t := range s.Targets {
+			if len(hops) >= maxHops {
+				return hops
+			}
+			if hops = append(hops, Hop{depth, when(p, i), t.Name, c.describe(t, s)}); t.Kind == Internal && c.Usable(t) {
+				next := c
+				next.Diverters, next.Member = append(slices.Clone(c.Diverters), identity), c.Member || s.Members
+				hops = next.explain(hops, t.URI)
+			}
+		}
+	}
+	return hops
+}
+
+func when(p Plan, i int) string {
+	switch s := p.Steps[i]; {
+	case s.On == service.Busy:
+		return "when busy"
+	case s.On == service.NoAnswer:
+		return "without an answer"
+	case s.On == service.Unreachable:
+		return "when unreachable"
+	case s.Reason == TimeOfDay:
+		return "closed now"
+	case i > 0:
+		return "then"
+	case p.Event == service.Busy:
+		return "do not disturb"
+	}
+	return "at once"
+}
+
+func forTime(s Step) string {
+	if s.Ring == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", for %.0f s", s.Ring.Seconds())
+}
+
+func (c Call) describe(t Target, s Step) string {
+	e, _ := c.State.Extension(dialplan.UserOf(t.URI))
+	switch d := t.Decision; {
+	case t.Refusal != "":
+		return "skipped: " + t.Refusal
+	case d.Status != 0:
+		return fmt.Sprintf("refused with %d %s", d.Status, d.Reason)
+	case t.Kind == Mailbox && !c.Usable(t):
+		return "has no mailbox"
+	case !c.Usable(t):
+		return "does not exist"
+	case t.Kind == Outside:
+		return fmt.Sprintf("trunk %s, class %s%s", d.Steps[0].Trunk, d.Class, forTime(s))
+	case t.Kind == Mailbox:
+		return "mailbox"
+	case c.State.UserServices(t.URI).Attendant:
+		return "attendant"
+	case dialplan.HasUser(c.State, t.URI):
+		return "user" + forTime(s)
+	case e.Group != nil:
+		return "ring group" + forTime(s)
+	}
+	return "conference room"
+}

@@ -1,0 +1,289 @@
+package reach
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+const (
+	// cancelTimeout is how long the next step waits for the end of the last: a phone may be unplugged.
+	cancelTimeout = time.Second
+	// ringingInterval is between the 180s of a group, which keep Timer C from ending its call.
+	ringingInterval = 5 * time.Second
+
+	positionParam = "hunt"
+)
+
+// Proxy is what a Hunt needs of the S-CSCF or the PN, for one request.
+type Proxy interface {
+	// Spiral gives an INVITE the one Route that leads back to the proxy: to the phones of the served
+	// identity, or else as a call that the identity diverts. It is false if the INVITE cannot go.
+	Spiral(m *sipmsg.Message, identity string, phones bool) (transaction.Target, bool)
+	// Pass and Refuse are those of service.Proxy.
+	Pass(t *transaction.Target, m *sipmsg.Message) transaction.Verdict
+	Refuse(status int)
+}
+
+// Hunt tries the steps of a Plan in turn. It is used in the request's shard, and stores nothing: its
+// position is in the Route of its branches, which a successor finds in the record of the request.
+type Hunt struct {
+	Proxy   Proxy
+	Request *transaction.Request
+	Invite  *sipmsg.Message // as it goes on
+	Network home.Network
+	Call    Call
+	Plan    Plan
+	Pending *Pending
+
+	position
+	from    string // header of the INVITE
+	stop    func() // of the timer that runs
+	release func() // of Pending
+	ringing *sipmsg.Message
+	rang    time.Time
+}
+
+// position is how far a Hunt has come.
+type position struct {
+	step      int
+	event     service.Event
+	until     int64 // Unix ms; 0: the step has no ring time
+	deflected bool
+}
+
+const positionFormat = "%d-%d-%d-%t"
+
+func positionOf(m *sipmsg.Message) (p position, ok bool) {
+	if m == nil {
+		return p, false
+	}
+	route, _ := m.TopRoute()
+	u, _ := sipmsg.ParseURI(route.URI)
+	text, _ := u.Params.Value(positionParam)
+	_, err := fmt.Sscanf(text, positionFormat, &p.step, &p.event, &p.until, &p.deflected)
+	return p, err == nil && p.step >= 0
+}
+
+// IsBranch reports whether a request, which may be nil, has the Route of a Hunt's branch.
+func IsBranch(m *sipmsg.Message) bool {
+	_, ok := positionOf(m)
+	return ok
+}
+
+// Start takes the first step, or goes on with that of a predecessor.
+func (h *Hunt) Start() {
+	h.from, _ = h.Invite.Value(sipmsg.From)
+	h.stop, h.release = func() {}, func() {}
+	at, recovered := positionOf(h.Request.RecoveredBranch().Message)
+	if !recovered {
+		h.follow(h.Plan)
+		return
+	}
+	if h.position = at; at.deflected && !h.Plan.Transfer {
+		h.Plan = h.Call.deflection(h.Plan.Identity, "")
+		h.Plan.Steps = append([]Step{{}}, h.Plan.Steps...)
+	}
+	h.forward(nil)
+}
+
+func (h *Hunt) follow(p Plan) {
+	h.Plan, h.position = p, position{step: -1, event: p.Event, deflected: len(p.Steps) > 0 && p.Steps[0].Reason == Deflection}
+	if !h.next() {
+		h.refuse()
+	}
+}
+
+// current is zero if the plan has become shorter since a predecessor began it.
+func (h *Hunt) current() (s Step) {
+	if h.step < len(h.Plan.Steps) {
+		s = h.Plan.Steps[h.step]
+	}
+	return s
+}
+
+// next takes the next step that has something to ring, and reports whether there is one.
+func (h *Hunt) next() bool {
+	for h.step++; h.step < len(h.Plan.Steps) && !h.Request.Cancelled(); h.step++ {
+		s := h.current()
+		if s.On != 0 && s.On != h.event {
+			continue
+		}
+		if h.until = 0; s.Ring > 0 {
+			h.until = time.Now().Add(s.Ring).UnixMilli()
+		}
+		if branches := h.branches(s); len(branches) > 0 {
+			h.forward(branches)
+			return true
+		}
+	}
+	return false
+}
+
+func (h *Hunt) forward(branches []transaction.Target) {
+	if h.until != 0 {
+		h.after(time.Until(time.UnixMilli(h.until)), h.timeOut)
+	}
+	h.Request.Forward(transaction.Forward{Groups: [][]transaction.Target{branches}, Response: h.response, SeveralUsers: true})
+}
+
+func (h *Hunt) branches(s Step) (all []transaction.Target) {
+	add := func(m *sipmsg.Message, phones bool) {
+		if t, ok := h.Proxy.Spiral(m, h.Plan.Identity, phones); ok {
+			route, _ := m.Value(sipmsg.Route)
+			m.Set(sipmsg.Route, fmt.Sprintf("%s;%s="+positionFormat+">", strings.TrimSuffix(route, ">"), positionParam, h.step, h.event, h.until, h.deflected))
+			t.Leg = true
+			all = append(all, t)
+		}
+	}
+	if s.Phones {
+		add(h.Invite.Clone(), true)
+	}
+	mayLeave := false
+	for _, t := range s.Targets {
+		if t.Kind == Outside && !mayLeave {
+			h.release, mayLeave = h.Pending.admit(h.Plan.Identity, h.Call.Caller, time.Now())
+		}
+		if t.Refusal == "" && (t.Kind != Outside || mayLeave) {
+			add(h.invite(s, t), false)
+		}
+	}
+	return all
+}
+
+// invite returns the INVITE for a target.
+func (h *Hunt) invite(s Step, t Target) *sipmsg.Message {
+	m := h.Invite.Clone()
+	m.Remove(sipmsg.PCalledPartyID)
+	switch t.Kind {
+	case Room:
+	case Mailbox:
+		if t.URI = service.DepositURI(h.Call.Domain, t.URI, h.event.Cause()); h.Call.Anonymous {
+			m.Remove(sipmsg.PAssertedIdentity)
+		}
+	default:
+		if addDiversion(m, h.Plan, s.Reason); m.Secure() {
+			t.URI = strings.Replace(t.URI, "sip:", "sips:", 1)
+		}
+	}
+	if s.Members && !h.Call.Member {
+		service.RejectMailbox(m)
+	}
+	if s.Members {
+		withoutReliability(m)
+	}
+	if s.Members && h.Plan.Name != "" {
+		showGroup(m, h.Plan.Name)
+	}
+	m.SetRequestURI(t.URI)
+	return m
+}
+
+func (h *Hunt) timeOut() {
+	h.after(cancelTimeout, func() {
+		if h.Request.Abandon(); !h.failed(service.NoAnswer) {
+			h.refuse()
+		}
+	})
+	h.Request.CancelPending()
+}
+
+// failed ends the current step, and reports whether another one follows.
+func (h *Hunt) failed(e service.Event) bool {
+	if h.endStep(); h.event == 0 || h.current().Members {
+		h.event = e
+	}
+	return h.next()
+}
+
+func (h *Hunt) endStep() {
+	h.stop()
+	h.release()
+}
+
+func (h *Hunt) response(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+	if h.Plan.Name != "" {
+		m.Set(sipmsg.From, h.from)
+	}
+	s, status := h.current(), m.Status()
+	if _, reliable := m.Value(sipmsg.RSeq); status < 200 && s.Members && len(s.Targets) > 0 && !reliable {
+		h.ring(m)
+		return transaction.Drop
+	}
+	if status >= 200 {
+		h.endStep()
+	}
+	if status < 300 || r.Cancelled() || status == 422 { // with which the caller tries again
+		return h.Proxy.Pass(nil, m)
+	}
+	if p, ok := h.Call.Redirection(h.Network, h.Plan.Identity, m); ok && s.Phones {
+		h.follow(p)
+		return transaction.Drop
+	}
+	e := service.EventOf(status)
+	switch {
+	case status == 487 || h.until != 0 && time.Now().UnixMilli() >= h.until:
+		e = service.NoAnswer
+	case e == 0 && status < 500 && s.Phones && len(s.Targets) == 0, h.Plan.Transfer: // it is about the request
+		return h.Proxy.Pass(nil, m)
+	case e == 0:
+		e = service.Unreachable
+	}
+	if !h.failed(e) {
+		h.refuse()
+	}
+	return transaction.Drop
+}
+
+// ring shows the caller one early dialog for all targets, and not the early media of any.
+func (h *Hunt) ring(m *sipmsg.Message) {
+	if time.Since(h.rang) < ringingInterval {
+		return
+	}
+	if h.rang = time.Now(); h.ringing == nil {
+		h.ringing = h.Request.Message.Response(180, "", m.ToTag())
+		for _, header := range [...]sipmsg.Header{sipmsg.RecordRoute, sipmsg.Contact, sipmsg.PAssertedIdentity, sipmsg.Privacy} {
+			h.ringing.Remove(header)
+			for value := range m.Values(header) {
+				h.ringing.Add(header, value)
+			}
+		}
+	}
+	if ringing := h.ringing.Clone(); h.Proxy.Pass(nil, ringing) == transaction.Pass {
+		h.Request.Pass(ringing)
+	}
+}
+
+func (h *Hunt) refuse() {
+	if h.Request.Cancelled() {
+		h.Proxy.Refuse(487)
+	} else {
+		h.Proxy.Refuse(h.Plan.refusal(h.event))
+	}
+}
+
+// refusal tells the caller nothing about the targets.
+func (p Plan) refusal(e service.Event) int {
+	if e == service.Busy {
+		return 486
+	}
+	return p.Status
+}
+
+func (h *Hunt) after(d time.Duration, fn func()) {
+	stopped := false
+	stop := h.Request.Layer().Env().After(max(0, d), func() {
+		if !stopped && !h.Request.Finished() {
+			fn()
+		}
+	})
+	h.stop = func() {
+		stopped = true
+		stop()
+	}
+}

@@ -1,0 +1,112 @@
+package reach
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/sipmsg"
+)
+
+const diversionHeader = "Diversion"
+
+// CallOf reads an initial INVITE.
+func CallOf(st *state.State, domain string, m *sipmsg.Message, now time.Time) Call {
+	c := Call{State: st, Domain: domain, Now: now, Anonymous: service.Anonymous(m), Member: service.RejectsMailbox(m), OnePhone: service.ForOnePhone(m)}
+	for element := range m.Elements(sipmsg.PAssertedIdentity) {
+		c.Caller = cmp.Or(c.Caller, identityIn(element))
+	}
+	for value := range m.Named(diversionHeader) {
+		for element := range sipmsg.SplitElements(value) {
+			a, _ := sipmsg.ParseNameAddr(element)
+			counter, _ := a.Params.Value("counter")
+			n, _ := strconv.Atoi(counter)
+			for range min(max(n, 1), MaxDiversions-len(c.Diverters)) {
+				c.Diverters = append(c.Diverters, identityIn(element))
+			}
+		}
+	}
+	return c
+}
+
+func identityIn(nameAddr string) string {
+	a, _ := sipmsg.ParseNameAddr(nameAddr)
+	u, err := sipmsg.ParseURI(a.URI)
+	if err != nil {
+		return ""
+	}
+	return u.AOR()
+}
+
+// addDiversion puts the served identity on top of those that have diverted a call (RFC 5806 §3.1).
+func addDiversion(m *sipmsg.Message, p Plan, reason Reason) {
+	earlier := slices.Collect(m.Named(diversionHeader))
+	by := sipmsg.NameAddr{URI: p.Identity, Params: sipmsg.Params(";reason=" + string(reason) + ";counter=1")}
+	if p.Name != "" {
+		by.Display = sipmsg.Quote(p.Name)
+	}
+	m.RemoveNamed(diversionHeader)
+	for _, value := range slices.Insert(earlier, 0, by.String()) {
+		m.AddNamed(diversionHeader, value)
+	}
+}
+
+// showGroup writes a group's name before the caller's, since few phones show a Diversion.
+func showGroup(m *sipmsg.Message, name string) {
+	from, _ := m.From()
+	from.Display = sipmsg.Quote(name + ": " + cmp.Or(sipmsg.Unquote(from.Display), dialplan.UserOf(from.URI)))
+	m.Set(sipmsg.From, from.String())
+	asserted := slices.Collect(m.Elements(sipmsg.PAssertedIdentity))
+	m.Remove(sipmsg.PAssertedIdentity)
+	for _, element := range asserted {
+		a, _ := sipmsg.ParseNameAddr(element)
+		a.Display = from.Display
+		m.Add(sipmsg.PAssertedIdentity, a.String())
+	}
+}
+
+// withoutReliability keeps the targets from each opening an early dialog that the caller must keep.
+func withoutReliability(m *sipmsg.Message) {
+	options := slices.DeleteFunc(slices.Collect(m.Elements(sipmsg.Supported)), func(option string) bool { return option == "100rel" })
+	if m.Remove(sipmsg.Supported); len(options) > 0 {
+		m.Add(sipmsg.Supported, strings.Join(options, ", "))
+	}
+}
+
+// Redirection returns the plan for a 3xx of the phones of an identity (TS 24.604 §4.5.2.6.3); false
+// if that is left to the caller. A feature code never is: the caller's phone would dial it.
+func (c Call) Redirection(network home.Network, identity string, resp *sipmsg.Message) (Plan, bool) {
+	if resp.Status() < 300 || resp.Status() > 302 || c.State.Schema() < state.MMTelVersion {
+		return Plan{}, false
+	}
+	for contact := range resp.Elements(sipmsg.Contact) {
+		a, _ := sipmsg.ParseNameAddr(contact)
+		u, _ := sipmsg.ParseURI(a.URI)
+		to := state.Target(dialplan.Dialled(u))
+		if IsCode(string(to)) {
+			return c.deflection(identity, ""), true
+		}
+		_, literal := u.HostPort()
+		_, mailbox := to.Mailbox()
+		if to == "" || mailbox || to.Validate() != nil || u.Scheme != "tel" && !literal && !network.Contains(c.State, u.Host) {
+			continue
+		}
+		if t := c.Resolve(identity, to); t.Kind == Outside || c.Usable(t) && !c.sameUser(t.URI, identity) {
+			return c.deflection(identity, to), true
+		}
+	}
+	return Plan{}, false
+}
+
+// Transfer returns the plan for an outside party whom an identity transfers to a Request-URI; false
+// if that is an internal target.
+func (c Call) Transfer(identity, uri string) (Plan, bool) {
+	t := c.resolveURI(identity, uri)
+	return Plan{Identity: identity, Status: 403, Transfer: true, Steps: []Step{{Targets: []Target{t}, Reason: Deflection}}}, t.Decision.Local == ""
+}

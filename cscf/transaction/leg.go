@@ -1,0 +1,9 @@
+package transaction
+
+import "bellwether/cscf/sipmsg"
+
+// legParam marks the Via of a Target with Leg.
+const legParam = "bw-leg"
+
+// BeginsLeg reports whether a Via is that of a Target with Leg.
+func BeginsLeg(via sipmsg.Via) bool { return via.Params.Has(legParam) }
