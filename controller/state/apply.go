@@ -39,7 +39,7 @@ type change struct {
 	touched  []string // see touch
 }
 
-func (s *State) change() *change {
+func newChange(s *State) *change {
 	c := &change{
 		s: *s, settings: open(s.settings), nodes: open(s.nodes), workers: open(s.workers),
 		groups: open(s.groups), subscribers: open(s.subscribers),
@@ -75,7 +75,7 @@ func (c *change) commit() *State {
 // was carried out before (among at least the last 4096) is not carried out
 // again; its first result is returned.
 func (s *State) Apply(index uint64, cmds []Command) (*State, []Result) {
-	c := s.change()
+	c := newChange(s)
 	c.s.index, c.s.trace = index, 0
 	results := make([]Result, len(cmds))
 	for i := range cmds {
@@ -235,7 +235,7 @@ func (c *change) putNode(n Node) Result {
 	if err := c.checkWitness(n); err != nil {
 		return Result{Err: err}
 	}
-	for other := range c.nodes.values() {
+	for other := range valuesOf(c.nodes.tree) {
 		for _, a := range []netip.Addr{n.Service, n.Service6} {
 			if other.Name != n.Name && a.IsValid() && !a.IsLoopback() && (a == other.Service || a == other.Service6) {
 				return refused(Conflict, "%s is the service address of node %s", a, other.Name)
@@ -308,20 +308,20 @@ func (c *change) removeWorker(r *RemoveWorker) Result {
 	if removable := r.Unserved && (g.Serving == "" || w.Mode == Drained); w.Kind.RecordsOnly() && !removable {
 		return refused(Conflict, "worker %s may have records: drain it, then remove it with 'bellwether worker remove %s'", id, id)
 	}
-	for g := range c.groups.values() {
+	for g := range valuesOf(c.groups.tree) {
 		if g.ID != w.Group && g.Serving == id {
 			return refused(Conflict, "worker %s serves the group of worker %s", id, g.Home)
 		}
 	}
 	if g.Users > 0 {
 		assigned := c.assigned(w.Kind)
-		for user, of := range assigned.fixed().all() {
+		for user, of := range entriesOf(assigned.fixed()) {
 			if of == g.ID {
 				assigned.remove(user)
 			}
 		}
 	}
-	for g := range c.groups.fixed().values() {
+	for g := range valuesOf(c.groups.fixed()) {
 		if g.Partner == id || g.Last == id {
 			c.leave(g, id)
 		}
@@ -363,7 +363,7 @@ func (c *change) assign(a *Assign) Result {
 		return Result{Group: now}
 	}
 	if !ok {
-		if id, ok = minUser(c.groups.values(), a.Kind, c.drained, nil); !ok {
+		if id, ok = minUser(valuesOf(c.groups.tree), a.Kind, c.drained, nil); !ok {
 			return refused(NoWorker, "no %s worker is available for user %s", a.Kind, a.User)
 		}
 	}
@@ -420,9 +420,9 @@ func (c *change) assigned(k Kind) *table[GroupID] { return &c.assignments[k.plac
 
 // own is the name of a user as the subscriber has it, whose memory it shares.
 func (c *change) own(k Kind, user string) string {
-	name, ok := c.identities.own(user)
+	name, ok := ownKey(c.identities.tree, user)
 	if k == SCSCF {
-		name, ok = c.subscribers.own(user)
+		name, ok = ownKey(c.subscribers.tree, user)
 	}
 	if !ok {
 		return user

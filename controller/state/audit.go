@@ -48,10 +48,10 @@ type AckAlarm struct {
 }
 
 // Audit goes through the audit log, oldest first.
-func (s *State) Audit() iter.Seq[AuditEntry] { return s.audit.values() }
+func (s *State) Audit() iter.Seq[AuditEntry] { return valuesOf(s.audit) }
 
 // Acks goes through the acknowledged alarms by key.
-func (s *State) Acks() iter.Seq[AckAlarm] { return s.acks.values() }
+func (s *State) Acks() iter.Seq[AckAlarm] { return valuesOf(s.acks) }
 
 // Ack returns the acknowledgement of an alarm.
 func (s *State) Ack(key string) (AckAlarm, bool) { return s.acks.get(key) }
@@ -83,12 +83,12 @@ func (e AuditEntry) digest() string {
 
 // record appends an entry.
 func (c *change) record(e AuditEntry) {
-	_, last := c.audit.last()
+	_, last := lastEntry(c.audit.tree)
 	e.Seq, e.Prev = last.Seq+1, last.Hash
 	e.Hash = e.digest()
 	c.audit.put(auditKey(e.Seq), e)
 	for c.audit.n > maxAudit {
-		first, _ := c.audit.first()
+		first, _ := firstEntry(c.audit.tree)
 		c.audit.remove(first)
 	}
 }

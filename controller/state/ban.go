@@ -49,7 +49,7 @@ func checkPrefix(p netip.Prefix) error {
 // began is dropped, so that nobody has to clean up.
 func (c *change) putBan(b Ban) Result {
 	var ended []string
-	for k, old := range c.bans.all() {
+	for k, old := range entriesOf(c.bans.tree) {
 		if old.Until != 0 && old.Until <= b.Since {
 			ended = append(ended, k)
 		}
@@ -74,7 +74,7 @@ func (c *change) removeBan(p netip.Prefix) Result {
 
 // Bans goes through the bans and allowances by prefix, IPv4 first; some may
 // have ended.
-func (s *State) Bans() iter.Seq[Ban] { return s.bans.values() }
+func (s *State) Bans() iter.Seq[Ban] { return valuesOf(s.bans) }
 
 // Ban returns the ban or allowance of exactly that prefix.
 func (s *State) Ban(p netip.Prefix) (Ban, bool) { return s.bans.get(banKey(p)) }

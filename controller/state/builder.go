@@ -15,7 +15,7 @@ type builder struct {
 }
 
 func newBuilder() *builder {
-	return &builder{c: New().change(), older: open(tree[Result]{}), counted: make(map[GroupID]int)}
+	return &builder{c: newChange(New()), older: open(tree[Result]{}), counted: make(map[GroupID]int)}
 }
 
 func (b *builder) state() *State { return b.c.commit() }
@@ -145,7 +145,7 @@ func (b *builder) address(a *address) error {
 }
 
 func (b *builder) audit(e AuditEntry) error {
-	if _, last := b.c.audit.last(); e.Seq == 0 || last.Seq != 0 && e.Seq != last.Seq+1 || b.c.audit.n >= maxAudit {
+	if _, last := lastEntry(b.c.audit.tree); e.Seq == 0 || last.Seq != 0 && e.Seq != last.Seq+1 || b.c.audit.n >= maxAudit {
 		return fmt.Errorf("audit entry %d does not follow %d", e.Seq, last.Seq)
 	}
 	if err := (&PutAudit{e}).validate(); err != nil {
@@ -174,9 +174,9 @@ func (b *builder) subscriber(k kept) error {
 }
 
 func (b *builder) assignments(a *assignments) error {
-	own := b.c.identities.owner()
+	own := keyOwner(b.c.identities.tree)
 	if a.Kind == SCSCF {
-		own = b.c.subscribers.owner()
+		own = keyOwner(b.c.subscribers.tree)
 	}
 	for _, u := range a.Users {
 		if err := checkAssignment(a.Kind, u.User); err != nil {
@@ -207,7 +207,7 @@ func (b *builder) end(e *end) error {
 	if e.Records != b.records {
 		return fmt.Errorf("%d records came of %d", b.records, e.Records)
 	}
-	for g := range b.c.groups.values() {
+	for g := range valuesOf(b.c.groups.tree) {
 		if b.counted[g.ID] != g.Users {
 			return fmt.Errorf("group %d counts %d users but %d are assigned", g.ID, g.Users, b.counted[g.ID])
 		}

@@ -104,7 +104,7 @@ func (s *State) Caller(impi string) Caller {
 }
 
 // Callers goes through the subscribers that have their own settings.
-func (s *State) Callers() iter.Seq[Caller] { return s.dial.callers.values() }
+func (s *State) Callers() iter.Seq[Caller] { return valuesOf(s.dial.callers) }
 
 func (d *DialPlanChange) validate() error {
 	if n := len(d.PutRoutes) + len(d.RemoveRoutes); n > MaxRouteChanges {
@@ -252,13 +252,13 @@ func (p *dialPlan) changes(yield func(*DialPlanChange) bool) {
 	if len(routes) > 0 {
 		ok = ok && yield(&DialPlanChange{PutRoutes: routes})
 	}
-	for c := range p.callers.values() {
+	for c := range valuesOf(p.callers) {
 		ok = ok && yield(&DialPlanChange{PutCaller: &c})
 	}
-	for u := range p.mmtel.values() {
+	for u := range valuesOf(p.mmtel) {
 		ok = ok && yield(&DialPlanChange{PutMMTel: &u})
 	}
-	for e := range p.extensions.values() {
+	for e := range valuesOf(p.extensions) {
 		ok = ok && yield(&DialPlanChange{PutExtension: &e})
 	}
 }

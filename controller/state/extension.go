@@ -11,7 +11,7 @@ import (
 // The limits of extensions.
 const (
 	MaxExtensions   = 10_000
-	MaxGroupMembers = 32
+	MaxGroupMembers = 20 // Max-Breadth then leaves each three branches (RFC 5393)
 
 	maxDisplayName = 64
 	maxHours       = 2048
@@ -120,7 +120,7 @@ func (s *State) Extension(number string) (Extension, bool) {
 }
 
 // Extensions goes through all, by number.
-func (s *State) Extensions() iter.Seq[Extension] { return s.dial.extensions.values() }
+func (s *State) Extensions() iter.Seq[Extension] { return valuesOf(s.dial.extensions) }
 
 // HasExtensions reports whether there is any.
 func (s *State) HasExtensions() bool { return s.dial.extensions.n > 0 }

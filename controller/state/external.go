@@ -36,7 +36,7 @@ func (s *State) ExternalRevision(impi string) uint64 {
 }
 
 // Externals goes through the IMPIs of the external subscribers, with their revisions.
-func (s *State) Externals() iter.Seq2[string, uint64] { return s.externals.all() }
+func (s *State) Externals() iter.Seq2[string, uint64] { return entriesOf(s.externals) }
 
 // DiameterGroup returns the group whose worker process connects to Diameter peers: the
 // oldest I-CSCF group that is served. It is the zero Group if there is none.

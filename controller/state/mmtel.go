@@ -106,7 +106,7 @@ func (s *State) MMTelOf(identity string) (MMTel, bool) {
 }
 
 // AllMMTel goes through the subscribers that have services.
-func (s *State) AllMMTel() iter.Seq[MMTel] { return s.dial.mmtel.values() }
+func (s *State) AllMMTel() iter.Seq[MMTel] { return valuesOf(s.dial.mmtel) }
 
 func (p *dialPlan) putMMTel(u MMTel) {
 	users := open(p.mmtel)

@@ -374,12 +374,12 @@ func (c *change) removeNode(r *RemoveNode) Result {
 	if n.Controller && !r.Out {
 		return refused(Conflict, "node %s is a controller", n.Name)
 	}
-	for w := range c.workers.values() {
+	for w := range valuesOf(c.workers.tree) {
 		if w.Node == n.Name {
 			return refused(Conflict, "node %s still has worker %s", n.Name, w.ID)
 		}
 	}
-	for of, holder := range c.holders.all() {
+	for of, holder := range entriesOf(c.holders.tree) {
 		if holder == n.Name {
 			return refused(Conflict, "node %s holds the service address of node %s", n.Name, of)
 		}

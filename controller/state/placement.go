@@ -30,7 +30,7 @@ type Placement struct {
 // away from home only if all are. extra, if not nil, gives users to count on
 // top of the assigned ones.
 func (s *State) MinUser(k Kind, extra func(GroupID) int) (GroupID, bool) {
-	return minUser(s.groups.values(), k, s.drained, extra)
+	return minUser(valuesOf(s.groups), k, s.drained, extra)
 }
 
 // Candidate is a group that may be given a user.
@@ -41,7 +41,7 @@ type Candidate struct {
 
 // Candidates returns the groups among which MinUser chooses, in the order of its preference.
 func (s *State) Candidates(k Kind, extra func(GroupID) int) []Candidate {
-	return candidates(s.groups.values(), k, s.drained, extra)
+	return candidates(valuesOf(s.groups), k, s.drained, extra)
 }
 
 func (s *State) drained(worker string) bool {

@@ -62,7 +62,7 @@ func (s *State) SharedProfile(name string) *Profile {
 func (s *State) Profiles() iter.Seq[*Profile] {
 	return func(yield func(*Profile) bool) {
 		for _, t := range []tree[*Profile]{s.shared, s.profiles} {
-			for p := range t.values() {
+			for p := range valuesOf(t) {
 				if !yield(p) {
 					return
 				}

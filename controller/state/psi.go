@@ -54,7 +54,7 @@ func (s *State) MatchPSI(aor string) (psi string, p *Profile) {
 
 func (s *State) matchWildcard(aor string) (psi string, p *Profile) {
 	longest := -1
-	for name, w := range s.wildcards.all() {
+	for name, w := range entriesOf(s.wildcards) {
 		if len(w.prefix) > longest && w.matches(aor) {
 			psi, p, longest = name, w.profile, len(w.prefix)
 		}

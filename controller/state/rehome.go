@@ -32,7 +32,7 @@ func (c *change) rehome(old Worker, to string) Result {
 	c.groups.put(groupKey(g.ID), g)
 	c.workers.put(to, home)
 	c.workers.remove(old.ID)
-	for idle := range c.groups.fixed().values() {
+	for idle := range valuesOf(c.groups.fixed()) {
 		if idle.Serving == old.ID {
 			idle.Serving, idle.Synced = idle.Home, false
 			idle.Epoch++

@@ -34,7 +34,7 @@ func (s *State) RemoteServer(impi string) (RemoteServer, bool) {
 // RemoteServers goes through all records by IMPI.
 func (s *State) RemoteServers() iter.Seq[RemoteServer] {
 	return func(yield func(RemoteServer) bool) {
-		for r := range s.remoteServers.values() {
+		for r := range valuesOf(s.remoteServers) {
 			if !yield(*r) {
 				return
 			}

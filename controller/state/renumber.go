@@ -48,7 +48,7 @@ func (c *change) renumber(r *Renumber) Result {
 		}
 		c.s.membership = m
 	}
-	for n := range c.nodes.fixed().values() {
+	for n := range valuesOf(c.nodes.fixed()) {
 		if addr, ok := r.Addrs[n.Name]; ok && addr != n.ClusterAddr && n.Controller {
 			n.ClusterAddr, n.Service, n.Service6 = addr, netip.Addr{}, netip.Addr{}
 			c.nodes.put(n.Name, n)

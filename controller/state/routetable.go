@@ -36,7 +36,7 @@ func (s *State) MatchRoutes(found [][]*Route, incoming bool, number string) [][]
 // NumbersOf goes through the routes of whole international numbers that ring an identity,
 // those of groups last. For "" it goes through the international routes to all subscribers.
 func (s *State) NumbersOf(identity string) iter.Seq2[string, *Route] {
-	return s.dial.numbers.under(identity + " ")
+	return entriesUnder(s.dial.numbers, identity+" ")
 }
 
 // numberKeys returns the route's keys in the index of NumbersOf.

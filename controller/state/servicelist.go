@@ -51,7 +51,7 @@ func (s *State) listedServices(identity string) UserServices {
 
 func allListed(settings tree[string]) iter.Seq2[string, UserServices] {
 	return func(yield func(string, UserServices) bool) {
-		for _, lines := range settings.under(serviceListPrefix) {
+		for _, lines := range entriesUnder(settings, serviceListPrefix) {
 			for line := range strings.Lines(lines) {
 				if !yield(parseListed(line)) {
 					return

@@ -112,7 +112,7 @@ func (s *State) records() iter.Seq[record] {
 		for v := range s.Groups() {
 			ok = ok && emit(record{Group: &v})
 		}
-		for v := range s.subscribers.values() {
+		for v := range valuesOf(s.subscribers) {
 			if ok = ok && emit(record{kept: v}); !ok {
 				return
 			}
@@ -123,7 +123,7 @@ func (s *State) records() iter.Seq[record] {
 		for impi, revision := range s.Externals() {
 			ok = ok && emit(record{External: &externalRecord{IMPI: impi, Revision: revision}})
 		}
-		for v := range s.remoteServers.values() {
+		for v := range valuesOf(s.remoteServers) {
 			ok = ok && emit(record{Remote: v})
 		}
 		for v := range s.serviceRecords {
@@ -135,7 +135,7 @@ func (s *State) records() iter.Seq[record] {
 		for v := range s.Bans() {
 			ok = ok && emit(record{Ban: &v})
 		}
-		for k, v := range s.holders.all() {
+		for k, v := range entriesOf(s.holders) {
 			ok = ok && emit(record{Address: &address{k, v}})
 		}
 		for v := range s.Audit() {
@@ -169,7 +169,7 @@ func (s *State) records() iter.Seq[record] {
 				tree = s.older
 			}
 			pending := make([]request, 0, perRecord)
-			for id, r := range tree.all() {
+			for id, r := range entriesOf(tree) {
 				if pending = append(pending, request{ID: id, Result: r}); len(pending) == perRecord {
 					ok = ok && emit(record{Requests: &requestTable{older, pending}})
 					pending = make([]request, 0, perRecord)

@@ -51,7 +51,7 @@ func spreadOf(k Kind, settings tree[string], groups tree[Group], workers tree[Wo
 		return Spread{}
 	}
 	sp, users, old := Spread{firstNew: first}, 0, 0
-	for g := range groups.values() {
+	for g := range valuesOf(groups) {
 		if g.Kind != k {
 			continue
 		}

@@ -101,23 +101,23 @@ func (s *State) Setting(name string) (string, bool) { return s.settings.get(name
 
 // Settings goes through all settings.
 func (s *State) Settings() iter.Seq2[string, string] {
-	return s.settings.all()
+	return entriesOf(s.settings)
 }
 
 // Nodes goes through all nodes by name.
-func (s *State) Nodes() iter.Seq[Node] { return s.nodes.values() }
+func (s *State) Nodes() iter.Seq[Node] { return valuesOf(s.nodes) }
 
 // Node returns the node of that name.
 func (s *State) Node(name string) (Node, bool) { return s.nodes.get(name) }
 
 // Workers goes through all workers by id.
-func (s *State) Workers() iter.Seq[Worker] { return s.workers.values() }
+func (s *State) Workers() iter.Seq[Worker] { return valuesOf(s.workers) }
 
 // Worker returns the worker of that id.
 func (s *State) Worker(id string) (Worker, bool) { return s.workers.get(id) }
 
 // Groups goes through all groups by id.
-func (s *State) Groups() iter.Seq[Group] { return s.groups.values() }
+func (s *State) Groups() iter.Seq[Group] { return valuesOf(s.groups) }
 
 // Group returns the group of that id.
 func (s *State) Group(id GroupID) (Group, bool) {
@@ -141,7 +141,7 @@ func (s *State) Assignment(k Kind, user string) (GroupID, bool) {
 
 // Assignments goes through the users of a kind and their groups.
 func (s *State) Assignments(k Kind) iter.Seq2[string, GroupID] {
-	return s.assigned(k).all()
+	return entriesOf(s.assigned(k))
 }
 
 // Subscriber returns the subscriber with that private identity.
@@ -179,7 +179,7 @@ func (s *State) owner(aor string, secrets bool) (Subscriber, bool) {
 // Subscribers goes through all subscribers by IMPI.
 func (s *State) Subscribers() iter.Seq[Subscriber] {
 	return func(yield func(Subscriber) bool) {
-		for _, sub := range subscribers(s.subscribers.all()) {
+		for _, sub := range subscribers(entriesOf(s.subscribers)) {
 			if !yield(sub) {
 				return
 			}

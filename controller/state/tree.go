@@ -16,6 +16,9 @@ const smallLeaf = 16
 
 // tree is a sorted map that never changes: a B+ tree whose versions share what
 // they have in common. The zero value is empty.
+//
+// Every package that imports a State compiles each method of tree and twig again, for each T.
+// So all but the lookups are functions, and no method of State names a table.
 type tree[T any] struct {
 	root *twig[T] // nil: empty
 	n    int
@@ -40,17 +43,17 @@ func (t tree[T]) get(key string) (v T, ok bool) {
 	return v, false
 }
 
-// own returns the tree's own copy of a key, so that others need not keep theirs.
-func (t tree[T]) own(key string) (string, bool) {
+// ownKey returns the tree's own copy of a key, so that others need not keep theirs.
+func ownKey[T any](t tree[T], key string) (string, bool) {
 	if leaf, i := t.find(key); leaf != nil {
 		return leaf.keys[i], true
 	}
 	return "", false
 }
 
-// owner returns a function like own that needs no search for the key after the previous
+// keyOwner returns a function like ownKey that needs no search for the key after the previous
 // one. It returns a copy of a key that the tree lacks.
-func (t tree[T]) owner() func(key string) string {
+func keyOwner[T any](t tree[T]) func(key string) string {
 	var following []string
 	return func(key string) string {
 		if len(following) == 0 || following[0] != key {
@@ -95,13 +98,13 @@ func (n *twig[T]) child(key string) int {
 	return i
 }
 
-// all goes through the entries in order.
-func (t tree[T]) all() iter.Seq2[string, T] { return t.from("") }
+// entriesOf goes through the entries in order.
+func entriesOf[T any](t tree[T]) iter.Seq2[string, T] { return entriesFrom(t, "") }
 
-// under goes through those whose keys have a prefix.
-func (t tree[T]) under(prefix string) iter.Seq2[string, T] {
+// entriesUnder goes through those whose keys have a prefix.
+func entriesUnder[T any](t tree[T], prefix string) iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
-		for k, v := range t.from(prefix) {
+		for k, v := range entriesFrom(t, prefix) {
 			if !strings.HasPrefix(k, prefix) || !yield(k, v) {
 				return
 			}
@@ -109,10 +112,10 @@ func (t tree[T]) under(prefix string) iter.Seq2[string, T] {
 	}
 }
 
-// values goes through the values in the order of their keys.
-func (t tree[T]) values() iter.Seq[T] {
+// valuesOf goes through the values in the order of their keys.
+func valuesOf[T any](t tree[T]) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		for _, v := range t.all() {
+		for _, v := range entriesOf(t) {
 			if !yield(v) {
 				return
 			}
@@ -120,19 +123,19 @@ func (t tree[T]) values() iter.Seq[T] {
 	}
 }
 
-// from goes through the entries whose keys are not less than a key.
-func (t tree[T]) from(key string) iter.Seq2[string, T] {
+// entriesFrom goes through the entries whose keys are not less than a key.
+func entriesFrom[T any](t tree[T], key string) iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
 		if t.root != nil {
-			t.root.from(key, yield)
+			twigFrom(t.root, key, yield)
 		}
 	}
 }
 
-func (n *twig[T]) from(key string, yield func(string, T) bool) bool {
+func twigFrom[T any](n *twig[T], key string, yield func(string, T) bool) bool {
 	if n.children != nil {
 		for i := n.child(key); i < len(n.children); i++ {
-			if !n.children[i].from(key, yield) {
+			if !twigFrom(n.children[i], key, yield) {
 				return false
 			}
 		}
@@ -147,20 +150,20 @@ func (n *twig[T]) from(key string, yield func(string, T) bool) bool {
 	return true
 }
 
-// before goes through the entries whose keys are less than a key, the greatest
+// entriesBefore goes through the entries whose keys are less than a key, the greatest
 // first.
-func (t tree[T]) before(key string) iter.Seq2[string, T] {
+func entriesBefore[T any](t tree[T], key string) iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
 		if t.root != nil {
-			t.root.before(key, yield)
+			twigBefore(t.root, key, yield)
 		}
 	}
 }
 
-func (n *twig[T]) before(key string, yield func(string, T) bool) bool {
+func twigBefore[T any](n *twig[T], key string, yield func(string, T) bool) bool {
 	if n.children != nil {
 		for i := n.child(key); i >= 0; i-- {
-			if !n.children[i].before(key, yield) {
+			if !twigBefore(n.children[i], key, yield) {
 				return false
 			}
 		}
@@ -175,16 +178,16 @@ func (n *twig[T]) before(key string, yield func(string, T) bool) bool {
 	return true
 }
 
-// first returns the entry with the least key.
-func (t tree[T]) first() (key string, v T) {
-	for k, v := range t.all() {
+// firstEntry returns the entry with the least key.
+func firstEntry[T any](t tree[T]) (key string, v T) {
+	for k, v := range entriesOf(t) {
 		return k, v
 	}
 	return "", v
 }
 
-// last returns the entry with the greatest key.
-func (t tree[T]) last() (key string, v T) {
+// lastEntry returns the entry with the greatest key.
+func lastEntry[T any](t tree[T]) (key string, v T) {
 	n := t.root
 	if n == nil {
 		return "", v
@@ -218,8 +221,8 @@ func (t *table[T]) put(key string, v T) {
 	if t.root == nil {
 		t.root = &twig[T]{edit: t.edit}
 	}
-	t.root = t.root.mine(t.edit)
-	added, right := t.root.put(t.edit, key, v)
+	t.root = editable(t.root, t.edit)
+	added, right := putInTwig(t.root, t.edit, key, v)
 	if added {
 		t.n++
 	}
@@ -248,26 +251,26 @@ func (t *table[T]) add(key string, v T) (existing T, added bool) {
 	return existing, !found
 }
 
-// mine returns the node, or a copy, that an edit may change.
-func (n *twig[T]) mine(edit uint64) *twig[T] {
+// editable returns the node, or a copy, that an edit may change.
+func editable[T any](n *twig[T], edit uint64) *twig[T] {
 	if n.edit == edit {
 		return n
 	}
 	return &twig[T]{edit: edit, keys: slices.Clone(n.keys), values: slices.Clone(n.values), children: slices.Clone(n.children)}
 }
 
-// put changes a node that is the edit's own. What does not fit in goes to a new
+// putInTwig changes a node that is the edit's own. What does not fit in goes to a new
 // node on its right.
-func (n *twig[T]) put(edit uint64, key string, v T) (added bool, right *twig[T]) {
+func putInTwig[T any](n *twig[T], edit uint64, key string, v T) (added bool, right *twig[T]) {
 	if n.children != nil {
 		i := n.child(key)
-		n.children[i] = n.children[i].mine(edit)
-		added, more := n.children[i].put(edit, key, v)
+		n.children[i] = editable(n.children[i], edit)
+		added, more := putInTwig(n.children[i], edit, key, v)
 		if more != nil {
 			n.keys = insert(n.keys, i+1, more.keys[0])
 			n.children = insert(n.children, i+1, more)
 		}
-		return added, n.split(edit, i+1)
+		return added, splitTwig(n, edit, i+1)
 	}
 	i, ok := slices.BinarySearch(n.keys, key)
 	if ok { // the key, too: it may share its memory with the value
@@ -278,7 +281,7 @@ func (n *twig[T]) put(edit uint64, key string, v T) (added bool, right *twig[T])
 		return true, &twig[T]{edit: edit, keys: []string{key}, values: []T{v}}
 	}
 	n.keys, n.values = insert(n.keys, i, key), insert(n.values, i, v)
-	return true, n.split(edit, i)
+	return true, splitTwig(n, edit, i)
 }
 
 // insert is slices.Insert for lists that are many and change seldom: it leaves
@@ -290,9 +293,9 @@ func insert[T any](list []T, i int, v T) []T {
 	return slices.Insert(list, i, v)
 }
 
-// split takes the right part of a node that has become too large. Where entries
+// splitTwig takes the right part of a node that has become too large. Where entries
 // come in order only the new one goes, so that nodes are full.
-func (n *twig[T]) split(edit uint64, added int) *twig[T] {
+func splitTwig[T any](n *twig[T], edit uint64, added int) *twig[T] {
 	if len(n.keys) <= maxNode {
 		return nil
 	}
@@ -315,8 +318,8 @@ func (t *table[T]) remove(key string) (old T, ok bool) {
 		return old, false
 	}
 	t.n--
-	t.root = t.root.mine(t.edit)
-	t.root.remove(t.edit, key)
+	t.root = editable(t.root, t.edit)
+	removeFromTwig(t.root, t.edit, key)
 	for len(t.root.children) == 1 {
 		t.root = t.root.children[0]
 	}
@@ -326,20 +329,20 @@ func (t *table[T]) remove(key string) (old T, ok bool) {
 	return old, true
 }
 
-// remove takes a key that is there out of a node that is the edit's own.
-func (n *twig[T]) remove(edit uint64, key string) {
+// removeFromTwig takes a key that is there out of a node that is the edit's own.
+func removeFromTwig[T any](n *twig[T], edit uint64, key string) {
 	if n.children == nil {
 		i, _ := slices.BinarySearch(n.keys, key)
 		n.keys, n.values = slices.Delete(n.keys, i, i+1), slices.Delete(n.values, i, i+1)
 		return
 	}
 	i := n.child(key)
-	c := n.children[i].mine(edit)
+	c := editable(n.children[i], edit)
 	n.children[i] = c
-	c.remove(edit, key)
+	removeFromTwig(c, edit, key)
 	switch {
 	case len(c.keys) == 0:
-		n.drop(i)
+		dropChild(n, i)
 		return
 	case len(c.keys) > maxNode/4 || len(n.children) == 1:
 		return
@@ -351,13 +354,13 @@ func (n *twig[T]) remove(edit uint64, key string) {
 		return
 	}
 	if b.children != nil { // the first key of b's may be less than all that is there
-		b = b.mine(edit)
+		b = editable(b, edit)
 		b.keys[0] = n.keys[left+1]
 	}
 	n.children[left] = &twig[T]{edit: edit, keys: slices.Concat(a.keys, b.keys), values: slices.Concat(a.values, b.values), children: slices.Concat(a.children, b.children)}
-	n.drop(left + 1)
+	dropChild(n, left+1)
 }
 
-func (n *twig[T]) drop(child int) {
+func dropChild[T any](n *twig[T], child int) {
 	n.keys, n.children = slices.Delete(n.keys, child, child+1), slices.Delete(n.children, child, child+1)
 }

@@ -45,7 +45,7 @@ func TestATreeIsASortedMapWhoseVersionsStay(t *testing.T) {
 
 func compare(t *testing.T, name string, got tree[int], want map[string]int, r *rand.Rand) {
 	t.Helper()
-	if got.len() != len(want) || !maps.Equal(maps.Collect(got.all()), want) {
+	if got.len() != len(want) || !maps.Equal(maps.Collect(entriesOf(got)), want) {
 		t.Fatalf("%s: %d entries, want %d", name, got.len(), len(want))
 	}
 	sorted := slices.Sorted(maps.Keys(want))
@@ -55,12 +55,12 @@ func compare(t *testing.T, name string, got tree[int], want map[string]int, r *r
 		}
 		return out
 	}
-	if !slices.Equal(keys(got.all()), sorted) {
+	if !slices.Equal(keys(entriesOf(got)), sorted) {
 		t.Fatalf("%s: not in order", name)
 	}
 	if len(sorted) > 0 {
-		first, _ := got.first()
-		last, v := got.last()
+		first, _ := firstEntry(got)
+		last, v := lastEntry(got)
 		if first != sorted[0] || last != sorted[len(sorted)-1] || v != want[last] {
 			t.Fatalf("%s: from %s to %s = %d, want %s to %s", name, first, last, v, sorted[0], sorted[len(sorted)-1])
 		}
@@ -71,12 +71,12 @@ func compare(t *testing.T, name string, got tree[int], want map[string]int, r *r
 		if v, ok := got.get(at); ok != there || v != want[at] {
 			t.Fatalf("%s: %s is %d, %v, want %d", name, at, v, ok, want[at])
 		}
-		if after := keys(got.from(at)); !slices.Equal(after, sorted[i:]) {
+		if after := keys(entriesFrom(got, at)); !slices.Equal(after, sorted[i:]) {
 			t.Fatalf("%s: from %s on: %v, want %v", name, at, after, sorted[i:])
 		}
 		back := slices.Clone(sorted[:i])
 		slices.Reverse(back)
-		if before := keys(got.before(at)); !slices.Equal(before, back) {
+		if before := keys(entriesBefore(got, at)); !slices.Equal(before, back) {
 			t.Fatalf("%s: before %s: %v, want %v", name, at, before, back)
 		}
 	}
@@ -113,7 +113,7 @@ func TestKeysInDescendingOrderReserveLittleMemory(t *testing.T) {
 		tab.put(fmt.Sprintf("%05d", i), i)
 	}
 	slots := 0
-	for key := range tab.all() {
+	for key := range entriesOf(tab.tree) {
 		if leaf, at := tab.find(key); at == 0 {
 			slots += cap(leaf.keys)
 		}

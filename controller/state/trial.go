@@ -36,7 +36,7 @@ func EndTrial(setting string) Command { return Command{Set: &Set{Name: trialSett
 // or cannot be read is among them.
 func (s *State) Trials() iter.Seq2[string, Trial] {
 	return func(yield func(string, Trial) bool) {
-		for k, v := range s.settings.under(trialSetting) {
+		for k, v := range entriesUnder(s.settings, trialSetting) {
 			var t Trial
 			if json.Unmarshal([]byte(v), &t) != nil {
 				t = Trial{}

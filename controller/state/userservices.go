@@ -97,12 +97,12 @@ func (s *State) AllServices() iter.Seq2[string, UserServices] {
 	if s.Schema() < ServicesVersion {
 		return allListed(s.settings)
 	}
-	return s.services.all()
+	return entriesOf(s.services)
 }
 
 // Vacated returns up to limit identities whose services are Vacated.
 func (s *State) Vacated(limit int) (identities []string) {
-	for identity := range s.vacated.all() {
+	for identity := range entriesOf(s.vacated) {
 		if identities = append(identities, identity); len(identities) >= limit {
 			break
 		}
@@ -201,7 +201,7 @@ func (c *change) checkOwners(cmd *Command) {
 // serviceRecords goes through the services as a snapshot has them.
 func (s *State) serviceRecords(yield func(*PutServices) bool) {
 	var users []IdentityServices
-	for identity, u := range s.services.all() {
+	for identity, u := range entriesOf(s.services) {
 		if users = append(users, IdentityServices{identity, u}); len(users) == servicesPerCommand {
 			if !yield(&PutServices{users}) {
 				return

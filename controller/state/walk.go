@@ -22,7 +22,7 @@ func (s *State) AssignmentsFrom(k Kind, key string, back bool) iter.Seq2[string,
 // RecentAudit goes through the audit log, newest first.
 func (s *State) RecentAudit() iter.Seq[AuditEntry] {
 	return func(yield func(AuditEntry) bool) {
-		for _, e := range s.audit.before("\xff") {
+		for _, e := range entriesBefore(s.audit, "\xff") {
 			if !yield(e) {
 				return
 			}
@@ -32,7 +32,7 @@ func (s *State) RecentAudit() iter.Seq[AuditEntry] {
 
 func walk[T any](t tree[T], key string, back bool) iter.Seq2[string, T] {
 	if back {
-		return t.before(key)
+		return entriesBefore(t, key)
 	}
-	return t.from(key)
+	return entriesFrom(t, key)
 }
