@@ -177,6 +177,9 @@ func (c *CSCF) answerer(m *sipmsg.Message, flow sipmsg.Flow) string {
 		}
 		if b := c.table.binding(own.Binding); b != nil && (sameFlow(b.Flow, flow) || flow.Transport.Reliable() && b.sameHost(flow)) {
 			to, _ := m.Value(sipmsg.To)
+			if b.named(to) == "" && len(b.Identities) > 0 && transaction.InLeg(m) { // To names who has diverted the call
+				return b.Identities[0].URI
+			}
 			return b.named(to)
 		}
 		break

@@ -157,13 +157,3 @@ func (c *CSCF) diverter(m *sipmsg.Message, half string) string {
 	}
 	return text(peering.ServedUser(m))
 }
-
-// inHunt reports whether a request has passed a hunt.
-func inHunt(m *sipmsg.Message) bool {
-	for element := range m.Elements(sipmsg.ViaHeader) {
-		if via, _ := sipmsg.ParseVia(element); transaction.BeginsLeg(via) {
-			return true
-		}
-	}
-	return false
-}

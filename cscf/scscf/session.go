@@ -76,7 +76,7 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, 
 		return
 	}
 	if c.leavesCluster(m, user) {
-		if reach.Withhold(c.core.State(), caller, m); half == transit && inHunt(m) {
+		if reach.Withhold(c.core.State(), caller, m); half == transit && transaction.InLeg(m) {
 			c.divertToTrunk(r, m)
 			return
 		}
