@@ -2,7 +2,9 @@ package codec_test
 
 import (
 	"slices"
+	"syscall"
 	"testing"
+	"time"
 
 	"bellwether/media/codec"
 	"bellwether/media/codec/g711"
@@ -29,6 +31,14 @@ func payloadsOf(name string, wideband []int16) (payloads [][]byte) {
 	return payloads
 }
 
+func cpuTime(b *testing.B) time.Duration {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
 // BenchmarkTranscodedCall converts 20 ms of speech in both directions, for 100 calls in turn.
 func BenchmarkTranscodedCall(b *testing.B) {
 	for _, name := range []string{"opus", "G722"} {
@@ -47,13 +57,16 @@ func BenchmarkTranscodedCall(b *testing.B) {
 			var calls [100][2]func()
 			for i := range calls {
 				calls[i] = [2]func(){direction(name, "PCMA", 2*i), direction("PCMA", name, 2*i)}
+				calls[i][0]() // the first frame allocates
+				calls[i][1]()
 			}
+			before := cpuTime(b)
 			for i := 0; b.Loop(); i++ {
 				for _, convert := range calls[i%len(calls)] {
 					convert()
 				}
 			}
-			b.ReportMetric(float64(b.N)*codec.FrameTime.Seconds()/b.Elapsed().Seconds(), "calls/core")
+			b.ReportMetric(float64(b.N)*codec.FrameTime.Seconds()/(cpuTime(b)-before).Seconds(), "calls/core")
 		})
 	}
 }

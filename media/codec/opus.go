@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	opusComplexity = 3
+	opusComplexity = 1
 	opusMaxPayload = 1275 // bytes of a frame (RFC 6716 §3.2.1)
 	opusMaxFrames  = 6    // a packet lasts 120 ms at most (RFC 6716 §3.2.5)
 )
