@@ -122,7 +122,7 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 		return
 	}
 	m.Remove(sipmsg.PPreferredIdentity)
-	if p.dialled(j, m, a) {
+	if p.dialled(j, m, a) || p.pickUp(j, m) {
 		return
 	}
 	if code := reach.DialledCode(p.state(), p.cfg.Home.Domain, m); code != "" && isInitial(m) && p.identity(m.RequestURI()) != "" && !reach.WithholdOnce(m, code) {

@@ -29,6 +29,7 @@ func (p *PN) loadCalls() {
 	handleAll(p, callsService, p.answerCalls)
 	handleAll(p, endingService, p.answerEnding)
 	handleAll(p, hangUpService, p.answerHangUp)
+	handleAll(p, pickupService, p.answerPickup)
 }
 
 // startCalls waits for no other PN.

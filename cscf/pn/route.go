@@ -47,8 +47,9 @@ type job struct {
 
 	halves    [2]*half // of its call that are here, by side
 	emergency bool
-	callee    string // whose redirection this PN follows
-	diversion string // see divertedHeader
+	callee    string          // whose redirection this PN follows
+	invite    *sipmsg.Message // as it was routed last, for a pickup
+	diversion string          // see divertedHeader
 }
 
 func (p *PN) refuse(j *job, status int) {
@@ -290,6 +291,7 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 		p.layer.Relay(groups[0][0].Message, groups[0][0].To)
 		return
 	}
+	j.invite = m
 	p.track(j, slices.Concat(groups...))
 	down, gone := false, false
 	j.r.Forward(transaction.Forward{
@@ -301,6 +303,7 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 		Response: func(_ *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
 			p.mediaOfResponse(j, t, resp)
 			p.calleeResponded(j, t, resp)
+			j.notePicker(t, resp)
 			if down && resp.Status() == 500 || p.updateOwner(j, resp) {
 				p.retry(j, m)
 				return transaction.Drop

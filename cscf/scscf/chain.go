@@ -32,7 +32,7 @@ func (c *CSCF) applyCriteria(r *transaction.Request, m *sipmsg.Message, at odi, 
 		if ok {
 			at, ok = c.openODI(sent.Message)
 		}
-		if !ok || at.Last {
+		if !ok || at.Last || at.Transaction == 0 { // it was sent to no server
 			return false
 		}
 		route, _ := sent.Message.TopRoute()

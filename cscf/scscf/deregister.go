@@ -36,6 +36,9 @@ func (c *CSCF) Respond(query []byte) ([]byte, error) {
 	if strings.HasPrefix(text, mwi.QueryPrefix) {
 		return c.summaries.Respond(query)
 	}
+	if order, ok := strings.CutPrefix(text, pickupPrefix); ok {
+		return c.respondPickup(order)
+	}
 	if args, ok := strings.CutPrefix(text, deactivatePrefix); ok {
 		c.beforeRemoval(args)
 		return nil, nil

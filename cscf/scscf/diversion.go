@@ -20,13 +20,17 @@ import (
 
 // Spiral implements reach.Proxy.
 func (s *serviceCall) Spiral(m *sipmsg.Message, identity string, phones bool) (transaction.Target, bool) {
-	_, registered := s.c.users.findCallee([]string{identity}, time.Now())
+	return s.c.spiral(m, identity, phones), true
+}
+
+func (c *CSCF) spiral(m *sipmsg.Message, identity string, phones bool) transaction.Target {
+	_, registered := c.users.findCallee([]string{identity}, time.Now())
 	at := odi{User: identity, Case: ifc.OriginatingCDIV, Registered: registered}
 	if phones {
 		at.Case, at.Last = ifc.TerminatingRegistered, true
 	}
-	m.Set(sipmsg.Route, s.c.sealODI(at, sipmsg.Flow{}))
-	return transaction.Target{Message: m, To: transaction.Peer{Group: s.c.cfg.Group, InProcess: true}}, true
+	m.Set(sipmsg.Route, c.sealODI(at, sipmsg.Flow{}))
+	return transaction.Target{Message: m, To: transaction.Peer{Group: c.cfg.Group, InProcess: true}}
 }
 
 func (c *CSCF) callOf(m *sipmsg.Message) reach.Call {
@@ -35,7 +39,10 @@ func (c *CSCF) callOf(m *sipmsg.Message) reach.Call {
 
 // hunt carries a plan out for m, the copy of r that goes on. half is that of follow.
 func (c *CSCF) hunt(r *transaction.Request, m *sipmsg.Message, half string, p reach.Plan) {
-	follow, done, ok := c.follow(r, m, half, "")
+	follow, done, ok := c.transitResponse, func(int) {}, true
+	if half != transit { // the passes of its branches record the route
+		follow, done, ok = c.follow(r, m, half, "")
+	}
 	if !ok {
 		return
 	}
@@ -82,9 +89,12 @@ func (c *CSCF) planFor(r *transaction.Request, m *sipmsg.Message, user string) (
 	return c.callOf(m).PlanFor(user)
 }
 
-// redirecting follows a redirection by the phones of an identity. next sees every response.
+// redirecting follows a redirection by the phones of an identity, and a pickup. next sees the phones' responses.
 func (c *CSCF) redirecting(identity string, next responseFunc) responseFunc {
 	return func(r *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
+		if t != nil && t.To.Group == c.cfg.Group && resp.Status() < 300 {
+			return c.pickedUp(r, resp, next)
+		}
 		if resp.Status()/100 != 3 || r.Message.Method() != "INVITE" || r.Cancelled() || r.From.Group == c.cfg.Group {
 			return next(r, t, resp)
 		}

@@ -359,7 +359,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	if m.Status() == 430 { // as with a transaction: it is not for the caller (RFC 5626 §11.5)
 		m = m.Response(480, "", "")
 	}
-	if c.dialogs.decided(m) {
+	if c.dialogs.decided(m) || method == "INVITE" && reach.Redirects(st, m) { // a predecessor has followed that
 		return
 	}
 	c.dialogs.checkRecordRoute(m, from)
@@ -376,6 +376,9 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 				return c.dialogs.heard(setKey(m.CallID(), m.FromTag(), leg), "", m, now, safe)
 			})
 		}
+	}
+	if transaction.BeginsLeg(via) {
+		m.RemoveNamed(sipmsg.TrunkHeader) // see divertToTrunk
 	}
 	if ours {
 		var err error

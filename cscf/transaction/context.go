@@ -146,7 +146,7 @@ func (r *Request) refused(b *branch, m *sipmsg.Message) {
 		return
 	}
 	r.end(b)
-	if !r.decided && !r.Finished() {
+	if !r.decided && !r.Finished() && r.counts(b) {
 		r.finals = append(r.finals, final{b.forward, b.target, status, m, b.ack})
 		if status >= 600 && !b.forward.SeveralUsers {
 			r.waiting = nil
@@ -169,7 +169,7 @@ func (r *Request) failed(b *branch, status int) {
 	if !r.decided && !r.Finished() && b.forward.Failed != nil {
 		b.forward.Failed(r, b.target, status)
 	}
-	if !r.decided && !r.Finished() {
+	if !r.decided && !r.Finished() && r.counts(b) {
 		r.finals = append(r.finals, final{b.forward, b.target, status, nil, b.ack})
 		r.note()
 	}

@@ -1,6 +1,11 @@
 package transaction
 
-import "bellwether/cscf/sipmsg"
+import (
+	"slices"
+	"strings"
+
+	"bellwether/cscf/sipmsg"
+)
 
 // legParam marks the Via of a Target with Leg.
 const legParam = "bw-leg"
@@ -16,4 +21,18 @@ func InLeg(m *sipmsg.Message) bool {
 		}
 	}
 	return false
+}
+
+// ForkLeg is Fork for a target with Leg, whose responses the role sees as those of the pending
+// branches. Its refusal does not count. It is false while there is such a branch, or none at all.
+func (r *Request) ForkLeg(t Target) bool {
+	t.Leg = true
+	return len(r.live) > 0 && !r.live[0].cancelled && !slices.ContainsFunc(r.live, (*branch).isLeg) && r.Fork(t, r.live[0].forward.Response)
+}
+
+func (b *branch) isLeg() bool { return strings.HasSuffix(b.via, legParam) }
+
+// counts reports whether the refusal of a branch that has ended takes part in the decision.
+func (r *Request) counts(b *branch) bool {
+	return !r.forked || !b.isLeg() || len(r.live)+len(r.finals) == 0
 }

@@ -67,15 +67,22 @@ func IsCode(dialled string) bool {
 	return ok || strings.HasPrefix(dialled, withholdCode)
 }
 
-// DialledCode returns the feature code of an initial INVITE, with its number; "" if it has none, or
-// if a subscriber or a route has that number.
+// DialledCode returns the feature code of an initial INVITE, with its number; "" if it has none.
 func DialledCode(st *state.State, domain string, m *sipmsg.Message) string {
+	if dialled := Unrouted(st, domain, m); IsCode(dialled) {
+		return dialled
+	}
+	return ""
+}
+
+// Unrouted returns the number of an INVITE if that begins with a star, and no subscriber or route has it.
+func Unrouted(st *state.State, domain string, m *sipmsg.Message) string {
 	if m.Method() != "INVITE" || !strings.ContainsAny(m.RequestURI(), "*%") {
 		return ""
 	}
 	u, _ := sipmsg.ParseURI(m.RequestURI())
 	dialled := dialplan.Dialled(u)
-	if !IsCode(dialled) || dialplan.Identity(st, domain, dialled) != "" || st.MatchRoutes(nil, false, dialled) != nil {
+	if !strings.HasPrefix(dialled, "*") || dialplan.Identity(st, domain, dialled) != "" || st.MatchRoutes(nil, false, dialled) != nil {
 		return ""
 	}
 	return dialled

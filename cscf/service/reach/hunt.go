@@ -175,7 +175,7 @@ func (h *Hunt) invite(s Step, t Target) *sipmsg.Message {
 		service.RejectMailbox(m)
 	}
 	if s.Members {
-		withoutReliability(m)
+		WithoutReliability(m)
 	}
 	if s.Members && h.Plan.Name != "" {
 		showGroup(m, h.Plan.Name)

@@ -47,10 +47,7 @@ func identityIn(nameAddr string) string {
 // addDiversion puts the served identity on top of those that have diverted a call (RFC 5806 §3.1).
 func addDiversion(m *sipmsg.Message, p Plan, reason Reason) {
 	earlier := slices.Collect(m.Named(diversionHeader))
-	by := sipmsg.NameAddr{URI: p.Identity, Params: sipmsg.Params(";reason=" + string(reason) + ";counter=1")}
-	if p.Name != "" {
-		by.Display = sipmsg.Quote(p.Name)
-	}
+	by := sipmsg.NameAddr{Display: p.Name, URI: p.Identity, Params: sipmsg.Params(";reason=" + string(reason) + ";counter=1")}
 	m.RemoveNamed(diversionHeader)
 	for _, value := range slices.Insert(earlier, 0, by.String()) {
 		m.AddNamed(diversionHeader, value)
@@ -60,7 +57,7 @@ func addDiversion(m *sipmsg.Message, p Plan, reason Reason) {
 // showGroup writes a group's name before the caller's, since few phones show a Diversion.
 func showGroup(m *sipmsg.Message, name string) {
 	from, _ := m.From()
-	from.Display = sipmsg.Quote(name + ": " + cmp.Or(sipmsg.Unquote(from.Display), dialplan.UserOf(from.URI)))
+	from.Display = name + ": " + cmp.Or(from.Display, dialplan.UserOf(from.URI))
 	m.Set(sipmsg.From, from.String())
 	asserted := slices.Collect(m.Elements(sipmsg.PAssertedIdentity))
 	m.Remove(sipmsg.PAssertedIdentity)
@@ -71,18 +68,23 @@ func showGroup(m *sipmsg.Message, name string) {
 	}
 }
 
-// withoutReliability keeps the targets from each opening an early dialog that the caller must keep.
-func withoutReliability(m *sipmsg.Message) {
+// WithoutReliability keeps the targets from each opening an early dialog that the caller must keep.
+func WithoutReliability(m *sipmsg.Message) {
 	options := slices.DeleteFunc(slices.Collect(m.Elements(sipmsg.Supported)), func(option string) bool { return option == "100rel" })
 	if m.Remove(sipmsg.Supported); len(options) > 0 {
 		m.Add(sipmsg.Supported, strings.Join(options, ", "))
 	}
 }
 
+// Redirects reports whether a response may have a Redirection.
+func Redirects(st *state.State, resp *sipmsg.Message) bool {
+	return resp.Status() >= 300 && resp.Status() <= 302 && st.Schema() >= state.MMTelVersion
+}
+
 // Redirection returns the plan for a 3xx of the phones of an identity (TS 24.604 §4.5.2.6.3); false
 // if that is left to the caller. A feature code never is: the caller's phone would dial it.
 func (c Call) Redirection(network home.Network, identity string, resp *sipmsg.Message) (Plan, bool) {
-	if resp.Status() < 300 || resp.Status() > 302 || c.State.Schema() < state.MMTelVersion {
+	if !Redirects(c.State, resp) {
 		return Plan{}, false
 	}
 	for contact := range resp.Elements(sipmsg.Contact) {

@@ -2,10 +2,10 @@ package reach
 
 import (
 	"cmp"
+	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 )
@@ -52,7 +52,7 @@ func (c Call) resolveURI(identity, uri string) Target {
 		t.Refusal = "is an emergency number"
 	case d.Local == "":
 		t.Kind = Outside
-	case service.IsFeatureCode(t.Name) || IsCode(t.Name):
+	case strings.HasPrefix(t.Name, "*"):
 		t.Refusal = "is a feature code"
 	}
 	return t

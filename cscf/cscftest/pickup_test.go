@@ -1,0 +1,100 @@
+package cscftest_test
+
+import (
+	"testing"
+	"time"
+
+	"bellwether/controller/state"
+	. "bellwether/cscf/cscftest"
+	"bellwether/cscf/sipmsg"
+)
+
+// ringingCall is alice's to bob, who is in a group with carol and dave.
+type ringingCall struct {
+	*ims
+	alice, bob, carol, dave, server *Phone
+	invite, ringing                 *sipmsg.Message
+}
+
+func whileBobRings(t *testing.T, name string, story func(t *testing.T, k ringingCall), set ...state.Command) {
+	withMediaServer(t, name, func(t *testing.T, c *ims, alice, bob, server *Phone) {
+		c.Subscriber("dave", "sip:dave@ims.test")
+		k := ringingCall{ims: c, alice: alice, bob: bob, carol: c.carol(), dave: c.NewPhone("b", "192.0.2.4:5060", "dave", "sip:dave@ims.test"), server: server}
+		registered(k.carol, k.dave)
+		for _, cmd := range append(set, ringGroup("60", state.RingAll, "", "bob", "carol", "dave")) {
+			c.Apply(cmd)
+		}
+		k.invite, k.ringing = alice.Call("INVITE", bobsNumber), bob.Expect(0, "INVITE")
+		bob.Answer(k.ringing, 180)
+		alice.Expect(180, "INVITE")
+		story(t, k)
+	})
+}
+
+// replaces has carol dial a code, and returns her INVITE and the one that replaces it.
+func (k ringingCall) replaces(t *testing.T, code string) (own, call *sipmsg.Message) {
+	own = k.carol.Call("INVITE", "sip:"+code+"@ims.test", "Supported: replaces")
+	early := k.carol.Expect(180, "INVITE")
+	return own, wantText(t, k.carol.Expect(0, "INVITE"), "Replaces: "+own.CallID()+";to-tag="+own.FromTag()+";from-tag="+early.ToTag(), "Identity: <sip:alice@")
+}
+
+func (k ringingCall) goesToCarol(t *testing.T, call *sipmsg.Message) {
+	ok := k.carol.Answer(call, 200)
+	k.bob.Answer(wantText(t, k.bob.Expect(0, "CANCEL"), "cause=200"), 200)
+	k.bob.Answer(k.ringing, 487)
+	k.alice.Send(k.alice.InDialog("ACK", k.invite, k.alice.Expect(200, "INVITE")))
+	k.carol.Expect(0, "ACK")
+	k.Sleep(time.Minute)
+	k.carol.Drain()
+	sendBye(k.carol, k.alice, call, ok)
+	k.server.Silent()
+	if k.wantRecords(t, "200 sip:bob@ims.test sip:carol@ims.test 60"); len(k.calls()) != 0 {
+		t.Errorf("calls are left: %v", k.calls())
+	}
+}
+
+func TestPickup(t *testing.T) {
+	for _, code := range []string{"*8", "**bob", "**60"} {
+		whileBobRings(t, "by "+code+", and a second one is too late", func(t *testing.T, k ringingCall) {
+			_, call := k.replaces(t, code)
+			late := k.dave.Call("INVITE", "sip:**bob@ims.test", "Supported: replaces")
+			k.dave.Expect(180, "INVITE")
+			isRefused(k.dave, late, 486)
+			k.goesToCarol(t, call)
+		})
+	}
+	whileBobRings(t, "between users with services", func(t *testing.T, k ringingCall) {
+		_, call := k.replaces(t, "*8")
+		k.goesToCarol(t, call)
+	}, state.MMTel{IMPI: "bob", ForwardNoAnswer: "dave"}.Put(), state.MMTel{IMPI: "carol", DoNotDisturb: true}.Put())
+	whileBobRings(t, "a phone without Replaces rings, also through a failover", func(t *testing.T, k ringingCall) {
+		isRefused(k.carol, k.carol.Call("INVITE", "sip:*8@ims.test"), 487)
+		k.Sleep(300 * time.Millisecond)
+		call := wantText(t, k.carol.Expect(0, "INVITE"), "!Replaces")
+		k.carol.Answer(call, 180)
+		k.failOver(3)
+		k.failOver(6)
+		k.Sleep(time.Second)
+		k.alice.Drain()
+		k.goesToCarol(t, call)
+	})
+	whileBobRings(t, "a pickup that fails leaves the call as it was", func(t *testing.T, k ringingCall) {
+		own, call := k.replaces(t, "*8")
+		k.carol.Answer(call, 481)
+		k.carol.Expect(0, "ACK")
+		k.Sleep(2 * time.Second)
+		isRefused(k.carol, own, 487)
+		k.Sleep(300 * time.Millisecond)
+		refuse(k.carol, 603)
+		k.bob.Silent()
+		k.bob.Answer(k.ringing, 486)
+		k.converse(k.alice, k.server, k.invite, expectAt(t, k.server, "INVITE", bobsBox+"486"))
+	})
+	whileBobRings(t, "only within a group", func(_ *testing.T, k ringingCall) {
+		isRefused(k.carol, k.carol.Call("INVITE", "sip:**dave@ims.test"), 404)
+		k.Apply(ringGroup("60", state.RingAll, "", "carol", "alice"))
+		isRefused(k.carol, k.carol.Call("INVITE", "sip:**bob@ims.test"), 403)
+		isRefused(k.carol, k.carol.Call("INVITE", "sip:*8@ims.test"), 404)
+		isRefused(k.dave, k.dave.Call("INVITE", "sip:**bob@ims.test"), 604)
+	})
+}

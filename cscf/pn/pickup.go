@@ -1,0 +1,76 @@
+package pn
+
+import (
+	"strings"
+
+	"bellwether/controller/link/rpc"
+	"bellwether/cscf/service/pickup"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua/dialog"
+	"bellwether/ha/chord"
+)
+
+const pickupService = "pickup"
+
+// pickersPhone is a pickup.Order's Phone: the picker's Contact, and its entry in the Record-Route of a scope.
+type pickersPhone struct {
+	URI   string `cbor:"1,keyasint"`
+	Entry string `cbor:"2,keyasint"`
+	Scope []byte `cbor:"3,keyasint"`
+}
+
+// pickUp serves the pickup code of an authenticated request, and reports whether it has one.
+func (p *PN) pickUp(j *job, m *sipmsg.Message) bool {
+	o, ok := pickup.Dialled(p.state(), p.cfg.Home.Domain, j.caller, m)
+	if ok = ok && isInitial(m) && dialog.Contact(m) != ""; ok {
+		o.Phone = rpc.Encode(pickersPhone{dialog.Contact(m), top(m, sipmsg.RecordRoute), []byte(scopeOf(m))})
+		pickup.Serve(j.r, o, p.askRinging)
+	}
+	return ok
+}
+
+// askRinging asks the other PNs only if nothing rings at this one.
+func (p *PN) askRinging(o pickup.Order) []pickup.Ringing {
+	all, _ := p.answerPickup(o) // it has encoded the phone itself
+	if len(all) == 0 {
+		askAll(p.ctx, p, pickupService, o, func(_ chord.Peer, found []pickup.Ringing) { all = append(all, found...) })
+	}
+	return all
+}
+
+func (p *PN) answerPickup(o pickup.Order) (found []pickup.Ringing, _ error) {
+	var phone pickersPhone
+	if err := rpc.Decode(o.Phone, &phone); err != nil {
+		return nil, err
+	}
+	p.sipMu.Lock()
+	defer p.sipMu.Unlock()
+	flow, genuine := p.sealer.open(string(phone.Scope), phone.Entry)
+	for _, j := range p.halves.pending {
+		h := j.halves[calleeSide]
+		if !genuine || h == nil || h.invite == nil || flow.PN != p.self && hubPathOf(j.invite).step != "" { // its hubs are those of this PN
+			continue
+		}
+		r := pickup.Ringing{CallID: h.CallID, User: strings.TrimPrefix(h.User, "sip:"), Since: h.Started}
+		if o.Selects(r, h.From) && (o.CallID == "" || len(found) == 0 && p.forkToPicker(j, o, phone.URI, flow)) {
+			found = append(found, r)
+		}
+	}
+	return found, nil
+}
+
+func (p *PN) forkToPicker(j *job, o pickup.Order, uri string, flow flowToken) bool {
+	m := o.Invite(j.invite, uri)
+	m.Set(sipmsg.PCalledPartyID, "<"+o.Picker+">")
+	p.spiral(m, flow)
+	t := transaction.Target{Message: m, To: p.peerOf(flow.PN), Any: o}
+	return p.mediaTarget(j, t) == 0 && j.r.ForkLeg(t)
+}
+
+// notePicker has the call record name the picker who answers.
+func (j *job) notePicker(t *transaction.Target, resp *sipmsg.Message) {
+	if o, picked := t.Any.(pickup.Order); picked && resp.Status()/100 == 2 {
+		j.diversion = o.Picker + " " + o.Picker
+	}
+}

@@ -1,0 +1,126 @@
+package scscf
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/service/pickup"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+const (
+	pickupPrefix  = "pickup " // of a query, before a pickup.Order
+	pickupTimeout = 2 * time.Second
+)
+
+// pickUp serves a pickup code, and reports whether m has one.
+func (c *CSCF) pickUp(r *transaction.Request, m *sipmsg.Message, picker string) bool {
+	o, ok := pickup.Dialled(c.core.State(), c.cfg.Domain, picker, m)
+	if ok {
+		o.Phone = []byte(withTarget(picker, c.targets.seal(target{c.partyOf(m), picker}, time.Now())))
+		pickup.Serve(r, o, c.askRinging)
+	}
+	return ok
+}
+
+// askRinging gives an order to the S-CSCFs of its users. One that does not answer rings nobody.
+func (c *CSCF) askRinging(o pickup.Order) (all []pickup.Ringing) {
+	ctx, cancel := context.WithTimeout(context.Background(), pickupTimeout)
+	defer cancel()
+	query, replies := append([]byte(pickupPrefix), must(json.Marshal(o))...), map[state.GroupID]*[]pickup.Ringing{}
+	var wg sync.WaitGroup
+	for _, impi := range o.Users {
+		if g, ok := c.core.State().Assignment(state.SCSCF, impi); ok && replies[g] == nil {
+			found := new([]pickup.Ringing)
+			replies[g] = found
+			wg.Go(func() {
+				if reply, err := c.cfg.Query(ctx, g, query); err != nil || json.Unmarshal(reply, found) != nil {
+					*found = nil
+				}
+			})
+		}
+	}
+	wg.Wait()
+	for _, found := range replies {
+		all = append(all, *found...)
+	}
+	return all
+}
+
+func (c *CSCF) respondPickup(query string) ([]byte, error) {
+	var o pickup.Order
+	if err := json.Unmarshal([]byte(query), &o); err != nil {
+		return nil, fmt.Errorf("read the query to pick a call up: %w", err)
+	}
+	var found []pickup.Ringing
+	for k, ringing := range c.dialogs.ringing(o) {
+		if o.CallID == "" || len(found) == 0 && c.forkToPicker(k, o) {
+			found = append(found, ringing)
+		}
+	}
+	return json.Marshal(found)
+}
+
+func (l *dialogs) ringing(o pickup.Order) map[hash]pickup.Ringing {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	found := map[hash]pickup.Ringing{}
+	for k, e := range l.sets {
+		if r := (pickup.Ringing{CallID: e.callID(), User: e.rings(), Since: e.Started}); r.User != "" && o.Selects(r, e.By) {
+			found[k] = r
+		}
+	}
+	return found
+}
+
+// forkToPicker adds the picker to the phones that the set k rings. It blocks.
+func (c *CSCF) forkToPicker(k hash, o pickup.Order) bool {
+	forked := make(chan bool, 1)
+	c.cfg.Do(o.CallID, func(l *transaction.Layer, err error) {
+		ok := false
+		if err == nil {
+			l.Each(func(r *transaction.Request) bool {
+				if c.ringsPhones(r, k) {
+					ok = r.ForkLeg(c.spiral(o.Invite(r.Message, string(o.Phone)), o.Picker, false))
+				}
+				return !ok
+			})
+		}
+		forked <- ok
+	})
+	select {
+	case ok := <-forked:
+		return ok
+	case <-time.After(pickupTimeout):
+		return false
+	}
+}
+
+// ringsPhones reports whether a request is the pass of the set k that goes to a P-CSCF.
+func (c *CSCF) ringsPhones(r *transaction.Request, k hash) bool {
+	if m := r.Message; m.Method() != "INVITE" || m.ToTag() != "" || setKey(m.CallID(), m.FromTag(), c.legOf(r, Terminating)) != k {
+		return false
+	}
+	for g := range c.core.State().Groups() {
+		if g.Kind == state.PCSCF && r.SentTo(g.ID) {
+			return true
+		}
+	}
+	return false
+}
+
+// pickedUp takes a picker's response other than a refusal. phones sees those of the callee, whose half it ends.
+func (c *CSCF) pickedUp(r *transaction.Request, resp *sipmsg.Message, phones responseFunc) transaction.Verdict {
+	if resp.Status() < 200 {
+		return transaction.Drop
+	}
+	if !r.Finished() {
+		phones(r, nil, r.Message.Response(487, "", ""))
+	}
+	return c.transitResponse(r, nil, resp)
+}

@@ -1,0 +1,163 @@
+// Package pickup lets a user answer a call that rings a colleague, for the S-CSCF and the PN alike.
+//
+// It joins no two calls. The ringing INVITE is forked to the phone that has dialled the code, with a
+// Replaces for the early dialog of that code (RFC 3891 §3), so the phone answers by itself. For a
+// phone without Replaces the code's call is ended, and then the phone rings.
+//
+// Invariants: only the members of a ring group pick up each other's calls. The colleague's phones
+// ring until the other one has answered, and the call stays a proxied one.
+//
+// Failure modes: the code is refused with 404 if nothing rings, and with 486 if somebody else was
+// first. A pickup that fails leaves the call as it was.
+package pickup
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/reach"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+)
+
+const (
+	anyCode      = "*8"
+	directedCode = "**" // and a number, as a busy-lamp key dials it
+
+	// replaceTimeout is how long a phone has to end the call that it has replaced.
+	replaceTimeout = 2 * time.Second
+	// idleDelay lets a phone with one line end the code's call.
+	idleDelay = 300 * time.Millisecond
+)
+
+// Order asks for the calls that ring some users, or with a CallID has that one picked up. Its JSON is on the wire.
+type Order struct {
+	Users    []string `json:"users"`  // private identities
+	Picker   string   `json:"picker"` // public identity
+	Phone    []byte   `json:"phone"`  // the picker's, as the proxy names it
+	CallID   string   `json:"call_id,omitempty"`
+	Replaces string   `json:"replaces,omitempty"`
+}
+
+// Ringing is a call that an Order has found, or picked up.
+type Ringing struct {
+	CallID string    `json:"call_id"`
+	User   string    `json:"user"`
+	Since  time.Time `json:"since"`
+}
+
+// Selects reports whether an order means a call from an identity.
+func (o Order) Selects(r Ringing, caller string) bool {
+	return slices.Contains(o.Users, r.User) && caller != o.Picker && (o.CallID == "" || o.CallID == r.CallID)
+}
+
+// Invite returns the copy of a ringing INVITE for the picker, without a Route.
+func (o Order) Invite(ringing *sipmsg.Message, uri string) *sipmsg.Message {
+	m := ringing.Clone()
+	m.SetRequestURI(uri)
+	m.Remove(sipmsg.Route)
+	reach.WithoutReliability(m)
+	if m.RemoveNamed("Replaces"); o.Replaces != "" {
+		m.AddNamed("Replaces", o.Replaces)
+	}
+	return m
+}
+
+// Dialled returns the order for an INVITE of an identity; false unless that is a member of a
+// group, and has dialled a code that no subscriber or route has.
+func Dialled(st *state.State, domain, picker string, m *sipmsg.Message) (Order, bool) {
+	if !st.HasExtensions() {
+		return Order{}, false
+	}
+	dialled := reach.Unrouted(st, domain, m)
+	number, directed := strings.CutPrefix(dialled, directedCode)
+	if !directed && dialled != anyCode {
+		return Order{}, false
+	}
+	userOf := func(name string) string {
+		impi, _ := st.PrivateIdentity(dialplan.Identity(st, domain, name))
+		return impi
+	}
+	self, subscribed := st.PrivateIdentity(picker)
+	o, named, member := Order{Picker: picker}, userOf(number), false
+	for e := range st.Extensions() {
+		if !subscribed || e.Group == nil || !slices.ContainsFunc(e.Group.Members, func(t state.Target) bool { return userOf(string(t)) == self }) {
+			continue
+		}
+		member = true
+		for _, t := range e.Group.Members {
+			if impi := userOf(string(t)); impi != "" && impi != self && (!directed || impi == named || e.Number == number) {
+				o.Users = append(o.Users, impi)
+			}
+		}
+	}
+	return o, member
+}
+
+// Serve answers the INVITE of a code. ask gives an order to whoever rings its users, and blocks.
+func Serve(r *transaction.Request, o Order, ask func(Order) []Ringing) {
+	if len(o.Users) == 0 {
+		r.Reply(403, "Not in Your Ring Groups", nil)
+		return
+	}
+	p := pickup{r, ask}
+	p.order(o, func(found []Ringing) {
+		if len(found) == 0 {
+			r.Reply(404, "No Call to Pick Up", nil)
+			return
+		}
+		oldest := slices.MinFunc(found, func(a, b Ringing) int { return cmp.Or(a.Since.Compare(b.Since), strings.Compare(a.User, b.User)) })
+		o.CallID, o.Users = oldest.CallID, []string{oldest.User}
+		if slices.Contains(slices.Collect(r.Message.Elements(sipmsg.Supported)), "replaces") {
+			p.replace(o)
+		} else {
+			p.ring(o)
+		}
+	})
+}
+
+type pickup struct {
+	r   *transaction.Request
+	ask func(Order) []Ringing
+}
+
+// order calls then in the request's shard, unless the request has ended.
+func (p pickup) order(o Order, then func([]Ringing)) {
+	env := p.r.Layer().Env()
+	go func() {
+		found := p.ask(o)
+		env.Post(func() {
+			if !p.r.Finished() {
+				then(found)
+			}
+		})
+	}()
+}
+
+func (p pickup) replace(o Order) {
+	replacing := o
+	p.r.Reply(180, "", func(resp *sipmsg.Message) {
+		resp.Add(sipmsg.Contact, "<"+p.r.Message.RequestURI()+">")
+		replacing.Replaces = resp.CallID() + ";to-tag=" + resp.FromTag() + ";from-tag=" + resp.ToTag() + ";early-only"
+	})
+	p.order(replacing, func(taken []Ringing) {
+		if len(taken) == 0 {
+			p.r.Reply(486, "Already Picked Up", nil)
+			return
+		}
+		p.r.Layer().Env().After(replaceTimeout, func() {
+			if !p.r.Finished() {
+				p.ring(o)
+			}
+		})
+	})
+}
+
+func (p pickup) ring(o Order) {
+	p.r.Reply(487, "Call Follows", nil)
+	p.r.Layer().Env().After(idleDelay, func() { go p.ask(o) })
+}
