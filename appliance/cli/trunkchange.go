@@ -50,6 +50,9 @@ func trunkFlags(f *pflag.FlagSet, s *api.TrunkSettings) {
 	f.StringVar(&s.Number, "number", s.Number, "the main `NUMBER`: the caller id of users without one")
 	f.StringVar(&s.Format, "format", s.Format, "`FORM` of numbers: e164 (+4930...), digits (4930...) or national (030...)")
 	f.StringVar(&s.From, "from", s.From, "`WHAT` From shows: user (the account, if there is one) or number")
+	f.StringVar(&s.CallerIDHeader, "caller-id-header", s.CallerIDHeader, "`HEADER` for the caller id: P-Preferred-Identity or Remote-Party-ID; empty: P-Asserted-Identity")
+	f.StringVar(&s.CalledHeader, "called-header", s.CalledHeader, "`HEADER` that has the called number of incoming calls; empty: the Request-URI")
+	f.BoolVar(&s.AllowRefer, "allow-refer", s.AllowRefer, "let the other side transfer calls, within --class")
 	f.StringVar(&s.Relay, "relay", s.Relay, "`WHEN` to relay the sound: always, nat or never")
 	f.BoolVar(&s.SRTP, "srtp", s.SRTP, "offer SRTP with SDES")
 	f.BoolVar(&s.RequireSRTP, "require-srtp", s.RequireSRTP, "refuse calls without SRTP; implies --srtp")
@@ -58,8 +61,17 @@ func trunkFlags(f *pflag.FlagSet, s *api.TrunkSettings) {
 	f.BoolVar(&s.ShareEmergency, "share-emergency", s.ShareEmergency, "in a ring, let the other PNs use it for emergency calls, which then show this location")
 }
 
+const sipgatePreset = "sipgate-trunking"
+
 // applyTrunkFlags copies the flags that were given to settings.
 func applyTrunkFlags(given *pflag.FlagSet, s *api.TrunkSettings) (err error) {
+	switch preset, _ := given.GetString("preset"); preset {
+	case "":
+	case sipgatePreset:
+		s.CallerIDHeader = "P-Preferred-Identity"
+	default:
+		return usagef("there is no preset %.40q; the only one is %s", preset, sipgatePreset)
+	}
 	bound, hadUser := pflag.NewFlagSet("", pflag.ContinueOnError), s.User != ""
 	trunkFlags(bound, s)
 	given.Visit(func(f *pflag.Flag) {
@@ -108,6 +120,9 @@ func (a *app) trunkChange(existing bool, cmd *cobra.Command) *cobra.Command {
 	offerWords(cmd, "class", api.CallClasses()...)
 	offerWords(cmd, "format", "e164", "digits", "national")
 	offerWords(cmd, "from", "user", "number")
+	f.String("preset", "", "`PROVIDER` whose known settings apply, unless a flag differs: sipgate-trunking")
+	offerWords(cmd, "preset", sipgatePreset)
+	offerWords(cmd, "caller-id-header", api.CallerIDHeaders()...)
 	offerWords(cmd, "relay", "always", "nat", "never")
 	f.VisitAll(func(flag *pflag.Flag) { offerWords(cmd, flag.Name) })
 	stdin := f.Bool("password-stdin", false, "read the password from standard input")

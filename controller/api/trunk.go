@@ -39,10 +39,19 @@ type TrunkSettings struct {
 	SRTP           bool     `json:"srtp"`
 	RequireSRTP    bool     `json:"require_srtp,omitempty"` // implies SRTP
 
+	CallerIDHeader string `json:"caller_id_header,omitempty"` // one of CallerIDHeaders; "": the first
+	CalledHeader   string `json:"called_header,omitempty"`    // that has the called number; "": the Request-URI
+	AllowRefer     bool   `json:"allow_refer,omitempty"`      // the trunk may transfer calls, within its class
+
 	// Only in a ring.
 	PN             string `json:"pn,omitempty"`              // that runs the trunk; "": the one that is asked
 	Share          bool   `json:"share,omitempty"`           // the other PNs may use it, except for emergency calls
 	ShareEmergency bool   `json:"share_emergency,omitempty"` // the other PNs may use it for emergency calls
+}
+
+// CallerIDHeaders returns the headers that can carry the caller id to a trunk, the default first.
+func CallerIDHeaders() []string {
+	return []string{"P-Asserted-Identity", "P-Preferred-Identity", "Remote-Party-ID"}
 }
 
 // DefaultTrunk returns the settings of a new trunk.

@@ -87,6 +87,11 @@ func (d *DialPlanChange) since() int {
 	if t := d.PutTrunk; d.PutMMTel != nil || d.PutExtension != nil || t != nil && (t.CallerIDHeader != "" || t.CalledHeader != "" || t.AllowRefer) {
 		return MMTelVersion
 	}
+	for i := range d.PutRoutes {
+		if d.PutRoutes[i].forwards() { // an older controller takes it for a loop
+			return MMTelVersion
+		}
+	}
 	if c := d.PutCaller; c != nil && (c.MaxCalls != 0 || c.MaxMinutes != 0) {
 		return CallLimitsVersion
 	}

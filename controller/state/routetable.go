@@ -125,7 +125,9 @@ func (t *routeTables) add(r *Route) *Error {
 		return refuse(Limit, "the cluster has reached its limit of %d routes", MaxRoutes)
 	case len(routes) == maxAlternatives:
 		return refuse(Limit, "%s has reached the limit of %d routes", r.Match, maxAlternatives)
-	case r.From != "" && r.Trunk != "" && loops(r, routes):
+	case r.forwards() && t.forwardsInCircle(r):
+		return refuse(Conflict, "the route would loop: calls to %s would be forwarded to that number", r.Match)
+	case r.From != "" && r.Trunk != "" && !r.forwards() && loops(r, routes):
 		return refuse(Conflict, "the route would loop: calls to %s from trunk %s would return to that trunk", r.Match, r.From)
 	}
 	routes = append(slices.Clip(routes), r)

@@ -151,7 +151,9 @@ func TestATrunkCallEndsWithItsRecord(t *testing.T) {
 		alice.Send(alice.InDialog("BYE", k.sent, k.ok))
 		ok := bob.Response(wantText(t, bob.Expect(0, "INVITE"), relayAddress), 200)
 		ok.Set(sipmsg.To, "<sip:bob@ims.test>")
+		alice.Drain()
 		bob.Send(ok)
+		alice.Answer(pastNotifies(alice, "INVITE"), 486) // the recall
 		provider.Expect(0, "BYE")
 	})
 }

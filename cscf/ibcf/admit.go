@@ -20,20 +20,18 @@ import (
 // invite takes an initial INVITE from either side.
 func (b *IBCF) invite(r *transaction.Request) {
 	m, id := r.Message, requestID(r.Message)
+	if home, joined := b.joins.home(m.CallID(), m.FromTag()); joined && r.From.Group != 0 {
+		b.replace(r, home)
+		return
+	}
 	for _, c := range b.calls.withCallID(m.CallID()) {
 		if c.ID == id {
 			b.resume(r, c)
 			return
 		}
 	}
-	from, to := firstAddress(m, sipmsg.From), firstAddress(m, sipmsg.To)
 	c := &call{ID: id, CallID: strings.Clone(m.CallID())}
-	in := c.add(leg{Dialog: dialog.Dialog{
-		From: nameAddr(to.Display, to.URI), LocalTag: id, To: nameAddr(from.Display, from.URI), RemoteTag: strings.Clone(m.FromTag()),
-		Routes: dialog.RecordedRoutes(m),
-	}})
-	in.refreshTarget(m)
-	in.receiveInvite(r)
+	in := c.add(callersLeg(r))
 	switch {
 	case r.Recovered(): // without its call
 		r.Reply(500, "", nil)
@@ -48,16 +46,35 @@ func (b *IBCF) invite(r *transaction.Request) {
 	}
 }
 
+// callersLeg is the leg that an initial INVITE begins.
+func callersLeg(r *transaction.Request) leg {
+	m := r.Message
+	from, to := firstAddress(m, sipmsg.From), firstAddress(m, sipmsg.To)
+	in := leg{Dialog: dialog.Dialog{
+		From: nameAddr(to.Display, to.URI), LocalTag: requestID(m), To: nameAddr(from.Display, from.URI), RemoteTag: strings.Clone(m.FromTag()),
+		CallID: strings.Clone(m.CallID()), Routes: dialog.RecordedRoutes(m),
+	}}
+	if r.From.Group != 0 {
+		in.Party = partyOf(m)
+	}
+	in.refreshTarget(m)
+	in.receiveInvite(r)
+	return in
+}
+
 // outgoing takes a call from an S-CSCF.
 func (b *IBCF) outgoing(r *transaction.Request, c *call) {
-	m, caller := r.Message, firstAddress(r.Message, sipmsg.PServedUser).URI
+	m, caller := r.Message, servedUser(r.Message)
+	if _, replaces := ua.ReplacesOf(m); replaces && b.upgraded() {
+		r.Reply(481, reasonNotReplaced, nil)
+		return
+	} else if replaces {
+		r.Reply(501, "Replaces Not Supported on Trunks", nil)
+		return
+	}
 	d, more := b.decide(m, caller)
 	if c.More = more; len(d.Steps) == 0 {
 		r.Reply(cmp.Or(d.Status, 404), d.Reason, nil)
-		return
-	}
-	if _, replaces := ua.ReplacesOf(m); replaces { // it would ring the outside party a second time
-		r.Reply(501, "Replaces Not Supported on Trunks", nil)
 		return
 	}
 	c.Number, c.Emergency, c.Attempts = d.Number, d.Emergency || emergency.Marked(m), b.trunkAttempts(d.Steps, m.Secure())
@@ -67,6 +84,10 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 				b.outgoing(r, c)
 			}
 		})
+		return
+	}
+	if b.loops(c, m) {
+		r.Reply(482, "", nil)
 		return
 	}
 	if d.International {
@@ -167,6 +188,9 @@ func (b *IBCF) incomingRoute(st *state.State, t *state.Trunk, m *sipmsg.Message)
 	if called[0] == "" || called[0] == t.User {
 		called = []string{userOf(firstAddress(m, sipmsg.PCalledPartyID).URI), userOf(firstAddress(m, sipmsg.To).URI), t.User}
 	}
+	if named := userIn(m, t.CalledHeader); named != "" {
+		called = slices.Insert(called, 0, named)
+	}
 	calling := callingUser(m)
 	if anonymous(m) {
 		calling = ""
@@ -181,6 +205,20 @@ func (b *IBCF) incomingRoute(st *state.State, t *state.Trunk, m *sipmsg.Message)
 		d, _ = site.Trunks().Arrange(d)
 	}
 	return d
+}
+
+// userIn returns the user of a header's first address, or the header's bare number; else "".
+func userIn(m *sipmsg.Message, header string) string {
+	for line := range m.Named(header) {
+		for element := range sipmsg.SplitElements(line) {
+			if strings.Trim(element, "+0123456789") == "" {
+				return element
+			}
+			a, _ := sipmsg.ParseNameAddr(element)
+			return userOf(a.URI)
+		}
+	}
+	return ""
 }
 
 // callingUser prefers From, which has the number that the caller presents, unless that is a name.

@@ -36,8 +36,13 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 		if success {
 			b.ownInviteAnswered(l, c, out, first, m)
 			b.ack(l, c, out, nil, number) // after the call is stored, since the ACK ends the retransmissions
-		} else if first && out.RemoteTag != "" {
+		} else if (first || out.Invite.Added.Reliable) && out.RemoteTag != "" {
 			b.prack(l, out, m)
+		}
+		return nil, nil
+	case c.refusedReplacement(out):
+		if success {
+			b.ack(l, c, out, nil, number)
 		}
 		return nil, nil
 	case in == nil || first && (c.Status != 0 || in.State == terminated || out.Trunk != "" && out.Attempt != c.Attempt):
@@ -58,13 +63,19 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 			b.finishTransfer(l, c, c.Legs[t.Transferee], 200)
 		}
 		c.Status, c.Attempts = m.Status(), nil
+		b.settleTimer(c, out, out.Invite, m)
+		b.replaced(l, c, in)
 	}
+	b.absorbReliable(l, out, m)
 	head, _ := sipmsg.Parse(in.InviteHead)
 	resp = in.response(head, m)
 	if in.Trunk == "" && head.ToTag() == "" {
 		b.enterCore(c, out.Trunk, resp)
 	}
 	b.sendMedia(l, c, in, resp)
+	if b.allowRefer(in, resp); !b.makeReliable(l, c, in, resp) {
+		resp = nil
+	}
 	b.save(l, c)
 	return in, resp
 }
@@ -105,7 +116,9 @@ func (b *IBCF) updateDialog(g *leg, m *sipmsg.Message) {
 		g.Routes = g.Routes[1:]
 	}
 	if m.Status() >= 200 {
-		g.State = confirmed
+		if g.State = confirmed; g.Trunk == "" {
+			g.Party = partyOf(m)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package ibcf
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/controller/state"
@@ -23,6 +24,7 @@ const (
 type attempt struct {
 	Trunk, Number, Domain, CallerID string
 	Flow                            sipmsg.Flow
+	Forwards                        bool `cbor:",omitempty"` // an incoming route leads to another public number
 
 	Users   []string
 	Mailbox string
@@ -35,7 +37,11 @@ func attemptOf(s dialplan.Step) attempt {
 
 func coreAttempts(steps []dialplan.Step) (all []attempt) {
 	for _, s := range steps[:min(len(steps), maxAttempts)] {
-		all = append(all, attemptOf(s))
+		a := attemptOf(s)
+		if r := s.Route; r != nil && s.Trunk != "" && dialplan.IsPublic(r.Match) {
+			a.Forwards = r.Incoming && dialplan.IsPublic(r.Prepend) && r.Rewrite(r.Match) != r.Match
+		}
+		all = append(all, a)
 	}
 	return all
 }
@@ -78,7 +84,11 @@ func (c *call) newLeg(i int, g leg) *leg {
 // trunkInvite makes the INVITE to a trunk for m.
 func (b *IBCF) trunkInvite(c *call, t *state.Trunk, a attempt, m *sipmsg.Message) (*leg, *sipmsg.Message) {
 	domain, from := domainOf(t), firstAddress(m, sipmsg.From)
-	user := cmp.Or(a.CallerID, t.User, userOf(from.URI), "anonymous")
+	shown, name := b.shownNumber(c, t, a, m), userOf(firstAddress(m, sipmsg.PAssertedIdentity).URI)
+	if b.diverted(m) { // they can be internal, such as a group's
+		from.Display, name = "", ""
+	}
+	user := cmp.Or(shown, t.User, name, "anonymous")
 	if t.From == state.FromUser {
 		user = t.User
 	}
@@ -97,9 +107,16 @@ func (b *IBCF) trunkInvite(c *call, t *state.Trunk, a attempt, m *sipmsg.Message
 	}
 	out := c.newLeg(0, g)
 	invite := out.request(m, out.number(m, false).CSeq)
-	if a.CallerID != "" {
-		invite.Add(sipmsg.PAssertedIdentity, nameAddr("", sipURI(a.CallerID, domain)))
+	if shown != "" {
+		id := nameAddr("", sipURI(shown, domain))
+		if withheld && strings.EqualFold(t.CallerIDHeader, "Remote-Party-ID") { // Privacy does not cover it
+			id += ";privacy=full"
+		}
+		invite.AddNamed(cmp.Or(t.CallerIDHeader, "P-Asserted-Identity"), id)
 	}
+	b.addDiversion(invite, m, t, a)
+	b.allowRefer(out, invite)
+	c.addOptions(out, invite)
 	if withheld {
 		invite.Add(sipmsg.Privacy, "id")
 	}

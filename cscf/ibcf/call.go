@@ -1,6 +1,7 @@
 package ibcf
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -41,22 +42,31 @@ type call struct {
 	Alerting bool      // the current attempt has had a 18x
 	Status   int       // of the final response to the caller; 0: none yet
 
-	Legs       []*leg    // the caller's is the first
-	Transfer   *transfer // while its target is called
-	Reinviting *transfer `cbor:",omitempty"` // from then until the trunk has answered
+	Legs       []*leg       // the caller's is the first
+	Transfer   *transfer    // while its target is called
+	Reinviting *transfer    `cbor:",omitempty"` // from then until the trunk has answered
+	Failed     *transfer    `cbor:",omitempty"` // the last one, if the call has stayed with its transferor
+	Replacing  *replacement `cbor:",omitempty"`
+	Referred   *referred    `cbor:",omitempty"`
 	Expires    time.Time
 	Channel    channel // guarded by callTable.mu
 
 	User     string `cbor:",omitempty"` // IMPI of the subscriber whose limits apply
-	External bool   `cbor:",omitempty"` // User is of an outside HSS, and has a profile only while registered
+	External bool   `cbor:",omitempty"` // User may have no profile: one of an outside HSS, or the identity of a group
 	Answered int64  `cbor:",omitempty"` // in Unix milliseconds; guarded by callTable.mu
 	Cause    string `cbor:",omitempty"` // for which we have released the call
 
+	Required options       `cbor:",omitzero"`  // by the trunk
+	MinSE    time.Duration `cbor:",omitempty"` // of the trunk, if we do its session timer
+	Refresh  int64         `cbor:",omitempty"` // when we refresh the session, in Unix milliseconds; 0: we do not
+
 	Shown []netip.AddrPort `cbor:",omitempty"` // see alg.ALG.Shown
 
-	trunk      *state.Trunk // as last seen, for a BYE after its removal
-	charged    bool         // it counts for User; guarded by callTable.mu
-	stopExpiry func()       // guarded by callTable.mu
+	trunk        *state.Trunk // as last seen, for a BYE after its removal
+	charged      bool         // it counts for User; guarded by callTable.mu
+	diversionKey string       // see IBCF.loops; set before the call is in the table
+	stopRefresh  func()
+	stopExpiry   func() // guarded by callTable.mu
 }
 
 // channel is a call's use of a trunk; zero once the call has ended.
@@ -84,7 +94,12 @@ type leg struct {
 	Peer    int  // index of the leg on the other side, or noLeg
 	unacked bool // our first 2xx has had no ACK, and no other request
 
-	reliable ua.Provisionals // to an INVITE of our own
+	Party   party  `cbor:",omitzero"`
+	Joined  string `cbor:",omitempty"` // the Call-ID of a leg that began with Replaces
+	Refusal int    `cbor:",omitempty"` // the status with which that INVITE was refused
+
+	reliable    ua.Provisionals // to an INVITE whose PRACKs we send
+	Provisional provisional     `cbor:",omitzero"`
 
 	dialog.Dialog `cbor:"-"` // see storedLeg; From and To are name-addrs without tags
 	Contact       string     // ours
@@ -100,6 +115,8 @@ type leg struct {
 	Offer  []byte // the target's SDP, until the trunk has accepted it
 	Origin origin
 
+	FirstSDP []byte `cbor:",omitempty"` // once SDP is another
+
 	SDPSource, OfferSource netip.Addr `json:",omitzero"` // see sdp.Source
 }
 
@@ -112,6 +129,7 @@ type sent struct {
 	CSeq     uint32
 
 	Interval time.Duration // see callersInterval
+	Added    options       `cbor:",omitzero"`
 
 	Credentials *digest.Answers `cbor:",omitempty"` // of an INVITE
 }
@@ -147,7 +165,7 @@ func (c *call) peer(g *leg) *leg {
 }
 
 func (c *call) add(g leg) *leg {
-	g.Peer, g.CallID = noLeg, c.CallID
+	g.Peer, g.CallID = noLeg, cmp.Or(g.Joined, c.CallID)
 	c.Legs = append(c.Legs, &g)
 	return &g
 }
@@ -189,7 +207,7 @@ func (c *call) addDialog(invite *leg, m *sipmsg.Message) *leg {
 	in := c.caller()
 	if in.Peer != noLeg { // each answer needs a dialog of its own with the caller
 		in = c.add(*in)
-		in.LocalTag, in.State = hash(out.LocalTag, out.RemoteTag), early
+		in.LocalTag, in.State, in.Provisional = hash(out.LocalTag, out.RemoteTag), early, provisional{}
 	}
 	c.connect(in, out)
 	return out
@@ -198,16 +216,20 @@ func (c *call) addDialog(invite *leg, m *sipmsg.Message) *leg {
 // number gives the request that is sent for m its CSeq. A retransmission that reaches the
 // successor after a failover gets the same one.
 func (g *leg) number(m *sipmsg.Message, own bool) *sent {
-	s := &g.NonInvite
-	if m.Method() == "INVITE" {
-		s = &g.Invite
-	}
+	s := g.last(m.Method())
 	if id := requestID(m); s.ID != id {
 		g.CSeq++
 		*s = sent{ID: id, Own: own, First: g.CSeq, CSeq: g.CSeq, Interval: callersInterval(m)}
 		s.Received, _ = m.CSeq()
 	}
 	return s
+}
+
+func (g *leg) last(method string) *sent {
+	if method == "INVITE" {
+		return &g.Invite
+	}
+	return &g.NonInvite
 }
 
 // refreshTarget is Dialog.Refresh for any Contact. Some gateways write a malformed one, which

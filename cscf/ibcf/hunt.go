@@ -63,6 +63,9 @@ func (b *IBCF) resume(r *transaction.Request, c *call) {
 				c.Attempt = g.Attempt
 			}
 			h.startTimers()
+			for _, g := range c.Legs {
+				b.repeatProvisional(h.l, c, g, firstRepeat)
+			}
 		}
 		r.Forward(transaction.Forward{Response: h.response, SeveralUsers: true})
 	case c.Heard: // the transaction's record was dropped for a 2xx, which the callee retransmits
@@ -87,6 +90,7 @@ func (h *hunt) try() {
 		h.refuse(m.Response(status, "", ""))
 		return
 	}
+	h.relax(c, c.caller(), m)
 	targets := h.toCore
 	if h.outgoing() {
 		targets = h.toTrunk
@@ -140,6 +144,7 @@ func (h *hunt) toCore(a attempt, m *sipmsg.Message) (targets []transaction.Targe
 		invite := out.request(m, out.number(m, false).CSeq)
 		h.enterCore(h.c, h.c.caller().Trunk, invite)
 		if a.Trunk != "" {
+			h.divertByRoute(h.c, a, invite)
 			step := dialplan.Step{Trunk: a.Trunk, Number: a.Number, Domain: a.Domain, CallerID: a.CallerID}
 			invite.Add(sipmsg.Route, h.route(transitParams(dialplan.Decision{Steps: []dialplan.Step{step}, Emergency: h.c.Emergency}, false)))
 		}
@@ -238,13 +243,13 @@ func (h *hunt) failed(m *sipmsg.Message) {
 	}
 }
 
-// challenged reports whether the attempt is to be sent again with credentials.
+// challenged reports whether the attempt is to be sent again, with credentials or options.
 func (h *hunt) challenged(m *sipmsg.Message) bool {
 	out := h.c.find(m.FromTag(), "")
 	if out == nil || out.Attempt != h.c.Attempt {
 		return false
 	}
-	if t, _ := h.env.State().Trunk(out.Trunk); !h.credentials.accept(t, m) {
+	if t, _ := h.env.State().Trunk(out.Trunk); !h.credentials.accept(t, m) && !h.learn(h.c, out, h.r.Message, m) {
 		return false
 	}
 	number := out.CSeq + 1
@@ -265,6 +270,8 @@ func (h *hunt) advance(m *sipmsg.Message) bool {
 		return false
 	case a.Trunk == "":
 		h.redirect(m)
+	case h.outgoing() && h.followRedirection(m):
+		h.releaseMedia(c)
 	case code != 487 && !c.Emergency && (!trunkFailed(code) || code == 408 && c.Alerting):
 		return false
 	case h.outgoing():
@@ -272,6 +279,7 @@ func (h *hunt) advance(m *sipmsg.Message) bool {
 		for code < 500 && code != 408 && next < len(c.Attempts) && c.Attempts[next].Trunk == a.Trunk {
 			next++
 		}
+		c.Required, c.MinSE = options{}, 0
 		h.callFailed(a.Trunk, code)
 		h.releaseMedia(c)
 	}

@@ -3,7 +3,8 @@
 // and replicated store. In a ring, each PN hosts one for its own trunks; see Site.
 //
 // The IBCF is a back-to-back user agent: a trunk sees one Via, no Record-Route and the
-// cluster's Contact. Only the Call-ID is the same on both sides. Where a call goes is the
+// cluster's Contact. Only the Call-ID is the same on both sides, until a leg is replaced.
+// Where a call goes is the
 // decision of package dialplan, and the S-CSCF writes its call record.
 //
 // Invariants:
@@ -51,6 +52,7 @@ type IBCF struct {
 	stop  context.CancelFunc
 
 	calls         callTable
+	joins         joinTable
 	connections   connections
 	international burstCounter
 
@@ -140,6 +142,9 @@ func (b *IBCF) StraySuccess(l *transaction.Layer, m *sipmsg.Message, from transa
 
 // findLeg returns the leg with these tags, if the sender is on that leg's side of the border.
 func (b *IBCF) findLeg(callID, localTag, remoteTag string, from transaction.Peer) (*call, *leg) {
+	if from.Group != 0 {
+		callID, _ = b.joins.home(callID, remoteTag)
+	}
 	for _, c := range b.calls.withCallID(callID) {
 		if g := c.find(localTag, remoteTag); g != nil && b.sentBy(g, from) {
 			return c, g

@@ -1,6 +1,7 @@
 package ibcf
 
 import (
+	"fmt"
 	"slices"
 
 	"bellwether/controller/state"
@@ -26,11 +27,15 @@ func (b *IBCF) inDialog(r *transaction.Request) {
 		r.Reply(500, "CSeq Out of Order", nil)
 	case method == "REFER" && in.Trunk == "":
 		b.refer(r, c, in)
-	case !slices.Contains(relayed, method):
+	case method == "REFER":
+		b.referFromTrunk(r, c, in)
+	case !slices.Contains(relayed, method) && (in.Trunk != "" || !c.Referred.reports(m)):
 		r.Reply(405, "", setAllow)
 	case method == "BYE":
 		b.bye(r, c, in)
-	case method == "INVITE" && (in.State == early || in.Peer == noLeg), method == "UPDATE" && in.Peer == noLeg && len(m.Body()) > 0:
+	case c.acknowledged(in, m) != 0:
+		b.takePRACK(r, c, in)
+	case method == "INVITE" && (in.State == early || in.Peer == noLeg || c.Replacing != nil), method == "UPDATE" && in.Peer == noLeg && len(m.Body()) > 0:
 		r.Reply(491, "", nil)
 	case in.Peer == noLeg:
 		r.Reply(200, "", nil)
@@ -42,7 +47,13 @@ func (b *IBCF) inDialog(r *transaction.Request) {
 // bye ends a leg and, unless a transferor leaves, the leg on the other side.
 func (b *IBCF) bye(r *transaction.Request, c *call, in *leg) {
 	l := r.Layer()
-	in.State = terminated
+	if in.State = terminated; in.Peer != noLeg {
+		b.abortReplacement(l, c)
+	}
+	if b.recallAtBye(r, c, in) {
+		l.Env().Post(func() { r.Reply(200, "", nil) }) // after the INVITE's record
+		return
+	}
 	switch t := c.Transfer; {
 	case t != nil && c.Legs[t.Transferor] == in:
 		c.disconnect(in)
@@ -93,6 +104,9 @@ func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
 	if method == "INVITE" {
 		in.receiveInvite(r)
 	}
+	if b.relax(c, in, m); c.acknowledged(in, m) != 0 {
+		m.Set(sipmsg.RAck, fmt.Sprint(in.Provisional.Phones)) // leg.request adds the rest
+	}
 	b.followTrunk(r, in)
 	b.forward(r, c, out, m, func(final *sipmsg.Message) {
 		b.receiveMedia(l, c, out, final)
@@ -104,7 +118,11 @@ func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
 		if method == "UPDATE" && final.Status() < 300 {
 			out.refreshTarget(final)
 			c.refreshSession(final, callersInterval(m))
+			b.settleTimer(c, out, sent{Interval: callersInterval(m), Added: options{Timer: out.Trunk != "" && c.lacks(m).Timer}}, resp)
 			b.save(l, c)
+		}
+		if method == "INVITE" {
+			b.notReplaced(l, c, in, resp.Status())
 		}
 		r.Pass(resp)
 	})
@@ -117,6 +135,7 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 	trunk := b.trunkOf(c, out.Trunk)
 	s := out.number(m, own)
 	var auth credentials
+	repeats := 0
 	var send func(cseq uint32)
 	response := func(r *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
 		switch {
@@ -130,8 +149,9 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 			} else if resp.Status() >= 200 {
 				r.Reply(502, "Invalid Answer", nil)
 			}
-		case !r.Cancelled() && auth.accept(trunk, resp):
-			if s = out.number(m, own); s.CSeq == s.First || auth.Accepted() > 1 { // else a predecessor has chosen the number
+		case !r.Cancelled() && (auth.accept(trunk, resp) || repeats < maxRepeats && b.learn(c, out, m, resp)):
+			repeats++
+			if s = out.number(m, own); s.CSeq == s.First || repeats > 1 { // else a predecessor has chosen the number
 				out.CSeq++
 				s.CSeq = out.CSeq
 			}
@@ -145,7 +165,10 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 		request := out.request(m, cseq)
 		if own {
 			b.completeOwn(c, request, m)
+		} else if c.Referred != nil {
+			c.Referred.complete(request)
 		}
+		c.addOptions(out, request)
 		if m.Method() == "BYE" && c.Cause != "" {
 			request.Set(sipmsg.ReasonHeader, c.Cause)
 		}
@@ -195,13 +218,16 @@ func (b *IBCF) originate(l *transaction.Layer, g *leg, method string, edit func(
 // ownRequest takes a request of originate.
 func (b *IBCF) ownRequest(r *transaction.Request) {
 	m := r.Message
-	for _, c := range b.calls.withCallID(m.CallID()) {
+	home, _ := b.joins.home(m.CallID(), m.ToTag())
+	for _, c := range b.calls.withCallID(home) {
 		if out := c.find(m.FromTag(), m.ToTag()); out != nil {
 			b.forward(r, c, out, m, func(final *sipmsg.Message) {
 				b.receiveMedia(r.Layer(), c, out, final)
 				switch m.Method() {
 				case "INVITE":
 					b.ownInviteFailed(r.Layer(), c, out, final)
+				case "UPDATE":
+					b.refreshed(r.Layer(), c, out, final)
 				case "BYE":
 					out.ByeDue = false
 					b.save(r.Layer(), c)

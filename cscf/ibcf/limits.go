@@ -1,6 +1,7 @@
 package ibcf
 
 import (
+	"strings"
 	"time"
 
 	"bellwether/controller/state"
@@ -16,8 +17,7 @@ import (
 // admitOutgoing adds a call of the user with an identity to the table, or else refuses it.
 func (b *IBCF) admitOutgoing(r *transaction.Request, c *call, identity string) bool {
 	st := b.env.State()
-	c.User, _ = st.PrivateIdentity(identity)
-	c.External = st.External(c.User)
+	c.User, c.External = limited(st, identity)
 	if !b.calls.add(c) {
 		r.Reply(503, "", nil)
 		return false
@@ -28,6 +28,25 @@ func (b *IBCF) admitOutgoing(r *transaction.Request, c *call, identity string) b
 		return false
 	}
 	return true
+}
+
+// limited returns call.User and call.External. A group or an attendant has the default limits.
+func limited(st *state.State, identity string) (user string, external bool) {
+	if impi, ok := st.PrivateIdentity(identity); ok {
+		return impi, st.External(impi)
+	}
+	return strings.Clone(identity), identity != ""
+}
+
+// limitAs counts an incoming call for the user who connects it to another outside party.
+func (b *IBCF) limitAs(c *call, identity string) {
+	if c.User != "" {
+		return
+	}
+	b.calls.mu.Lock()
+	c.User, c.External = limited(b.env.State(), identity)
+	b.calls.mu.Unlock()
+	b.calls.charge(c, 0)
 }
 
 // overdue returns the cause for which a call has to end now, or "". callTable.mu is held.

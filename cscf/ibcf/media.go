@@ -40,6 +40,7 @@ func (b *IBCF) receiveMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Mes
 
 func (g *leg) keepSDP(m *sipmsg.Message) {
 	if part, ok := findSDP(m); ok && len(part.Bytes()) <= maxSDPBytes {
+		g.keepFirstSDP(part.Bytes())
 		g.SDP, g.SDPSource = slices.Clone(part.Bytes()), sdp.Source(m)
 	}
 }

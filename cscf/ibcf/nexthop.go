@@ -59,6 +59,7 @@ func (b *IBCF) nextHop(g *leg, m *sipmsg.Message) (transaction.Peer, bool) {
 	if err != nil { // a retransmission will find the group's next active worker
 		to = transaction.Peer{Group: t.Group}
 	}
+	to.InProcess = to.InProcess && g.Joined == "" // see transaction.Joiner
 	return to, true
 }
 

@@ -46,6 +46,7 @@ func (b *IBCF) Release(q release.Query) (r release.Result, err error) {
 func (b *IBCF) release(l *transaction.Layer, c *call, cause string) {
 	b.env.Log.Info("end a call", "call", release.Listed(c.CallID), "cause", cause)
 	c.Cause = cause
+	b.abortReplacement(l, c)
 	if t := c.Transfer; t != nil {
 		if r := pendingRequest(l, c.Legs[t.Target].Invite.ID); r != nil {
 			r.Cancel(cause)

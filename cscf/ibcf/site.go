@@ -89,6 +89,8 @@ func Exhausted(refusal *sipmsg.Message, last dialplan.Step, emergency bool) bool
 	switch status, reason := refusal.Status(), refusal.Reason(); {
 	case status == 422, status == 487, reason == dialplan.ReasonCallLimit:
 		return false
+	case reason == reasonNotReplaced: // another PN may have the call
+		return true
 	case status == 480:
 		return emergency || last.Ring > 0 || reason == reasonTrunkLimit || reason == reasonRedirected
 	default:
@@ -98,6 +100,7 @@ func Exhausted(refusal *sipmsg.Message, last dialplan.Step, emergency bool) bool
 
 // Reason phrases.
 const (
-	reasonTrunkLimit = "Trunk Call Limit Reached"
-	reasonRedirected = "Redirection Not Followed"
+	reasonTrunkLimit  = "Trunk Call Limit Reached"
+	reasonNotReplaced = "No Such Call to Replace"
+	reasonRedirected  = "Redirection Not Followed"
 )

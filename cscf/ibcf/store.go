@@ -53,7 +53,7 @@ func (b *IBCF) save(l *transaction.Layer, c *call) {
 	if v, ok := b.env.Store.(volatileStore); ok && !b.cfg.SyncCalls {
 		put = v.PutVolatile
 	}
-	resume := l.Hold(c.CallID)
+	resume := c.hold(l)
 	put(b.env.Group.ID, callPrefix+c.ID, value, c.Expires.Add(linger), func(err error) {
 		if errors.Is(err, ha.ErrNotServing) {
 			err = transaction.ErrDeposed
@@ -84,7 +84,9 @@ func (b *IBCF) load() map[string]string {
 			return true
 		}
 		for _, g := range c.Legs {
-			g.CallID = c.CallID
+			if g.CallID = cmp.Or(g.Joined, c.CallID); g.Joined != "" {
+				b.joins.add(g.Joined, g.RemoteTag, c.CallID)
+			}
 		}
 		if b.calls.add(c) {
 			if b.trunkOf(c, c.Channel.Trunk); !c.ended() {
@@ -92,6 +94,9 @@ func (b *IBCF) load() map[string]string {
 				b.alg.SetShown(c.CallID, b.channelEdge(c), c.Shown)
 			}
 			b.expireAfter(c, max(time.Until(c.Expires), linger))
+			if c.Refresh != 0 {
+				b.refreshLater(c)
+			}
 			for _, g := range c.Legs {
 				if g.Offer != nil || g.ByeDue { // the request may not have left
 					b.repeatLater(c, g)

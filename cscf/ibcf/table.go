@@ -105,6 +105,12 @@ func (t *callTable) answered(c *call, now time.Time) {
 	c.Answered = now.UnixMilli()
 }
 
+func (t *callTable) hasAnswered(callID string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.ContainsFunc(t.byCallID[callID], func(c *call) bool { return c.Answered != 0 })
+}
+
 // eachActive calls fn, with mu held, for each call that has a channel.
 func (t *callTable) eachActive(fn func(*call)) {
 	t.mu.Lock()

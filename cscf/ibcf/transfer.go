@@ -3,6 +3,7 @@ package ibcf
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
@@ -21,36 +22,31 @@ const prackVersion = 4
 type transfer struct {
 	Transferor, Transferee, Target int    // indexes of legs
 	CSeq                           uint32 // of the REFER
+
+	To    target `cbor:",omitzero"`
+	Ended int64  `cbor:",omitempty"` // when it failed, in Unix milliseconds
 }
 
 // refer takes a REFER of a phone or an attendant.
 func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 	l, outside := r.Layer(), c.peer(in)
 	referral, refusal := ua.ParseRefer(r.Message)
-	target, local := b.localTarget(referral.Target)
+	to, forbidden := b.targetOf(c, in, r.Message, referral)
 	accept := func() { r.Reply(202, "", func(m *sipmsg.Message) { m.Add(sipmsg.Contact, in.Contact) }) }
 	switch {
 	case c.find(requestID(r.Message), "") != nil: // a predecessor has accepted it
 		accept()
 	case refusal != 0:
 		r.Reply(refusal, "", nil)
-	case !local:
-		r.Reply(403, "Transfer to a Trunk Not Allowed", nil)
-	case c.Transfer != nil || c.Reinviting != nil || in.State != confirmed || outside == nil:
+	case forbidden != "":
+		r.Reply(403, forbidden, nil)
+	case c.changing() || in.State != confirmed || outside == nil:
 		r.Reply(491, "", nil)
 	case len(outside.SDP) == 0 || len(c.Legs) >= maxLegs-2:
 		r.Reply(488, "", nil)
 	default:
-		out := c.add(b.coreLeg(c, target))
-		out.LocalTag, in.RemoteCSeq = requestID(r.Message), referral.CSeq
-		c.Transfer = &transfer{Transferor: outside.Peer, Transferee: in.Peer, Target: len(c.Legs) - 1, CSeq: referral.CSeq}
-		b.originate(l, out, "INVITE", func(m *sipmsg.Message) {
-			referral.AddTo(m)
-			if setAllow(m); b.env.State().Schema() >= prackVersion {
-				m.Add(sipmsg.Supported, "100rel")
-			}
-			setOffer(m, withoutDirection(outside.SDP), outside.SDPSource)
-		})
+		in.RemoteCSeq, c.Failed = referral.CSeq, nil
+		b.callTarget(l, c, &transfer{Transferor: outside.Peer, Transferee: in.Peer, CSeq: referral.CSeq, To: to}, requestID(r.Message))
 		// The layer takes the INVITE after this request, and the 202 has to wait for its record.
 		l.Env().Post(func() {
 			if accept(); c.Transfer != nil {
@@ -62,7 +58,7 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 
 // completeOwn adds to a request the headers of an originated one that cross no border.
 func (b *IBCF) completeOwn(c *call, request, own *sipmsg.Message) {
-	copyHeaders(request, own, "Referred-By", "Replaces", "Event", "Subscription-State")
+	copyHeaders(request, own, "Referred-By", "Replaces", "P-Served-User", "Event", "Subscription-State")
 	if own.ToTag() == "" {
 		b.enterCore(c, cmp.Or(c.caller().Trunk, c.Channel.Trunk+sipmsg.TrunkOutgoing), request)
 	}
@@ -70,6 +66,9 @@ func (b *IBCF) completeOwn(c *call, request, own *sipmsg.Message) {
 
 // notify tells the transferor the status of the INVITE (RFC 3515 §2.4.4).
 func (b *IBCF) notify(l *transaction.Layer, c *call, t *transfer, status int) {
+	if t.To.Recall {
+		return
+	}
 	b.originate(l, c.Legs[t.Transferor], "NOTIFY", func(m *sipmsg.Message) { ua.Referral{CSeq: t.CSeq}.Report(m, status) })
 }
 
@@ -89,6 +88,7 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 	switch {
 	case out.Trunk != "":
 		c.refreshSession(m, 0)
+		b.settleTimer(c, out, out.Invite, m)
 		b.finishTransfer(l, c, out, 200)
 		b.save(l, c)
 	case !first:
@@ -167,9 +167,19 @@ func (b *IBCF) ownInviteFailed(l *transaction.Layer, c *call, out *leg, refusal 
 	case out.Trunk != "" && (out.Offer != nil || c.Reinviting != nil): // else a predecessor has taken the refusal
 		b.reinviteRefused(l, c, out, refusal.Status())
 	case t != nil && c.Legs[t.Target] == out:
-		b.notify(l, c, t, refusal.Status())
-		if c.Transfer = nil; c.Legs[t.Transferor].State == terminated {
+		if b.callAgain(l, c, t, refusal.Status()) {
+			return
+		}
+		c.Transfer = nil
+		left := c.Legs[t.Transferor].State == terminated
+		recalled := left && b.recall(l, c, t) // before the NOTIFY, which stores the call
+		switch b.notify(l, c, t, refusal.Status()); {
+		case recalled:
+			return
+		case left:
 			b.hangUp(l, c, c.Legs[t.Transferee])
+		default:
+			c.Failed, t.Ended = t, time.Now().UnixMilli()
 		}
 		b.save(l, c)
 	}

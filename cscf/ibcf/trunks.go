@@ -27,7 +27,7 @@ type status struct {
 func (b *IBCF) watch(lookups map[string]string) {
 	if b.ctx.Err() == nil {
 		b.reconcile(lookups)
-		b.env.After(watchInterval, func() { b.releaseOverdue(); b.watch(nil) })
+		b.env.After(watchInterval, func() { b.releaseOverdue(); b.joins.sweep(&b.calls); b.watch(nil) })
 	}
 }
 

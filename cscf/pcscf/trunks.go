@@ -30,6 +30,14 @@ func (c *CSCF) StraySuccess(l *transaction.Layer, m *sipmsg.Message, from transa
 	}
 }
 
+// Joined implements transaction.Joiner.
+func (c *CSCF) Joined(m *sipmsg.Message, from transaction.Peer) func(func(*transaction.Layer)) {
+	if c.ibcf == nil {
+		return nil
+	}
+	return c.ibcf.Joined(m, from)
+}
+
 // hasEmergencyRoute reports whether an emergency call can leave by a trunk: it has a route, and
 // its caller may be a subscriber.
 func (c *CSCF) hasEmergencyRoute(r *transaction.Request) bool {

@@ -224,6 +224,7 @@ func (p *PN) addHalf(j *job, h *half) {
 // calleeResponded sees a response of a target.
 func (p *PN) calleeResponded(j *job, t *transaction.Target, resp *sipmsg.Message) {
 	if h := j.halves[calleeSide]; h != nil && t != nil && isPhone(t.To) && j.opensCall() {
+		p.assertCallee(j, t, resp)
 		p.advance(h, resp)
 	}
 }

@@ -50,7 +50,9 @@ func (p *PN) startMedia() (*mediaserver.Server, error) {
 // mediaEnv is the transaction.Env of the media server.
 type mediaEnv struct{ env }
 
-func (e mediaEnv) Send(_ transaction.Peer, raw []byte) { e.overMediaFlow(e.layer, raw) }
+func (e mediaEnv) Send(_ transaction.Peer, raw []byte) {
+	e.overMediaFlow(e.layer, e.assertMediaServer(raw))
+}
 
 func (p *PN) overMediaFlow(to *transaction.Layer, raw []byte) {
 	p.inMemory(to, transaction.Peer{Flow: mediaFlow}, raw)

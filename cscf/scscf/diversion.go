@@ -154,6 +154,9 @@ func (c *CSCF) divertToTrunk(r *transaction.Request, m *sipmsg.Message) {
 	if !ok {
 		return
 	}
+	if trunk := trunkOf(r.Message); trunk != "" { // the IBCF shows the number of an outside caller
+		m.AddNamed(sipmsg.TrunkHeader, trunk)
+	}
 	c.send(r, m, state.PCSCF, func(r *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
 		defer resp.RemoveNamed(sipmsg.TrunkHeader)
 		return follow(r, t, resp)

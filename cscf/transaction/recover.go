@@ -42,23 +42,31 @@ func (l *Layer) Recover(raw, update []byte) error {
 	if err := rec.check(); err != nil {
 		return fmt.Errorf("recover a pending INVITE: %w", err)
 	}
+	if inShard := l.joined(m, rec.From.peer()); inShard != nil {
+		inShard(func(l *Layer) { l.reopen(rec, m, via, update != nil) })
+	} else {
+		l.reopen(rec, m, via, update != nil)
+	}
+	return nil
+}
+
+func (l *Layer) reopen(rec *record, m *sipmsg.Message, via sipmsg.Via, updated bool) {
 	from := rec.From.peer()
 	via = l.anyOf(via, from)
 	k := serverKey(m, via, from)
 	if l.find(k, "INVITE") != nil {
-		return nil
+		return
 	}
 	defer l.leave(l.enter())
 	r := l.open(k, "INVITE", m, via, from)
 	r.successor, r.recovered, r.targets = true, rec, rec.Targets
 	r.loop, r.breadth = loopPart(m), breadth(m)
-	r.tx.kept, r.tx.updated, r.writes = l.recordKey(r), update != nil, rec.Number
+	r.tx.kept, r.tx.updated, r.writes = l.recordKey(r), updated, rec.Number
 	r.occupy()
 	r.tx.own = from.Group != 0 && strings.HasPrefix(via.Branch(), ownBranch)
 	r.tx.cancelled = rec.Cancelled
 	l.user.Request(r)
 	r.handed()
-	return nil
 }
 
 // RecordCallID is the Call-ID of the INVITE of a record that is no update.

@@ -5597,9 +5597,15 @@ components:
           items:
             type: string
           type: array
+        allow_refer:
+          type: boolean
         auth_user:
           type: string
         ca:
+          type: string
+        called_header:
+          type: string
+        caller_id_header:
           type: string
         calls:
           format: int64
@@ -5752,9 +5758,15 @@ components:
     TrunkSettings:
       additionalProperties: false
       properties:
+        allow_refer:
+          type: boolean
         auth_user:
           type: string
         ca:
+          type: string
+        called_header:
+          type: string
+        caller_id_header:
           type: string
         class:
           type: string

@@ -86,6 +86,7 @@ func options(t api.Trunk) []view.Property {
 	return []view.Property{
 		view.Prop("Probes", cmp.Or(when(t.ProbeSeconds > 0, fmt.Sprintf("every %ds", t.ProbeSeconds)), "none")),
 		view.Prop("Number", t.Number), view.Prop("Format", t.Format+"; From has the "+t.From), view.Prop("Class", t.Class),
+		view.Prop("Caller id", t.CallerIDHeader), view.Prop("Called in", t.CalledHeader), view.Prop("Transfers", when(t.AllowRefer, "allowed")),
 		view.Prop("Relay", t.Relay+when(t.SRTP, ", SRTP")+when(t.RequireSRTP, " required")), view.Prop("Routes", fmt.Sprint(t.Routes)),
 	}
 }

@@ -109,6 +109,9 @@ func trunkForm(old api.TrunkSettings, ring bool) form.Spec {
 			classChoice("Transit class", old.Class),
 			{Name: "probe", Label: "Probe, seconds", Value: fmt.Sprint(old.ProbeSeconds), Hint: "no probes"},
 			{Name: "expires", Label: "Expiry, seconds", Value: fmt.Sprint(old.ExpiresSeconds)},
+			choice("callerid", "Caller id in", old.CallerIDHeader, api.CallerIDHeaders()...),
+			{Name: "called", Label: "Called header", Value: old.CalledHeader, Hint: "none: the Request-URI"},
+			choice("refer", "May transfer", when(old.AllowRefer, "yes"), "no", "yes"),
 		}, more...),
 	}, func(ctx context.Context, c *api.Client, v values) (api.DialPlanResult, error) {
 		change := api.TrunkChange{Replace: exists, Settings: api.TrunkSettings{
@@ -117,6 +120,7 @@ func trunkForm(old api.TrunkSettings, ring bool) form.Spec {
 			ExpiresSeconds: v.number("expires"), ProbeSeconds: v.number("probe"), Sources: v.list("sources"), MaxCalls: v.number("calls"),
 			Class: v.word("class"), Number: v.text("number"), Format: v["format"], From: v.word("from"),
 			CA: old.CA, Relay: v["relay"], SRTP: v["srtp"] == "yes", RequireSRTP: v["srtp"] == "required",
+			CallerIDHeader: when(v["callerid"] != api.CallerIDHeaders()[0], v["callerid"]), CalledHeader: v.text("called"), AllowRefer: v["refer"] == "yes",
 			PN: v.text("pn"), Share: v["share"] == "yes", ShareEmergency: v["emergency"] == "yes",
 		}}
 		if password := v["password"]; password != "" {

@@ -57,6 +57,13 @@ func TestEveryFarEndPassesEveryScenario(t *testing.T) {
 			}
 		})
 	}
+	for name, s := range map[string]*system{"two trunks": cluster, "two trunks on a ring": ring} {
+		wg.Go(func() {
+			for kind, connect := range outsideTransfers {
+				t.Run(name+"/transfer "+kind, func(t *testing.T) { transferOutside(s.register(t, habits{}), connect) })
+			}
+		})
+	}
 	wg.Wait()
 }
 

@@ -54,6 +54,9 @@ func (a *Admin) PutTrunk(ctx context.Context, change api.TrunkChange) (api.DialP
 	if text += certificate; t.RequireSRTP {
 		text += ", SRTP required"
 	}
+	if t.AllowRefer {
+		text += ", may transfer calls"
+	}
 	site, err := a.setSite(ctx, change.Settings)
 	if text += site; err != nil {
 		return api.DialPlanResult{}, err
@@ -73,7 +76,13 @@ func (a *Admin) parseTrunk(s api.TrunkSettings) (t state.Trunk, err error) {
 	t = state.Trunk{
 		Name: s.Name, User: s.User, AuthUser: s.AuthUser, Register: s.Register, ExpiresSeconds: s.ExpiresSeconds, ProbeSeconds: s.ProbeSeconds,
 		MaxCalls: s.MaxCalls, Class: s.Class, Format: s.Format, From: s.From, CA: s.CA, Relay: s.Relay,
-		SRTP: s.SRTP || s.RequireSRTP, RequireSRTP: s.RequireSRTP,
+		SRTP: s.SRTP || s.RequireSRTP, RequireSRTP: s.RequireSRTP, CalledHeader: s.CalledHeader, AllowRefer: s.AllowRefer,
+	}
+	headers := api.CallerIDHeaders()
+	if i := slices.IndexFunc(headers, func(h string) bool { return strings.EqualFold(h, s.CallerIDHeader) }); i > 0 {
+		t.CallerIDHeader = headers[i]
+	} else if i < 0 && s.CallerIDHeader != "" {
+		return t, fmt.Errorf("%.60q cannot carry the caller id; write one of %s", s.CallerIDHeader, strings.Join(headers, ", "))
 	}
 	if t.Server, t.Proxy, err = a.parseServers(s); err != nil {
 		return t, err
@@ -157,7 +166,7 @@ func settings(t *state.Trunk) api.TrunkSettings {
 	s := api.TrunkSettings{
 		Name: t.Name, User: t.User, AuthUser: t.AuthUser, Register: t.Register, ExpiresSeconds: t.ExpiresSeconds, ProbeSeconds: t.ProbeSeconds,
 		MaxCalls: t.MaxCalls, Class: t.Class, Number: t.Number, Format: t.Format, From: t.From, CA: t.CA, Relay: t.Relay,
-		SRTP: t.SRTP, RequireSRTP: t.RequireSRTP,
+		SRTP: t.SRTP, RequireSRTP: t.RequireSRTP, CallerIDHeader: t.CallerIDHeader, CalledHeader: t.CalledHeader, AllowRefer: t.AllowRefer,
 	}
 	s.Server, s.Transport, _ = strings.Cut(t.Server, transportParam)
 	s.Proxy, _, _ = strings.Cut(t.Proxy, transportParam)

@@ -2,6 +2,7 @@ package dialplan
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"bellwether/controller/state"
@@ -53,7 +54,7 @@ func CallerID(st *state.State, sub state.Subscriber, trunk string) string {
 			continue
 		}
 		user := userOf(id.URI)
-		if isGlobal(user) && isDigits(user[1:]) {
+		if IsPublic(user) {
 			identity = cmp.Or(identity, user)
 		}
 		for _, r := range st.NumbersOf(id.URI) {
@@ -86,4 +87,50 @@ func directDial(st *state.State, extension string, usable func(*state.Route) boo
 		}
 	}
 	return ""
+}
+
+// IsPublic reports whether a user part is an international number.
+func IsPublic(user string) bool { return isGlobal(user) && isDigits(user[1:]) }
+
+// Format writes an international number as a trunk wants it.
+func Format(st *state.State, t *state.Trunk, number string) string {
+	return countryOf(st).format(number, t.Format)
+}
+
+// callerOf returns the subscriber with an identity. A group or an attendant is one with only that identity.
+func callerOf(st *state.State, identity string) state.Subscriber {
+	sub, ok := st.SubscriptionByIdentity(identity)
+	if !ok && identity != "" {
+		sub.Identities = []state.Identity{{URI: identity}}
+	}
+	return sub
+}
+
+// ownFirst puts the trunks that have the caller's number before the others of their priority. It
+// reorders the result of shuffle.
+func (c *call) ownFirst(routes []*state.Route) []*state.Route {
+	if len(routes) < 2 || len(c.user.Identities) == 0 {
+		return routes
+	}
+	for i, r := range routes {
+		if i == 0 || routes[i-1].Priority != r.Priority || !c.hasNumberAt(r.Trunk) {
+			continue
+		}
+		for ; i > 0 && routes[i-1].Priority == r.Priority && !routes[i-1].Block && !c.hasNumberAt(routes[i-1].Trunk); i-- {
+			routes[i-1], routes[i] = r, routes[i-1]
+		}
+	}
+	return routes
+}
+
+// hasNumberAt reports whether the caller's number is a trunk's main one, or is routed from that trunk alone.
+func (c *call) hasNumberAt(trunk string) bool {
+	t, ok := c.st.Trunk(trunk)
+	number := CallerID(c.st, c.user, "")
+	if !ok || number == "" {
+		return false
+	}
+	return t.Number == number || slices.ContainsFunc(slices.Concat(c.routesFrom(t, number)...), func(r *state.Route) bool {
+		return r.From == trunk && isGlobal(r.Match) && c.owns(r, number)
+	})
 }

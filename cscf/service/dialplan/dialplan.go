@@ -83,7 +83,7 @@ func Class(st *state.State, own string) string {
 func (c *call) follow(lists [][]*state.Route, called number) {
 	var found *state.Route // the first that has found its user
 	for _, routes := range lists {
-		for _, r := range shuffle(routes, c.id) {
+		for _, r := range c.ownFirst(shuffle(routes, c.id)) {
 			switch {
 			case found != nil && !overflows(found, r):
 			case r.Block:

@@ -113,7 +113,7 @@ func (c *call) emergency(s sos) bool {
 		return c.Emergency
 	}
 	for _, match := range []string{s.number, state.MatchEmergency} {
-		for _, r := range shuffle(c.st.OutgoingRoutes(match), c.id) {
+		for _, r := range c.ownFirst(shuffle(c.st.OutgoingRoutes(match), c.id)) {
 			// The route of a supplementary number may be that of an extension.
 			if match != s.number || c.country.reserved(c.st, match) || c.isProvider(r.Trunk) {
 				c.addEmergency(r, r.Rewrite(s.number))
@@ -122,7 +122,7 @@ func (c *call) emergency(s sos) bool {
 	}
 	c.addAccessCode(s.via)
 	for _, routes := range c.nationalRoutes() {
-		for _, r := range shuffle(routes, c.id) {
+		for _, r := range c.ownFirst(shuffle(routes, c.id)) {
 			c.addEmergency(r, s.number)
 		}
 	}

@@ -58,7 +58,7 @@ func dialString(u sipmsg.URI) (string, bool) {
 }
 
 func (c *call) setCaller(identity string) {
-	c.user, _ = c.st.SubscriptionByIdentity(identity)
+	c.user = callerOf(c.st, identity)
 	c.Class = Class(c.st, c.st.Caller(c.user.IMPI).Class)
 }
 

@@ -1,0 +1,138 @@
+package ibcf
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/sipmsg"
+)
+
+const (
+	diversionHeader = "Diversion"
+	maxDiversions   = 10
+	// maxAlike is how many diverted calls from one caller to one number may ring at once. It ends
+	// a loop through a provider that drops Diversion and begins a new call.
+	maxAlike = 4
+)
+
+// diversionReasons are those of RFC 5806 §4.
+var diversionReasons = []string{
+	"user-busy", "no-answer", "unavailable", "unconditional", "time-of-day", "do-not-disturb", "deflection", "follow-me", "out-of-service", "away",
+}
+
+// diversionsOf returns the entries of Diversion, the latest first, and one more than a call may have.
+func diversionsOf(m *sipmsg.Message) (all []sipmsg.NameAddr) {
+	for line := range m.Named(diversionHeader) {
+		for element := range sipmsg.SplitElements(line) {
+			if a, err := sipmsg.ParseNameAddr(element); err == nil && len(all) <= maxDiversions {
+				all = append(all, a)
+			}
+		}
+	}
+	return all
+}
+
+func countDiversions(entries []sipmsg.NameAddr) (sum int) {
+	for _, a := range entries {
+		value, _ := a.Params.Value("counter")
+		n, _ := strconv.ParseUint(value, 10, 8) // too high a number reads as the highest
+		sum += max(1, int(n))
+	}
+	return sum
+}
+
+func diversion(uri, reason string, count int) string {
+	if !slices.Contains(diversionReasons, reason) {
+		reason = "unknown"
+	}
+	return fmt.Sprintf("%s;reason=%s;counter=%d", nameAddr("", uri), reason, count)
+}
+
+// diverted reports whether the served user of an outgoing call is not its caller. A phone's own
+// Diversion does not make it so.
+func (b *IBCF) diverted(m *sipmsg.Message) bool {
+	st, p, served := b.env.State(), partyOf(m), servedUser(m)
+	if served == "" || p.Trunk != "" {
+		return served != ""
+	}
+	caller, known := st.PrivateIdentity(p.Identity)
+	user, _ := st.PrivateIdentity(served)
+	return p.Identity != served && (!known || caller != user) && len(diversionsOf(m)) > 0
+}
+
+// shownNumber is the caller id of an attempt. That of a diverted call is the original caller's.
+func (b *IBCF) shownNumber(c *call, t *state.Trunk, a attempt, m *sipmsg.Message) string {
+	st, p := b.env.State(), partyOf(m)
+	if c.Emergency || anonymous(m) || p.Trunk == "" && !b.diverted(m) {
+		return a.CallerID
+	}
+	number := userOf(firstAddress(m, sipmsg.PAssertedIdentity).URI)
+	if p.Trunk == "" {
+		sub, _ := st.SubscriptionByIdentity(p.Identity)
+		number = dialplan.CallerID(st, sub, t.Name)
+	}
+	if !dialplan.IsPublic(number) {
+		return a.CallerID
+	}
+	return dialplan.Format(st, t, number)
+}
+
+// addDiversion gives the INVITE to a trunk the diversions of m. Those of the home domain become
+// one, with the served user's number. Others pass only if a trunk has written them.
+func (b *IBCF) addDiversion(invite, m *sipmsg.Message, t *state.Trunk, a attempt) {
+	var own, foreign []sipmsg.NameAddr
+	fromTrunk, diverted := partyOf(m).Trunk != "", b.diverted(m)
+	for i, entry := range diversionsOf(m) {
+		u, _ := sipmsg.ParseURI(entry.URI)
+		if !fromTrunk || diverted && (i == 0 || u.Host == b.cfg.Home.Domain || dialplan.HasUser(b.env.State(), u.AOR())) {
+			own = append(own, entry)
+		} else {
+			foreign = append(foreign, entry)
+		}
+	}
+	if diverted {
+		reason := ""
+		if len(own) > 0 {
+			reason, _ = own[0].Params.Value("reason")
+		}
+		invite.AddNamed(diversionHeader, diversion(sipURI(cmp.Or(a.CallerID, t.User, "unknown"), domainOf(t)), reason, max(1, countDiversions(own))))
+	}
+	for _, entry := range foreign {
+		invite.AddNamed(diversionHeader, entry.String())
+	}
+}
+
+// divertByRoute adds the called number to Diversion if a route forwards it to another one.
+func (b *IBCF) divertByRoute(c *call, a attempt, invite *sipmsg.Message) {
+	st := b.env.State()
+	t, ok := st.Trunk(a.Trunk)
+	if !ok || !a.Forwards {
+		return
+	}
+	earlier := diversionsOf(invite)
+	invite.RemoveNamed(diversionHeader)
+	invite.AddNamed(diversionHeader, diversion(sipURI(dialplan.Format(st, t, c.Number), domainOf(t)), "unconditional", 1))
+	for _, entry := range earlier {
+		invite.AddNamed(diversionHeader, entry.String())
+	}
+}
+
+// loops reports whether an outgoing call, which is not in the table yet, has been diverted too often.
+func (b *IBCF) loops(c *call, m *sipmsg.Message) bool {
+	count := countDiversions(diversionsOf(m))
+	if count == 0 || c.Emergency || partyOf(m).Trunk == "" {
+		return false
+	}
+	alike := 0
+	c.diversionKey = hash(firstAddress(m, sipmsg.PAssertedIdentity).URI, c.Number)
+	b.calls.eachActive(func(other *call) {
+		if other.diversionKey == c.diversionKey && other.Answered == 0 {
+			alike++
+		}
+	})
+	return count > maxDiversions || alike >= maxAlike
+}

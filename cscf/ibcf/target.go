@@ -1,0 +1,124 @@
+package ibcf
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
+)
+
+// recallWindow is how long after a failed transfer the transferor's BYE is still taken for that of
+// a phone which does not wait for the result.
+const recallWindow = 2 * time.Second
+
+// target is whom a transfer calls, and how.
+type target struct {
+	URI        string `cbor:",omitempty"`
+	Served     string `cbor:",omitempty"` // whose dial plan applies; "": none does
+	Transit    string `cbor:",omitempty"` // the Route back to an IBCF
+	Replaces   string `cbor:",omitempty"`
+	ReferredBy string `cbor:",omitempty"`
+	G711       bool   `cbor:",omitempty"` // is offered though the trunk has not named it
+	Recall     bool   `cbor:",omitempty"` // it is the transferor
+}
+
+// targetOf decides a REFER from the core. refusal is the phrase of its 403, or "".
+func (b *IBCF) targetOf(c *call, in *leg, refer *sipmsg.Message, r ua.Referral) (to target, refusal string) {
+	st, domain := b.env.State(), b.cfg.Home.Domain
+	to = target{URI: b.cfg.Home.Target(st, r.Target), Replaces: r.Replaces, ReferredBy: r.ReferredBy}
+	local, isLocal := b.localTarget(r.Target)
+	_, joins := b.homeOf(ua.ParseReplaces(r.Replaces))
+	served := b.transferor(in, refer)
+	switch pbx, ok := st.Trunk(in.Party.Trunk); {
+	case joins && served != "" && b.upgraded(): // no new call is made, and the party may have no number
+		to.URI, to.Served = sipURI(cmp.Or(userOf(r.Target), "anonymous"), domain), served
+		to.Transit = b.route(transitParams(dialplan.Decision{Steps: []dialplan.Step{{Trunk: c.Channel.Trunk}}}, false))
+	case isLocal:
+		to.URI = local
+	case ok && pbx.AllowRefer:
+		d := dialplan.Referred(st, domain, pbx, userOf(r.Target), c.CallID)
+		if site := b.cfg.Site; site != nil {
+			d, _ = site.Trunks().Arrange(d)
+		}
+		if len(d.Steps) == 0 {
+			return to, cmp.Or(d.Reason, dialplan.ReasonNoRoute)
+		}
+		to.Transit = b.route(transitParams(d, false))
+	case served == "" || !b.upgraded():
+		return to, "Transfer to a Trunk Not Allowed"
+	default:
+		if d := dialplan.Outgoing(st, domain, served, to.URI, c.CallID); d.Status == 403 && r.Replaces == "" {
+			return to, d.Reason
+		}
+		to.Served = served
+	}
+	return to, ""
+}
+
+// callTarget sends the INVITE of a transfer on a new leg. The call is stored with that request.
+func (b *IBCF) callTarget(l *transaction.Layer, c *call, t *transfer, tag string) {
+	out, outside, to := c.add(b.coreLeg(c, t.To.URI)), c.Legs[t.Transferee], t.To
+	if to.Transit != "" {
+		out.Routes = append(out.Routes, to.Transit)
+	}
+	out.LocalTag, t.Target, c.Transfer = tag, len(c.Legs)-1, t
+	b.originate(l, out, "INVITE", func(m *sipmsg.Message) {
+		ua.Referral{Replaces: to.Replaces, ReferredBy: to.ReferredBy}.AddTo(m)
+		if to.Served != "" {
+			m.Add(sipmsg.PServedUser, nameAddr("", to.Served))
+		}
+		if setAllow(m); b.env.State().Schema() >= prackVersion {
+			m.Add(sipmsg.Supported, "100rel")
+		}
+		setOffer(m, outside.fullOffer(to.G711), outside.SDPSource)
+	})
+}
+
+// callAgain reports whether a refusal has led to another INVITE to the same target.
+func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int) bool {
+	switch outside := c.Legs[t.Transferee]; {
+	case t.To.URI == "" || !c.mayCall(outside):
+		return false
+	case status == 481 && t.To.Replaces != "": // the target still rings (RFC 5589 §7.6)
+		t.To.Replaces, t.To.Transit = "", ""
+		if u, err := sipmsg.ParseURI(t.To.URI); err == nil && u.User != "anonymous" {
+			u.Params = u.Params.Without("gr") // all phones of the user, and the mailbox
+			t.To.URI = u.String()
+		}
+	case (status == 488 || status == 606) && !t.To.G711 && !slices.Equal(outside.fullOffer(true), outside.fullOffer(false)):
+		t.To.G711 = true
+	default:
+		return false
+	}
+	b.callTarget(l, c, t, hash(c.Legs[t.Target].LocalTag))
+	return true
+}
+
+func (c *call) mayCall(outside *leg) bool {
+	return outside.State == confirmed && len(c.Legs) < maxLegs-2
+}
+
+// recall rings a transferor who has left a transfer that failed, and reports whether it could.
+func (b *IBCF) recall(l *transaction.Layer, c *call, failed *transfer) bool {
+	user := b.subscriber(c.Legs[failed.Transferor].Party)
+	if user == "" || failed.To.Recall || !c.mayCall(c.Legs[failed.Transferee]) {
+		return false
+	}
+	t := *failed
+	t.To, c.Failed = target{URI: user, Recall: true}, nil
+	c.disconnect(c.Legs[t.Transferee])
+	b.callTarget(l, c, &t, hash(c.Legs[t.Target].LocalTag))
+	return true
+}
+
+// recallAtBye is recall for a BYE that crosses the report of the failure.
+func (b *IBCF) recallAtBye(r *transaction.Request, c *call, in *leg) bool {
+	t := c.Failed
+	_, byNetwork := r.Message.Value(sipmsg.ReasonHeader)
+	return t != nil && !byNetwork && !c.changing() && c.Legs[t.Transferor] == in && in.Peer == t.Transferee &&
+		time.Since(time.UnixMilli(t.Ended)) < recallWindow && b.recall(r.Layer(), c, t)
+}
