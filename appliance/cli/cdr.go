@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,17 +57,22 @@ func (a *app) callRecords() *cobra.Command {
 	limit, after, asCSV := 100, "", false
 	list := &cobra.Command{
 		Use: "list", Short: "List call records, newest first", Args: exactly(),
-		Long: "List the call records of all nodes, newest first. Each call appears once, also after a failover.\n" +
+		Long: "List the ended calls of all nodes, newest first: one line for each call, with its legs below. --json and\n" +
+			"--csv have one record for each leg, or with --by-call for each call. A call is missed if it came from a\n" +
+			"trunk or went to a user, and no person answered.\n\n" +
 			"SECONDS is the time from answer to end, STATUS the final response to the INVITE, and ENDED BY the party\n" +
 			"that hung up. Each node stores its records as JSON lines in data_dir/cdr, one file a day, for\n" +
 			"cdr.keep_days days, and another node has a copy. If records may be missing, standard error and silent in\n" +
 			"the JSON give the number of nodes that did not answer.\n\n" +
 			"Where calls have them, the list adds TRUNK, CODEC, LOSS, JITTER and an estimated MOS.",
-		Example: "  bellwether cdr list --since 24h --user alice\n  bellwether cdr list --json --limit 10000\n  bellwether cdr list --csv --since 24h --limit 100000 > calls.csv",
+		Example: "  bellwether cdr list --since 24h --user alice\n  bellwether cdr list --missed --trunk acme\n  bellwether cdr list --json --limit 10000\n  bellwether cdr list --csv --since 24h --limit 100000 > calls.csv",
 	}
 	list.Flags().Var(&since, "since", "only calls that ended since this `TIME`, such as 24h, 7d or 2026-11-30")
 	list.Flags().StringVar(&q.User, "user", "", "only calls of this `USER`: an identity, or its name alone")
 	list.Flags().StringVar(&q.CallID, "call", "", "only the call with this `CALL-ID`")
+	list.Flags().StringVar(&q.Trunk, "trunk", "", "only calls from or to the trunk with this `NAME`")
+	list.Flags().BoolVar(&q.Missed, "missed", false, "only missed calls")
+	list.Flags().BoolVar(&q.ByCall, "by-call", false, "with --json or --csv: one entry for each call, not for each leg")
 	list.Flags().StringVar(&after, "after", "", "continue a list at the `NEXT` of its JSON")
 	list.Flags().IntVar(&limit, "limit", limit, "at most this `NUMBER` of calls")
 	list.Flags().BoolVar(&asCSV, "csv", false, "print CSV with the fields of the JSON, safe to open in a spreadsheet")
@@ -78,20 +84,31 @@ func (a *app) callRecords() *cobra.Command {
 			return usagef("--limit is %d; write a number from 1 to %d", limit, maxRecords)
 		}
 		q.Since = since.at
-		all := api.CallRecordPage{Records: []api.CallRecord{}, Next: after}
+		read := c.CallRecords
+		if q.ByCall || !a.json && !asCSV {
+			read = c.EndedCalls
+		}
+		all := api.CallRecordPage{Records: []api.CallRecord{}, Calls: []api.EndedCall{}, Next: after}
 		for {
-			q.After, q.Limit = all.Next, min(limit-len(all.Records), api.MaxPage)
-			page, err := c.CallRecords(ctx, q)
+			q.After, q.Limit = all.Next, min(limit-len(all.Records)-len(all.Calls), api.MaxPage)
+			page, err := read(ctx, q)
 			if err != nil {
 				return err
 			}
 			all.Records, all.Next, all.Silent = append(all.Records, page.Records...), page.Next, max(all.Silent, page.Silent)
-			if all.Next == "" || len(all.Records) >= limit {
+			if all.Calls = append(all.Calls, page.Calls...); all.Next == "" || len(all.Records)+len(all.Calls) >= limit {
 				break
 			}
 		}
 		if all.Silent > 0 {
 			fmt.Fprintf(a.err, "bellwether: nodes that did not answer, whose records may be missing: %d\n", all.Silent)
+		}
+		if a.json && q.ByCall {
+			return a.print(struct {
+				Calls  []api.EndedCall `json:"calls"`
+				Next   string          `json:"next,omitempty"`
+				Silent int             `json:"silent,omitempty"`
+			}{all.Calls, all.Next, all.Silent})
 		}
 		if a.json {
 			return a.print(all)
@@ -100,7 +117,7 @@ func (a *app) callRecords() *cobra.Command {
 			if all.Next != "" {
 				fmt.Fprintf(a.err, "bellwether: there are more calls; raise --limit, or continue with --after %s\n", clean(all.Next))
 			}
-			return writeCallRecords(a.out, all.Records)
+			return writeCallRecords(a.out, all, q.ByCall)
 		}
 		return a.printCallRecords(all)
 	})
@@ -112,24 +129,21 @@ func trunkCell(r api.CallRecord) string { return strings.Trim(r.TrunkIn+" > "+r.
 func (a *app) printCallRecords(l api.CallRecordPage) error {
 	heads := []string{"START", "FROM", "TO", "SECONDS", "STATUS", "OUTCOME", "ENDED BY", "WORKERS", "CALL-ID"}
 	spare := []string{"WORKERS", "CALL-ID", "STATUS", "ENDED BY"}
-	trunks := slices.ContainsFunc(l.Records, func(r api.CallRecord) bool { return trunkCell(r) != "" })
+	trunks := slices.ContainsFunc(l.Calls, func(c api.EndedCall) bool { return trunkCell(c.CallRecord) != "" })
 	if trunks {
 		heads = append(heads, "TRUNK")
 	}
-	codecs := slices.ContainsFunc(l.Records, func(r api.CallRecord) bool { return r.Codec != "" })
+	codecs := slices.ContainsFunc(l.Calls, func(c api.EndedCall) bool { return c.Codec != "" })
 	if codecs {
 		heads = append(heads, "CODEC")
 	}
-	heads, spare = append(heads, audioHeads(l.Records, api.CallRecord.Audio)...), append(spare, "CODEC", "JITTER", "LOSS")
+	heads, spare = append(heads, audioHeads(l.Calls, api.EndedCall.Audio)...), append(spare, "CODEC", "JITTER", "LOSS")
 	t := a.table(a.out, heads...).spared(spare...)
-	for _, r := range l.Records {
+	add := func(start any, r api.CallRecord) {
 		if r.Emergency {
 			r.Outcome += " (emergency)"
 		}
-		if r.Caller == "" && r.Half == "orig" && r.Callee != "" { // a web call, which the PBX may have passed on
-			r.To = r.Callee
-		}
-		cells := []any{r.Start, uriCell(r.From), uriCell(r.To), fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID}
+		cells := []any{start, uriCell(r.From), uriCell(r.To), fmt.Sprintf("%.1f", r.Duration), r.Status, r.Outcome, r.EndedBy, strings.Join(r.Workers, " > "), r.CallID}
 		if trunks {
 			cells = append(cells, trunkCell(r))
 		}
@@ -138,6 +152,19 @@ func (a *app) printCallRecords(l api.CallRecordPage) error {
 		}
 		cells = append(cells, audioCells(r.Audio())...)
 		t.add(cells[:len(heads)]...)
+	}
+	for _, c := range l.Calls {
+		line, legs := c.CallRecord, c.Details()
+		line.To, line.Outcome = c.Called(), c.Result()
+		add(c.Start, line)
+		for _, r := range legs {
+			r.From, r.To, r.Outcome, r.CallID = cmp.Or(r.Caller, r.From), r.Target(), r.Result(), ""
+			kind := "leg"
+			if r.Transfer {
+				kind = "transfer"
+			}
+			add(fmt.Sprintf("  %s +%.0fs", kind, max(0, r.Start.Sub(c.Start).Seconds())), r)
+		}
 	}
 	if err := t.end(); err != nil {
 		return err

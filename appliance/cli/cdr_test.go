@@ -57,3 +57,37 @@ func TestSinceIsATimeToLookBackOrADate(t *testing.T) {
 		})
 	}
 }
+
+func TestACallIsOneLineWithItsLegsBelow(t *testing.T) {
+	leg := api.CallRecord{CallID: "c", From: "tel:+4940", To: "sip:21@x", Start: at(0), Status: 487, Outcome: "cancelled", TrunkIn: "acme", Dialled: "+4930", TrunkInFrom: "=1+1"}
+	second := leg
+	second.To, second.Start, second.Status, second.Outcome, second.AnsweredBy = "sip:22@x", at(9), 200, "answered", "mailbox"
+	call := api.EndedCall{CallRecord: second, Missed: true, Legs: []api.CallRecord{leg, second}}
+	call.Start = leg.Start
+	src := cluster()
+	src.Recorded = func(q api.CallRecordQuery) api.CallRecordPage {
+		switch {
+		case !q.Missed || q.Trunk != "acme": // as version 0.1.0
+			return api.CallRecordPage{}
+		case q.After == "":
+			return api.CallRecordPage{Filtered: true, Next: "2"}
+		}
+		return api.CallRecordPage{Filtered: true, Calls: []api.EndedCall{call}}
+	}
+	socket := node(t, src)
+	for flags, want := range map[string]string{
+		"": `
+2026-11-30 12:00:00 UTC  tel:+4940  +4930     0.0      200     missed, mailbox  -         -        c        acme
+  leg +0s                tel:+4940  sip:21@x  0.0      487     cancelled        -         -        -        acme
+  leg +9s                tel:+4940  sip:22@x  0.0      200     mailbox          -         -        -        acme
+`,
+		"--by-call --csv":  ",'=1+1,,,,mailbox,false,true,false,2\n",
+		"--by-call --json": `"missed": true`,
+		"--trunk other":    "the node cannot filter",
+	} {
+		r := run(t, Hooks{}, "", append([]string{"cdr", "list", "--missed", "--trunk", "acme", "--socket", socket}, strings.Fields(flags)...)...)
+		if !strings.Contains(r.out+r.err, want) {
+			t.Errorf("%s: got\n%s%swant %s", flags, r.out, r.err, want)
+		}
+	}
+}

@@ -44,14 +44,23 @@ func (a *app) subscriberExport() *cobra.Command {
 	}
 }
 
-// writeCallRecords writes records as CSV, with the names of their JSON fields.
-func writeCallRecords(out io.Writer, records []api.CallRecord) error {
+// writeCallRecords writes the records or the calls of a page as CSV, with the names of their JSON fields.
+func writeCallRecords(out io.Writer, page api.CallRecordPage, byCall bool) error {
 	w := sheet.NewWriter(out)
-	if err := w.Write("id", "call_id", "from", "to", "caller", "callee", "half", "start", "answer", "end",
-		"duration", "status", "outcome", "ended_by", "reason", "workers", "epoch", "codec", "loss_percent", "jitter_ms", "mos", "no_sound_from", "trunk_in", "trunk_out", "emergency"); err != nil {
+	heads := []string{"id", "call_id", "from", "to", "caller", "callee", "half", "start", "answer", "end",
+		"duration", "status", "outcome", "ended_by", "reason", "workers", "epoch", "codec", "loss_percent", "jitter_ms", "mos", "no_sound_from", "trunk_in", "trunk_out", "emergency",
+		"dialled", "trunk_in_from", "trunk_in_to", "trunk_out_from", "trunk_out_to", "answered_by", "transfer"}
+	records := page.Records
+	if byCall {
+		heads = append(heads, "missed", "in_progress", "legs")
+		for _, c := range page.Calls {
+			records = append(records, c.CallRecord)
+		}
+	}
+	if err := w.Write(heads...); err != nil {
 		return err
 	}
-	for _, r := range records {
+	for n, r := range records {
 		row := []string{r.ID, r.CallID, r.From, r.To, r.Caller, r.Callee, r.Half, csvTime(r.Start), csvTime(r.Answer), csvTime(r.End),
 			strconv.FormatFloat(r.Duration, 'f', 3, 64), strconv.Itoa(r.Status), r.Outcome, r.EndedBy, r.Reason,
 			strings.Join(r.Workers, " "), strconv.FormatUint(r.Epoch, 10), r.Codec}
@@ -64,6 +73,11 @@ func writeCallRecords(out io.Writer, records []api.CallRecord) error {
 			row = append(row, text)
 		}
 		row = append(row, r.NoSoundFrom, r.TrunkIn, r.TrunkOut, strconv.FormatBool(r.Emergency))
+		row = append(row, r.Dialled, r.TrunkInFrom, r.TrunkInTo, r.TrunkOutFrom, r.TrunkOutTo, r.AnsweredBy, strconv.FormatBool(r.Transfer))
+		if byCall {
+			c := page.Calls[n]
+			row = append(row, strconv.FormatBool(c.Missed), strconv.FormatBool(c.InProgress), strconv.Itoa(len(c.Legs)))
+		}
 		for i, text := range row {
 			row[i] = clean(text) // phones wrote it, and it may reach a terminal
 		}

@@ -78,10 +78,12 @@ func (h *handler) callRoutes() []Route {
 		}),
 	}, {
 		ID: "listCallRecords", Method: "GET", Path: api.PathCallRecords, Role: api.Viewer,
-		Summary: "List the records of ended calls, the newest first",
+		Summary: "List the records of ended calls, the newest first", Description: shortPage,
 		Params: []Param{
 			instant("since", "Only calls that ended from this time on."), instant("until", "Only calls that ended before this time."),
 			optional("user", "The identity of either party, or its user part.", "alice"), optional("call", "A Call-ID.", "a84b4c76"), pageAfter, pageLimit,
+			optional("trunk", "Only calls from or to this trunk.", "acme"), flagged("missed", "Only calls that no person answered."),
+			flagged("by_call", "Return calls with their legs in place of records."),
 		}, Response: api.CallRecordPage{},
 		answer: paged(func(r *http.Request, after string, limit int) (any, error) {
 			q, err := api.ParseCallRecordQuery(r.URL.Query())
@@ -89,6 +91,12 @@ func (h *handler) callRoutes() []Route {
 				return nil, err
 			}
 			q.After, q.Limit = after, limit
+			if q.Missed, err = boolean(r, "missed"); err != nil {
+				return nil, err
+			}
+			if q.ByCall, err = boolean(r, "by_call"); err != nil {
+				return nil, err
+			}
 			page, err := h.src.CallRecords(r.Context(), q)
 			page.Records = notNil(page.Records)
 			return page, err

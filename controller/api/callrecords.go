@@ -38,6 +38,17 @@ type CallRecord struct {
 	JitterMS    float64 `json:"jitter_ms,omitempty"`     // of the worse direction
 	MOS         float64 `json:"mos,omitempty"`           // estimated, 1 to 4.5
 	NoSoundFrom string  `json:"no_sound_from,omitempty"` // caller, callee or both: whose sound was missing at the end
+
+	// Dialled is the number or name that the caller has dialled.
+	Dialled string `json:"dialled,omitempty"`
+	// The calling and called numbers as each trunk has them. A withheld one is "anonymous".
+	TrunkInFrom  string `json:"trunk_in_from,omitempty"`
+	TrunkInTo    string `json:"trunk_in_to,omitempty"`
+	TrunkOutFrom string `json:"trunk_out_from,omitempty"`
+	TrunkOutTo   string `json:"trunk_out_to,omitempty"`
+
+	AnsweredBy string `json:"answered_by,omitempty"` // mailbox or attendant
+	Transfer   bool   `json:"transfer,omitempty"`    // the leg to the target of an outside party's transfer
 }
 
 // CallRecordQuery asks for call records. Zero values ask for all.
@@ -47,6 +58,10 @@ type CallRecordQuery struct {
 	CallID       string
 	After        string // what the page before named as Next
 	Limit        int
+
+	Trunk  string // that a leg came from or went to
+	Missed bool   // see EndedCall.Missed
+	ByCall bool   // the page has Calls in place of Records: each call of which a leg matches
 }
 
 // CallRecordPage is a part of the call records, the newest first.
@@ -54,6 +69,10 @@ type CallRecordPage struct {
 	Records []CallRecord `json:"records"`
 	Next    string       `json:"next,omitempty"`   // names the next page; "": there is none
 	Silent  int          `json:"silent,omitempty"` // nodes that did not answer, and may have records that no other has
+
+	Calls []EndedCall `json:"calls,omitempty"`
+	// Filtered confirms Trunk or Missed, which a node of an earlier release ignores.
+	Filtered bool `json:"filtered,omitempty"`
 }
 
 // values is the query as it is sent.
@@ -71,6 +90,12 @@ func (q CallRecordQuery) values() url.Values {
 	}
 	set("user", q.User)
 	set("call", q.CallID)
+	set("trunk", q.Trunk)
+	for name, on := range map[string]bool{"missed": q.Missed, "by_call": q.ByCall} {
+		if on {
+			set(name, "true")
+		}
+	}
 	set("after", q.After)
 	if q.Limit > 0 {
 		set("limit", strconv.Itoa(q.Limit))
@@ -78,9 +103,9 @@ func (q CallRecordQuery) values() url.Values {
 	return v
 }
 
-// ParseCallRecordQuery reads a query as it is sent, but for After and Limit.
+// ParseCallRecordQuery reads a query as it is sent, but for After, Limit, Missed and ByCall.
 func ParseCallRecordQuery(v url.Values) (CallRecordQuery, error) {
-	q := CallRecordQuery{User: v.Get("user"), CallID: v.Get("call")}
+	q := CallRecordQuery{User: v.Get("user"), CallID: v.Get("call"), Trunk: v.Get("trunk")}
 	for name, at := range map[string]*time.Time{"since": &q.Since, "until": &q.Until} {
 		if s := v.Get(name); s != "" {
 			var err error
@@ -94,5 +119,9 @@ func ParseCallRecordQuery(v url.Values) (CallRecordQuery, error) {
 
 // CallRecords returns a page of the calls that have ended.
 func (c *Client) CallRecords(ctx context.Context, q CallRecordQuery) (CallRecordPage, error) {
-	return get[CallRecordPage](ctx, c, PathCallRecords, q.values())
+	page, err := get[CallRecordPage](ctx, c, PathCallRecords, q.values())
+	if err == nil && (q.Missed || q.Trunk != "") && !page.Filtered {
+		return CallRecordPage{}, Errorf(Invalid, "the node cannot filter for missed calls or by trunk").Advise("upgrade it, or ask another node")
+	}
+	return page, err
 }

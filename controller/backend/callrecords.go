@@ -13,19 +13,17 @@ import (
 
 // CallRecords asks every node for a page and makes one of them.
 func (s *Backend) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.CallRecordPage, error) {
-	ask, err := callreport.RecordQuery(q)
-	if err != nil {
-		return api.CallRecordPage{}, err
-	}
-	list := s.listCopiedRecords
+	list := s.copiedRecords()
 	if s.cfg.Controller.State().Schema() < state.CallRecordsVersion {
 		list = s.listOwnRecords
 	}
-	records, more, answered, missing := list(ctx, ask)
-	if missing > 0 && answered == 0 {
-		return api.CallRecordPage{}, silent(missing)
-	}
-	return callreport.RecordPage(records, more, missing), nil
+	return callreport.Records{Calls: s.Calls, List: func(ctx context.Context, q cdr.Query) ([]cdr.Record, bool, int, error) {
+		records, more, answered, missing := list(ctx, q)
+		if missing > 0 && answered == 0 {
+			return nil, false, missing, silent(missing)
+		}
+		return records, more, missing, nil
+	}}.Page(ctx, q)
 }
 
 // CallRecordFiles returns the files of call records that the nodes have now.
@@ -42,10 +40,16 @@ func (s *Backend) askReplica(ctx context.Context, node string, r replica.Request
 	return reply, err
 }
 
-func (s *Backend) listCopiedRecords(ctx context.Context, q cdr.Query) (page []cdr.Record, more bool, answered, missing int) {
-	files := s.CallRecordFiles(ctx)
-	page, more = files.List(ctx, q)
-	return page, more, len(files.Answered), len(files.Missing)
+// copiedRecords lists from one catalog, so that a silent node is waited for once.
+func (s *Backend) copiedRecords() func(context.Context, cdr.Query) ([]cdr.Record, bool, int, int) {
+	var files *replica.Catalog
+	return func(ctx context.Context, q cdr.Query) (page []cdr.Record, more bool, answered, missing int) {
+		if files == nil {
+			files = s.CallRecordFiles(ctx)
+		}
+		page, more = files.List(ctx, q)
+		return page, more, len(files.Answered), len(files.Missing)
+	}
 }
 
 // listOwnRecords is for a cluster with nodes of a release that keeps no copies.

@@ -64,3 +64,19 @@ func (a *ALG) Users() (users []string) {
 	}
 	return users
 }
+
+// AddQuality gives QualityHeader to a message that the IBCF sends to the core on behalf of a relayed
+// trunk: an INVITE, or the response to a BYE.
+func (a *ALG) AddQuality(m *sipmsg.Message, e Edge) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, g := range a.calls[m.CallID()] {
+		switch {
+		case g.Edge != e.ID || g.Trunk != e.Trunk:
+		case m.IsRequest():
+			m.AddNamed(QualityHeader, relayed)
+		case g.report.ID != "":
+			m.AddNamed(QualityHeader, formatQuality(g.report))
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 )
@@ -157,7 +158,11 @@ func (o *office) play(t *testing.T, call officeCall) {
 		t.Errorf("the call went %q, want %q", got, call.want)
 	}
 	var outside, callers []string
-	for _, r := range o.takeRecords() {
+	records := o.takeRecords()
+	if calls := cdr.Group(records); len(calls) != 1 || calls[0].Summary().Status != status {
+		t.Errorf("the records are not one call with the status %d: %+v", status, calls)
+	}
+	for _, r := range records {
 		if r.TrunkOut != "" {
 			outside = append(outside, fmt.Sprint(dialplan.UserOf(r.Caller), " ", r.Status))
 		} else if r.Half == "orig" {

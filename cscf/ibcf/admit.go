@@ -128,6 +128,7 @@ func (b *IBCF) incoming(r *transaction.Request, c *call) {
 	if user := callingUser(m); !anonymous(m) && user != "" {
 		c.Outside = nameAddr(firstAddress(m, sipmsg.From).Display, b.outsideURI(d.Caller, user, domainOf(t)))
 	}
+	c.Numbers = incomingNumbers(m, d.Number)
 	in := c.caller()
 	in.Trunk, in.Flow, in.Contact = t.Name, flow, b.contact(t, cmp.Or(t.User, d.Number, t.Name), flow)
 	if !b.calls.add(c) {

@@ -145,6 +145,7 @@ func (b *IBCF) enterCore(c *call, trunk string, m *sipmsg.Message) {
 	if m.AddNamed(sipmsg.TrunkHeader, trunk); c.Emergency {
 		emergency.Mark(m)
 	}
+	b.addRecordData(c, m)
 	if m.Status() < 300 {
 		if b.cfg.Site == nil { // a PN records the route to its IBCF itself
 			m.Push(sipmsg.RecordRoute, b.route(""))

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
@@ -33,6 +34,8 @@ type call struct {
 	Number    string // called
 	Outside   string // the party behind the trunk, as a name-addr for phones
 	Emergency bool
+
+	Numbers cdr.Numbers `cbor:",omitempty"` // for the call records
 
 	Attempts []attempt
 	Attempt  int       // the current one

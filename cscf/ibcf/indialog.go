@@ -69,7 +69,7 @@ func (b *IBCF) bye(r *transaction.Request, c *call, in *leg) {
 	}
 	b.receiveMedia(l, c, in, r.Message.Clone())
 	b.save(l, c)
-	r.Reply(200, "", nil)
+	r.Reply(200, "", b.withQuality(c, in))
 }
 
 // cancelInvite cancels what was sent for the INVITE with a requestID.

@@ -113,13 +113,16 @@ func recordOf(invite, resp *sipmsg.Message, h *half, callee, pn string, now time
 	} else if h.User == "" {
 		r.TrunkIn = name
 	}
+	if r.TrunkIn != "" || r.TrunkOut != "" {
+		r.SetNumbers(cdr.NumbersOf(invite), cdr.NumbersOf(resp))
+	}
 	switch {
 	case r.Status == 487:
 		r.End, r.Outcome, r.Reason = now, cdr.Cancelled, h.cancelReason()
 	case r.Status >= 300:
 		r.End, r.Outcome = now, cdr.Refused
 	default:
-		r.Answer, r.Callee = now, clip(callee)
+		r.Answer, r.Callee, r.AnsweredBy = now, clip(callee), cdr.AnsweredBy(resp)
 	}
 	return r
 }

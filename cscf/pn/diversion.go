@@ -151,6 +151,7 @@ func (p *PN) recordDiversion(dialog string, r *cdr.Record, resp *sipmsg.Message,
 	}
 	leg := *r
 	leg.ID, leg.Half, leg.Caller, leg.To, leg.TrunkIn, leg.TrunkOut = cdr.NewID(), "term", clip(by), clip(target), "", trunkOf(resp)
-	r.TrunkOut = ""
+	leg.Dialled, leg.TrunkInFrom, leg.TrunkInTo, leg.Transfer = "", "", "", false
+	r.TrunkOut, r.TrunkOutFrom, r.TrunkOutTo = "", "", ""
 	p.cdrs.add(dialog+divertedLeg, leg)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/cscf/alg"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/release"
@@ -303,6 +304,9 @@ func (p *PN) inCall(m *sipmsg.Message, from transaction.Peer) {
 			if release.IsCause(e.Reason) && !isPhone(from) {
 				e.By = cdr.Network
 			}
+			if isMedia(from.Flow) && m.IsRequest() { // the IBCF has ended the trunk's session already
+				e.audio = alg.Summary(m, side(requester) == callerSide)
+			}
 			p.endCall(id, e)
 			continue
 		}
@@ -348,7 +352,7 @@ func (p *PN) endCall(dialog string, e ending) {
 	here := p.halvesOf(dialog)
 	for _, h := range here {
 		if h.Side == callerSide {
-			e.audio = p.liveAudio(h.CallID)[h.CallID]
+			e.audio = e.audio.Worse(p.liveAudio(h.CallID)[h.CallID])
 		}
 		p.removeHalf(h)
 	}

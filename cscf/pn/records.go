@@ -142,17 +142,15 @@ func (p *PN) CallRecordFiles(ctx context.Context) *replica.Catalog {
 
 // CallRecords is that of admin.Source.
 func (p *PN) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.CallRecordPage, error) {
-	ask, err := callreport.RecordQuery(q)
-	if err != nil {
-		return api.CallRecordPage{}, err
-	}
 	files := p.CallRecordFiles(ctx)
 	if files == nil {
 		return api.CallRecordPage{}, api.Errorf(api.NotFound, "the call records of this ring are at its cluster").
 			Advise("run 'bellwether cdr list' on a node of the cluster")
 	}
-	records, more := files.List(ctx, ask)
-	return callreport.RecordPage(records, more, len(files.Missing)), nil
+	return callreport.Records{Calls: p.Calls, List: func(ctx context.Context, q cdr.Query) ([]cdr.Record, bool, int, error) {
+		records, more := files.List(ctx, q)
+		return records, more, len(files.Missing), nil
+	}}.Page(ctx, q)
 }
 
 // recordedCalls counts the calls in progress whose records are open here.

@@ -60,6 +60,9 @@ func (l *dialogs) due(e *dialogSet, m *sipmsg.Message, half string) {
 	}
 	e.Bill, e.BillHalf, e.Workers = cdr.NewID(), half, nil
 	e.Relayed, e.Diverter = alg.Relayed(m), l.c.diverter(m, half)
+	if e.TrunkIn != "" {
+		e.NumbersIn = cdr.NumbersOf(m)
+	}
 	l.serves(e)
 }
 
@@ -110,6 +113,26 @@ func (c *CSCF) viaSCSCF(m *sipmsg.Message) bool {
 	return false
 }
 
+// noteDialled keeps the number of a phone's INVITE whose Request-URI the dial plan has replaced.
+// It is stored with the set's next change.
+func (l *dialogs) noteDialled(k hash, received, sent *sipmsg.Message) {
+	if received.RequestURI() == sent.RequestURI() {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e := l.sets[k]; e != nil && e.Bill != "" && e.Dialled == "" && e.TrunkIn == "" {
+		e.Dialled = cdr.NumberIn(received.RequestURI())
+	}
+}
+
+// setTrunkOut notes the trunk, if any, that a response to the INVITE has come from.
+func (e *dialogSet) setTrunkOut(m *sipmsg.Message) {
+	if e.TrunkOut, e.NumbersOut = trunkOf(m), ""; e.TrunkOut != "" {
+		e.NumbersOut = cdr.NumbersOf(m)
+	}
+}
+
 // answered notes the first 2xx to an INVITE.
 func (l *dialogs) answered(e *dialogSet, m *sipmsg.Message, now time.Time) {
 	if !e.Answered.IsZero() {
@@ -121,7 +144,7 @@ func (l *dialogs) answered(e *dialogSet, m *sipmsg.Message, now time.Time) {
 	}
 	e.Relayed = e.Relayed || alg.Relayed(m)
 	by, _ := asserted(m)
-	e.Answerer = text(by)
+	e.Answerer, e.AnsweredBy = text(by), cdr.AnsweredBy(m)
 	l.releaseCallee(e)
 	if e.Owner != "" {
 		l.indexContacts(e, -1)
@@ -212,12 +235,14 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 		ID: invite.Bill, CallID: e.CallID, From: e.From, To: invite.Called, Caller: cmp.Or(e.Diverter, e.By), Callee: invite.Answerer, Half: e.BillHalf,
 		Start: invite.Started, Answer: invite.Answered, End: f.at, Status: status,
 		Outcome: f.outcome, EndedBy: f.by, Reason: f.reason, Workers: e.Workers, Epoch: epoch, TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut,
-		Emergency: e.Emergency,
+		Emergency: e.Emergency, Dialled: e.Dialled,
 	}
 	if name, transferred := strings.CutSuffix(e.TrunkIn, sipmsg.TrunkOutgoing); transferred {
 		r.TrunkIn, r.TrunkOut = "", name
 	}
+	r.SetNumbers(e.NumbersIn, e.NumbersOut)
 	if !invite.Answered.IsZero() {
+		r.AnsweredBy = e.AnsweredBy
 		r.Duration = max(0, f.at.Sub(invite.Answered).Round(time.Millisecond).Seconds())
 	}
 	invite.Bill = ""

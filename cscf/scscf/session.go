@@ -345,6 +345,7 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 	r.OnFinal(nil) // the set has the call record
 	c.recordRoute(m, leg)
 	if half == Originating {
+		c.dialogs.noteDialled(k, r.Message, m)
 		c.dialogs.through(k, half, r.From.Group, false)
 	}
 	asks := m.Method() == "INVITE" && err == nil

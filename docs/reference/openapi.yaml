@@ -337,6 +337,7 @@ paths:
     get:
       operationId: listCallRecords
       summary: List the records of ended calls, the newest first
+      description: A page may be short, or empty, and still have a next.
       tags: [calls]
       x-role: viewer
       parameters:
@@ -369,6 +370,21 @@ paths:
           description: The most entries to return.
           schema: {default: 100, maximum: 1000, minimum: 1, type: integer}
           example: 10
+        - name: trunk
+          in: query
+          description: Only calls from or to this trunk.
+          schema: {type: string}
+          example: acme
+        - name: missed
+          in: query
+          description: Only calls that no person answered.
+          schema: {default: false, type: boolean}
+          example: true
+        - name: by_call
+          in: query
+          description: Return calls with their legs in place of records.
+          schema: {default: false, type: boolean}
+          example: true
       responses:
         "200":
           content:
@@ -2924,6 +2940,9 @@ components:
         answer:
           format: date-time
           type: string
+        answered_by:
+          description: mailbox or attendant.
+          type: string
         call_id:
           type: string
         callee:
@@ -2931,6 +2950,8 @@ components:
         caller:
           type: string
         codec:
+          type: string
+        dialled:
           type: string
         duration:
           description: Seconds from answer to end.
@@ -2979,9 +3000,19 @@ components:
           type: integer
         to:
           type: string
+        transfer:
+          type: boolean
         trunk_in:
           type: string
+        trunk_in_from:
+          type: string
+        trunk_in_to:
+          type: string
         trunk_out:
+          type: string
+        trunk_out_from:
+          type: string
+        trunk_out_to:
           type: string
         workers:
           items:
@@ -3004,6 +3035,13 @@ components:
       type: object
     CallRecordPage:
       properties:
+        calls:
+          items:
+            $ref: '#/components/schemas/EndedCall'
+          type: array
+        filtered:
+          description: The node has applied trunk or missed. Version 0.1.0 ignores both.
+          type: boolean
         next:
           description: The value of after for the next page. Absent on the last page.
           type: string
@@ -3169,6 +3207,115 @@ components:
         - calls_lost
         - addresses_moved
         - quorum_after
+      type: object
+    EndedCall:
+      properties:
+        answer:
+          format: date-time
+          type: string
+        answered_by:
+          description: mailbox or attendant.
+          type: string
+        call_id:
+          type: string
+        callee:
+          type: string
+        caller:
+          type: string
+        codec:
+          type: string
+        dialled:
+          type: string
+        duration:
+          description: Seconds from answer to end.
+          format: double
+          type: number
+        emergency:
+          type: boolean
+        end:
+          format: date-time
+          type: string
+        ended_by:
+          description: caller, callee or network.
+          type: string
+        epoch:
+          format: int64
+          minimum: 0
+          type: integer
+        from:
+          type: string
+        half:
+          description: 'orig or term: the side whose S-CSCF wrote the record.'
+          type: string
+        id:
+          type: string
+        in_progress:
+          type: boolean
+        jitter_ms:
+          format: double
+          type: number
+        legs:
+          items:
+            $ref: '#/components/schemas/CallRecord'
+          nullable: true
+          type: array
+        loss_percent:
+          format: double
+          type: number
+        missed:
+          type: boolean
+        mos:
+          format: double
+          type: number
+        no_sound_from:
+          type: string
+        outcome:
+          description: answered, refused, cancelled or expired.
+          type: string
+        reason:
+          type: string
+        start:
+          format: date-time
+          type: string
+        status:
+          format: int64
+          type: integer
+        to:
+          type: string
+        transfer:
+          type: boolean
+        trunk_in:
+          type: string
+        trunk_in_from:
+          type: string
+        trunk_in_to:
+          type: string
+        trunk_out:
+          type: string
+        trunk_out_from:
+          type: string
+        trunk_out_to:
+          type: string
+        workers:
+          items:
+            type: string
+          nullable: true
+          type: array
+      required:
+        - id
+        - call_id
+        - from
+        - to
+        - half
+        - start
+        - end
+        - duration
+        - status
+        - outcome
+        - workers
+        - epoch
+        - missed
+        - legs
       type: object
     Error:
       properties:

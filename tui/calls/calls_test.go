@@ -117,3 +117,31 @@ func TestACallThatEndsCanBeOpened(t *testing.T) {
 	st.shows("▶ dave")
 	st.hides("ended")
 }
+
+func TestEndedCallsHaveTheirLegsAndFilters(t *testing.T) {
+	rang := api.CallRecord{ID: "1", CallID: "c", From: "tel:+4940123", To: "sip:alice@example.org", End: viewtest.Now, Outcome: "cancelled", TrunkIn: "acme", Dialled: "+4930555"}
+	talked, missed := rang, rang
+	talked.ID, talked.Callee, talked.Outcome, talked.Answer, talked.Duration = "2", "sip:bob@example.org", "answered", viewtest.Now, 75
+	missed.ID, missed.Outcome, missed.AnsweredBy = "3", "answered", "mailbox"
+	src := cluster()
+	src.Recorded = func(q api.CallRecordQuery) api.CallRecordPage {
+		calls := []api.EndedCall{{CallRecord: talked, Legs: []api.CallRecord{rang, talked}}, {CallRecord: missed, Missed: true, Legs: []api.CallRecord{missed}}}
+		if q.Trunk != "" {
+			calls = nil
+		} else if q.Missed {
+			calls = calls[1:]
+		}
+		return api.CallRecordPage{Calls: calls, Filtered: true}
+	}
+	st := newStage(t, src, newEnded())
+	viewtest.Golden(t, "legs", st.top(), st.c)
+	st.do(viewtest.Press("M"))
+	st.shows("missed, mailbox")
+	st.hides("bob")
+	trunks := view.Answer{Name: trunksCall, Value: []api.Trunk{{}}}
+	trunks.Value.([]api.Trunk)[0].Name = "other"
+	st.do(trunks)
+	st.shows("No missed calls of trunk other.")
+	st.do(trunks, viewtest.Press("M"))
+	st.shows("bob")
+}

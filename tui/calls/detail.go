@@ -153,9 +153,18 @@ func (s ended) Detail(c *view.Context, w, h int) (string, []string) {
 	properties := []view.Property{
 		view.Property{Label: "Outcome", Value: outcome(r)}, view.Prop("Kind", kind), view.Prop("Duration", duration), view.Prop("Ended", end),
 		view.Prop("Reason", r.Reason), view.Prop("From", from), view.Prop("To", to), view.Prop("Audio", audio),
-		view.Prop("Trunk in", r.TrunkIn), view.Prop("Trunk out", r.TrunkOut), view.Prop("Workers", path(r.Workers...)), callID(r.CallID, w),
+		view.Prop("Trunk in", onTrunk(r.TrunkIn, r.TrunkInFrom, r.TrunkInTo)), view.Prop("Trunk out", onTrunk(r.TrunkOut, r.TrunkOutFrom, r.TrunkOutTo)),
+		view.Prop("Workers", path(r.Workers...)), callID(r.CallID, w),
 	}
 	return parties(c, from, to), s.preview.draw(c, properties, r.CallID, isInvite, w, h)
+}
+
+// onTrunk names a trunk with the calling and called numbers that it saw.
+func onTrunk(name, from, to string) string {
+	if to == "" {
+		return name
+	}
+	return name + ": " + from + " → " + to
 }
 
 // Detail is the selected request (view.Detailer).

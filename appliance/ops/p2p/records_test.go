@@ -74,10 +74,60 @@ func TestOutsideCallsAreEndedAndRecorded(t *testing.T) {
 		return nil
 	}
 	eventually.NoError(t, soak.HangTimeout, listed)
+	page, err := there.EndedCalls(t.Context(), api.CallRecordQuery{Trunk: "acme"})
+	if c := page.Calls; err != nil || len(c) != 2 || c[0].Dialled != "0891234567" || c[0].TrunkOutTo != "+49891234567" ||
+		c[1].Dialled != "+4930555001" || c[1].TrunkInTo != "+4930555001" || c[1].TrunkInFrom == "" {
+		t.Errorf("the calls of the trunk are %+v, %v", c, err)
+	}
+	if strings.Contains(string(ok.Bytes()), "Bellwether-") {
+		t.Errorf("a phone gets\n%s", ok.Bytes())
+	}
 	must(t, ring[1].LeaveRing(t.Context(), string(ring[1].Peer()), false))
 	ring[1].stop()
 	must(t, listed())
 	if _, err := os.Stat(filepath.Join(ring[1].Dir, "cdr")); err == nil {
 		t.Error("a PN that joins in the directory would list the records of this ring")
 	}
+}
+
+func TestAGroupsCallIsNotMissedWhileAMemberTalks(t *testing.T) {
+	ring := newRing(t, 1, "1001", "1002")
+	here := operate(t, ring[0])
+	here.set("dial.country", "DE")
+	acme := here.provider("acme", func(*api.TrunkSettings) {})
+	here.route(api.Route{Match: "+4930555001", Users: []string{"1001", "1002"}})
+	alice := newPhone(t, "1001", ring[0], false)
+	alice.register(200)
+	here.awaitTrunk("acme", "up")
+	here.explains(api.RouteQuery{Number: "+4930555001", FromTrunk: "acme"}, "is accepted.*sip:1002")
+	lists := func(result string, legs int) {
+		t.Helper()
+		eventually.NoError(t, soak.HangTimeout, func() error {
+			page, err := here.EndedCalls(t.Context(), api.CallRecordQuery{})
+			if c := page.Calls; err != nil || len(c) != 1 || c[0].Result() != result || len(c[0].Legs) != legs || legs == 2 && !c[0].Audio().Measured() {
+				return fmt.Errorf("the calls are %+v, %v; want one, %s", c, err, result)
+			}
+			return nil
+		})
+	}
+	near, answer := alice.listenRTP()
+	far, offer := acme.listenRTP()
+	acme.ring("+4930555001", offer)
+	invite := alice.expect("INVITE")
+	alice.answer(invite, answer)
+	ok := acme.expect(200)
+	target := acme.acknowledge(ok)
+	alice.expect("ACK")
+	near.isHeardBy(t, far, invite)
+	far.isHeardBy(t, near, ok)
+	lists("in progress", 1)
+	eventually.NoError(t, soak.HangTimeout, func() error {
+		if list, err := here.Calls(t.Context(), api.CallQuery{}); len(list.Calls) != 1 || !list.Calls[0].Audio.Measured() {
+			return fmt.Errorf("the calls are %+v, %v", list, err)
+		}
+		return nil
+	})
+	acme.send(inDialog(acme, "BYE", target, ok, true))
+	alice.respond(alice.expect("BYE"), 200)
+	lists("answered", 2)
 }

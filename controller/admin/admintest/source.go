@@ -41,7 +41,8 @@ type Source struct {
 	Records    []api.CallRecord
 	Failed     []api.Failure
 	Refused    []api.Failure
-	Traced     func(api.TraceQuery) api.Trace // nil: there is nothing
+	Recorded   func(api.CallRecordQuery) api.CallRecordPage // in place of Records
+	Traced     func(api.TraceQuery) api.Trace               // nil: there is nothing
 	Unanswered []api.MissedCall
 	Web        api.WebCallStatus
 	Groups     []api.AgentGroup // ordered by name; changes with PutAgentGroup and RemoveAgentGroup
@@ -490,6 +491,9 @@ func (s *Source) Audit(_ context.Context, since time.Time) (api.AuditLog, error)
 
 // CallRecords returns those of Records that are of a user, in one page.
 func (s *Source) CallRecords(_ context.Context, q api.CallRecordQuery) (api.CallRecordPage, error) {
+	if s.Recorded != nil {
+		return s.Recorded(q), s.Err
+	}
 	out := api.CallRecordPage{Silent: s.SilentWorkers}
 	for _, r := range s.Records {
 		if (q.User == "" || r.From == q.User) && len(out.Records) < q.Limit {

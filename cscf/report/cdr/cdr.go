@@ -4,6 +4,7 @@
 // call, by the S-CSCF of the caller; of a call from outside the cluster, by that
 // of the user who was called. The files of a node are one a day (UTC, of the day
 // of writing), a JSON object a line, for people, scripts and billing.
+// A call with a trunk may have several records; see [Call].
 // Missed web calls and visitors' messages have such files of their own; see [Missed].
 //
 // It does not decide when a call begins or ends (package scscf does), does not
@@ -87,6 +88,18 @@ type Record struct {
 	MOS         float64 `json:"mos,omitempty" cbor:"21,keyasint,omitempty"`          // estimated, 1 to 4.5
 	// NoSoundFrom is Caller or Callee if the sound was one-way at the end.
 	NoSoundFrom string `json:"no_sound_from,omitempty" cbor:"22,keyasint,omitempty"`
+
+	// Dialled is the number or name that the caller has dialled. It is stored only where To
+	// may not have it; see WithDialled.
+	Dialled string `json:"dialled,omitempty" cbor:"33,keyasint,omitempty"`
+	// The calling and called numbers as each trunk has them. A withheld one is "anonymous".
+	TrunkInFrom  string `json:"trunk_in_from,omitempty" cbor:"34,keyasint,omitempty"`
+	TrunkInTo    string `json:"trunk_in_to,omitempty" cbor:"35,keyasint,omitempty"`
+	TrunkOutFrom string `json:"trunk_out_from,omitempty" cbor:"36,keyasint,omitempty"`
+	TrunkOutTo   string `json:"trunk_out_to,omitempty" cbor:"37,keyasint,omitempty"`
+
+	AnsweredBy string `json:"answered_by,omitempty" cbor:"38,keyasint,omitempty"` // mailbox or attendant
+	Transfer   bool   `json:"transfer,omitempty" cbor:"39,keyasint,omitempty"`    // the leg to the target of an outside party's transfer
 }
 
 // NewID returns the id of a new call: 96 random bits. It depends on nothing that a
@@ -116,6 +129,8 @@ func (r Record) Encode() []byte {
 		Text(13, r.Outcome).Text(14, r.EndedBy).Text(15, r.Reason)
 	b = cborenc.Array(b, 16, r.Workers, func(id *string, b cborenc.Buffer) cborenc.Buffer { return b.String(*id) })
 	b = b.Text(30, r.TrunkIn).Text(31, r.TrunkOut).Bool(32, r.Emergency)
+	b = b.Text(33, r.Dialled).Text(34, r.TrunkInFrom).Text(35, r.TrunkInTo).Text(36, r.TrunkOutFrom).Text(37, r.TrunkOutTo)
+	b = b.Text(38, r.AnsweredBy).Bool(39, r.Transfer)
 	return b.Uint(17, r.Epoch).Text(18, r.Codec).Float(19, r.LossPercent).Float(20, r.JitterMS).Float(21, r.MOS).Text(22, r.NoSoundFrom).End().End()
 }
 

@@ -28,6 +28,11 @@ type Query struct {
 	// After is the last record of the page before; the zero value asks for the
 	// first page.
 	After Cursor `cbor:"6,keyasint"`
+
+	// A node of version 0.1.0 ignores these.
+	Trunk      string   `cbor:"7,keyasint,omitempty"` // TrunkIn or TrunkOut; "": any
+	Unanswered bool     `cbor:"8,keyasint,omitempty"` // only legs that no person has answered
+	CallIDs    []uint64 `cbor:"9,keyasint,omitempty"` // sorted results of hashCallID; none: any
 }
 
 // Cursor is a place in the order of records.
@@ -61,10 +66,14 @@ func (q Query) Wants(r Record) bool {
 		return false
 	case q.CallID != "" && q.CallID[:min(len(q.CallID), MaxText)] != r.CallID:
 		return false
+	case q.Trunk != "" && !strings.EqualFold(q.Trunk, r.TrunkIn) && !strings.EqualFold(q.Trunk, r.TrunkOut):
+		return false
+	case q.Unanswered && r.answeredByPerson(), len(q.CallIDs) > 0 && !q.hasCallID([]byte(r.CallID)):
+		return false
 	case !q.After.End.IsZero() && compare(r.Cursor(), q.After) <= 0:
 		return false
 	}
-	if q.User == "" {
+	if q.User == "" || q.User == r.Dialled {
 		return true
 	}
 	return slices.ContainsFunc([]string{r.From, r.To, r.Caller, r.Callee}, func(uri string) bool { return is(uri, q.User) })
@@ -130,7 +139,7 @@ func List(dir string, q Query, copies ...string) (page []Record, more bool, err 
 			break
 		}
 		more = more || cut
-		if err := each(path, func(r Record) {
+		if err := each(path, q.skips, func(r Record) {
 			if !q.Wants(r) {
 				return
 			}
@@ -148,7 +157,7 @@ func List(dir string, q Query, copies ...string) (page []Record, more bool, err 
 }
 
 // each calls fn for the records of a file.
-func each(path string, fn func(Record)) error {
+func each(path string, skip func(line []byte) bool, fn func(Record)) error {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) { // its time was over
 		return nil
@@ -161,6 +170,7 @@ func each(path string, fn func(Record)) error {
 	for {
 		line, err := in.ReadSlice('\n')
 		switch {
+		case err == nil && skip(line):
 		case err == nil:
 			if r, err := Parse(line); err == nil {
 				fn(r)

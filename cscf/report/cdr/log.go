@@ -45,7 +45,7 @@ func Open(dir string, keep int) (*Log, error) {
 		}
 	}
 	for _, name := range names[max(0, len(names)-2):] {
-		if err := each(filepath.Join(dir, name), func(r Record) { l.remember(r.ID) }); err != nil {
+		if err := each(filepath.Join(dir, name), Query{}.skips, func(r Record) { l.remember(r.ID) }); err != nil {
 			return nil, err
 		}
 	}

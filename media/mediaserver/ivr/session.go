@@ -168,7 +168,7 @@ func (s *Session) attach(shard Shard, resumed bool) {
 
 func (s *Session) edit(m *sipmsg.Message) {
 	if _, has := m.Value(sipmsg.Contact); has {
-		m.Set(sipmsg.Contact, "<sip:media@"+Host+">")
+		m.Set(sipmsg.Contact, "<sip:media@"+Host+">"+actor(s.record.Service.URI))
 	}
 	if route := s.endpoint.RecordRoute; route != "" && s.sip.Phase() == ua.Early {
 		service, _ := sipmsg.ParseURI(s.record.Service.URI)

@@ -1,0 +1,69 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"strings"
+)
+
+// EndedCall is a call with the records of its legs. Its own record has the id, the caller and the
+// numbers of the first leg, the callee and the outcome of the last answered one, and the worst audio.
+type EndedCall struct {
+	CallRecord
+	Missed     bool         `json:"missed"`                // it came from a trunk or went to a user, and no person answered
+	InProgress bool         `json:"in_progress,omitempty"` // a further leg has not ended
+	Legs       []CallRecord `json:"legs"`
+}
+
+// EndedCalls is CallRecords with ByCall. From a node of an earlier release, each record is a call.
+func (c *Client) EndedCalls(ctx context.Context, q CallRecordQuery) (CallRecordPage, error) {
+	q.ByCall = true
+	page, err := c.CallRecords(ctx, q)
+	for _, r := range page.Records {
+		page.Calls = append(page.Calls, EndedCall{CallRecord: r, Legs: []CallRecord{r}})
+	}
+	page.Records = nil
+	return page, err
+}
+
+// Called returns the number or the URI that the caller has dialled.
+func (r CallRecord) Called() string {
+	switch {
+	case r.Dialled != "" && (r.TrunkIn != "" || !strings.Contains(r.To, ":"+r.Dialled)):
+		return r.Dialled
+	case r.Caller == "" && r.Half == "orig": // a web call, which the PBX may have passed on
+		return cmp.Or(r.Callee, r.To)
+	}
+	return r.To
+}
+
+// Result returns the outcome, or the machine that has answered.
+func (r CallRecord) Result() string { return cmp.Or(r.AnsweredBy, r.Outcome) }
+
+// Result returns the outcome of the whole call.
+func (c EndedCall) Result() string {
+	switch {
+	case c.InProgress:
+		return "in progress"
+	case c.Missed:
+		return strings.TrimSuffix("missed, "+c.AnsweredBy, ", ")
+	}
+	return c.CallRecord.Result()
+}
+
+// Details returns the legs, unless the call's own line says all.
+func (c EndedCall) Details() []CallRecord {
+	direct := c.Target() == c.Called() || c.TrunkIn == "" && (c.TrunkOut != "" || strings.Contains(c.Target(), ":"+c.Dialled+"@"))
+	if len(c.Legs) == 1 && !c.InProgress && direct {
+		return nil
+	}
+	return c.Legs
+}
+
+// Target returns whom a leg has reached, or has tried to.
+func (r CallRecord) Target() string {
+	if r.AnsweredBy != "" {
+		return r.To
+	}
+	return cmp.Or(r.Callee, r.To)
+}

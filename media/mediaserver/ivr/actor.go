@@ -1,0 +1,18 @@
+package ivr
+
+import (
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service"
+	"bellwether/cscf/sipmsg"
+)
+
+// actor returns the parameter of our Contact that tells the call record that no person has answered.
+func actor(serviceURI string) string {
+	switch u, _ := sipmsg.ParseURI(serviceURI); {
+	case service.IsDeposit(u):
+		return cdr.MailboxActor
+	case u.User == service.AttendantUser:
+		return cdr.AttendantActor
+	}
+	return ""
+}
