@@ -54,6 +54,7 @@ func (h *handler) sections() []Section {
 		{"missed web calls", h.missedRoutes()},
 		{"filter criteria", h.ifcRoutes()},
 		{"dial plan", h.dialPlanRoutes()},
+		{"call services", h.serviceRoutes()},
 		{"voicemail", h.voicemailRoutes()},
 		{"ring", h.ringRoutes()},
 	}

@@ -21,6 +21,7 @@ const MaxRouteBytes = 64 << 20
 
 // DialPlanSource is the trunks, routes and callers, with the methods of Client.
 type DialPlanSource interface {
+	ServiceSource
 	Trunks(ctx context.Context) ([]Trunk, error)
 	Trunk(ctx context.Context, name string) (Trunk, error)
 	PutTrunk(ctx context.Context, change TrunkChange) (DialPlanResult, error)
@@ -172,6 +173,7 @@ type Explanation struct {
 	Local     string      `json:"local,omitempty"`  // the URI of a call that stays in the cluster
 	Status    int         `json:"status,omitempty"` // of a refusal
 	Steps     []RouteStep `json:"steps,omitempty"`
+	Hops      []RouteHop  `json:"hops,omitempty"` // of Local
 	Warnings  []string    `json:"warnings,omitempty"`
 }
 
@@ -182,6 +184,8 @@ type RouteStep struct {
 	Users    []string `json:"users,omitempty"`
 	Number   string   `json:"number,omitempty"` // as sent to the trunk
 	CallerID string   `json:"caller_id,omitempty"`
+
+	Hops []RouteHop `json:"hops,omitempty"` // of Users
 }
 
 // Caller is the class, caller id and limits in force for a subscriber.

@@ -128,7 +128,11 @@ func (p *PN) ListUser(st *state.State, name string, fresh bool) (string, *state.
 	defer cancel()
 	records, err := p.Get(ctx, aor)
 	if l := listingOf(aor, records); err == nil && l != (listing{}) && l != listingIn(st, aor) {
-		st, _ = st.Apply(st.Index(), listingCommands(st, strings.TrimPrefix(aor, "sip:"), l))
+		impi := strings.TrimPrefix(aor, "sip:")
+		p.plan.mu.Lock()
+		services := p.plan.applied[mmtelKey(impi)][impi]
+		p.plan.mu.Unlock()
+		st, _ = st.Apply(st.Index(), append(listingCommands(st, impi, l), putMMTel(impi, services)))
 	}
 	return aor, st, nil
 }

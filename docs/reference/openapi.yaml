@@ -25,6 +25,7 @@ tags:
   - name: missed web calls
   - name: filter criteria
   - name: dial plan
+  - name: call services
   - name: voicemail
   - name: ring
 paths:
@@ -521,6 +522,150 @@ paths:
             application/x-ndjson:
               schema:
                 $ref: '#/components/schemas/Subscriber'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/extensions:
+    delete:
+      operationId: removeExtension
+      summary: Remove a ring group, a conference room or opening hours
+      tags: [call services]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              number: alice
+              part: hours
+            schema:
+              $ref: '#/components/schemas/ExtensionRemoval'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    get:
+      operationId: listExtensions
+      summary: List ring groups, conference rooms and opening hours
+      tags: [call services]
+      x-role: viewer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/Extension'
+                type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/extensions/group:
+    put:
+      operationId: setRingGroup
+      summary: Add or change a ring group
+      description: An absent field stays as it is. A target is what a phone would dial, mailbox:USER, or off.
+      tags: [call services]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              members:
+                - alice
+                - bob
+              name: Sales
+              number: "60"
+            schema:
+              $ref: '#/components/schemas/RingGroupChange'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/extensions/hours:
+    put:
+      operationId: setHours
+      summary: Set the opening hours of a number
+      description: An absent field stays as it is. A target is what a phone would dial, mailbox:USER, or off.
+      tags: [call services]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              closed: bob
+              hours: mon-fri 09:00-17:00
+              number: alice
+              timezone: Europe/Berlin
+            schema:
+              $ref: '#/components/schemas/HoursChange'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/extensions/night:
+    put:
+      operationId: setNight
+      summary: Set the night switch of a number
+      tags: [call services]
+      x-role: operator
+      requestBody:
+        content:
+          application/json:
+            example:
+              number: alice
+              "on": true
+            schema:
+              $ref: '#/components/schemas/NightSwitch'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/extensions/room:
+    put:
+      operationId: setRoom
+      summary: Add or change a conference room
+      description: An absent field stays as it is. An empty pin removes the PIN.
+      tags: [call services]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              number: "70"
+              pin: "4711"
+            schema:
+              $ref: '#/components/schemas/RoomChange'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -1331,6 +1476,53 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Explanation'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/services:
+    get:
+      operationId: listUserServices
+      summary: List users' forwardings and other services
+      tags: [call services]
+      x-role: viewer
+      parameters:
+        - name: user
+          in: query
+          description: 'One user. Absent: all that have a service.'
+          schema: {type: string}
+          example: alice
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/UserServices'
+                type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    put:
+      operationId: setUserServices
+      summary: Change a user's services
+      description: An absent field stays as it is. A target is what a phone would dial, mailbox:USER, or off.
+      tags: [call services]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              forward_busy: bob
+              user: alice
+            schema:
+              $ref: '#/components/schemas/ServicesChange'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -3057,6 +3249,16 @@ components:
       required:
         - records
       type: object
+    CallTarget:
+      properties:
+        problem:
+          description: Why no call reaches the target now.
+          type: string
+        to:
+          type: string
+      required:
+        - to
+      type: object
     Caller:
       properties:
         caller_id:
@@ -3378,6 +3580,10 @@ components:
           type: string
         emergency:
           type: boolean
+        hops:
+          items:
+            $ref: '#/components/schemas/RouteHop'
+          type: array
         local:
           type: string
         needs:
@@ -3401,6 +3607,32 @@ components:
           type: array
       required:
         - text
+      type: object
+    Extension:
+      properties:
+        group:
+          $ref: '#/components/schemas/RingGroup'
+        hours:
+          $ref: '#/components/schemas/OpeningHours'
+        name:
+          type: string
+        number:
+          type: string
+        problem:
+          type: string
+        room:
+          $ref: '#/components/schemas/Room'
+      required:
+        - number
+      type: object
+    ExtensionRemoval:
+      additionalProperties: false
+      properties:
+        number:
+          type: string
+        part:
+          description: group, room or hours.
+          type: string
       type: object
     Failure:
       properties:
@@ -3717,6 +3949,20 @@ components:
           type: array
       required:
         - samples
+      type: object
+    HoursChange:
+      additionalProperties: false
+      properties:
+        closed:
+          type: string
+        closed_days:
+          type: string
+        hours:
+          type: string
+        number:
+          type: string
+        timezone:
+          type: string
       type: object
     IFC:
       properties:
@@ -4479,6 +4725,14 @@ components:
           description: Answer conflict unless the stored revision is this one. Only for PUT.
           type: string
       type: object
+    NightSwitch:
+      additionalProperties: false
+      properties:
+        number:
+          type: string
+        "on":
+          type: boolean
+      type: object
     Node:
       properties:
         address:
@@ -4565,6 +4819,25 @@ components:
         - cpu
         - executors
         - delay_ms
+      type: object
+    OpeningHours:
+      properties:
+        closed:
+          $ref: '#/components/schemas/CallTarget'
+        closed_days:
+          type: string
+        hours:
+          type: string
+        night:
+          type: boolean
+        open:
+          type: boolean
+        timezone:
+          type: string
+      required:
+        - closed
+        - night
+        - open
       type: object
     PN:
       properties:
@@ -4964,6 +5237,45 @@ components:
         - one
         - other
       type: object
+    RingGroup:
+      properties:
+        members:
+          items:
+            $ref: '#/components/schemas/CallTarget'
+          nullable: true
+          type: array
+        overflow:
+          $ref: '#/components/schemas/CallTarget'
+        ring_seconds:
+          format: int64
+          type: integer
+        strategy:
+          type: string
+      required:
+        - members
+        - strategy
+        - ring_seconds
+      type: object
+    RingGroupChange:
+      additionalProperties: false
+      properties:
+        members:
+          items:
+            type: string
+          type: array
+        name:
+          type: string
+        number:
+          type: string
+        overflow:
+          type: string
+        ring_seconds:
+          format: int64
+          type: integer
+        strategy:
+          description: ring-all or linear.
+          type: string
+      type: object
     RingUser:
       properties:
         aor:
@@ -4998,6 +5310,23 @@ components:
         - subscriber
         - cluster
         - contacts
+      type: object
+    Room:
+      properties:
+        has_pin:
+          type: boolean
+      required:
+        - has_pin
+      type: object
+    RoomChange:
+      additionalProperties: false
+      properties:
+        name:
+          type: string
+        number:
+          type: string
+        pin:
+          type: string
       type: object
     Route:
       properties:
@@ -5073,6 +5402,23 @@ components:
         - action
         - total
         - routes
+      type: object
+    RouteHop:
+      properties:
+        depth:
+          format: int64
+          type: integer
+        target:
+          type: string
+        what:
+          type: string
+        when:
+          type: string
+      required:
+        - depth
+        - when
+        - target
+        - what
       type: object
     RouteImport:
       additionalProperties: false
@@ -5217,6 +5563,10 @@ components:
       properties:
         caller_id:
           type: string
+        hops:
+          items:
+            $ref: '#/components/schemas/RouteHop'
+          type: array
         number:
           type: string
         route:
@@ -5292,6 +5642,39 @@ components:
         - setup_p99_ms
         - nodes
         - loads
+      type: object
+    ServicesChange:
+      additionalProperties: false
+      properties:
+        also_ring:
+          type: string
+        block:
+          items:
+            type: string
+          type: array
+        block_anonymous:
+          type: boolean
+        do_not_disturb:
+          type: boolean
+        forward:
+          type: string
+        forward_busy:
+          type: string
+        forward_no_answer:
+          type: string
+        forward_unreachable:
+          type: string
+        ring_seconds:
+          format: int64
+          type: integer
+        unblock:
+          items:
+            type: string
+          type: array
+        user:
+          type: string
+        withhold:
+          type: boolean
       type: object
     Serving:
       properties:
@@ -6045,6 +6428,29 @@ components:
         - service_route
         - expires
       type: object
+    UserLine:
+      properties:
+        caller:
+          $ref: '#/components/schemas/Caller'
+        groups:
+          items:
+            type: string
+          type: array
+        hours:
+          $ref: '#/components/schemas/OpeningHours'
+        mailbox_seconds:
+          format: int64
+          type: integer
+        number:
+          type: string
+        public_numbers:
+          items:
+            type: string
+          type: array
+      required:
+        - number
+        - caller
+      type: object
     UserPage:
       properties:
         next:
@@ -6060,6 +6466,41 @@ components:
           type: array
       required:
         - users
+      type: object
+    UserServices:
+      properties:
+        also_ring:
+          $ref: '#/components/schemas/CallTarget'
+        block_anonymous:
+          type: boolean
+        blocked:
+          items:
+            type: string
+          type: array
+        do_not_disturb:
+          type: boolean
+        forward:
+          $ref: '#/components/schemas/CallTarget'
+        forward_busy:
+          $ref: '#/components/schemas/CallTarget'
+        forward_no_answer:
+          $ref: '#/components/schemas/CallTarget'
+        forward_unreachable:
+          $ref: '#/components/schemas/CallTarget'
+        impi:
+          type: string
+        line:
+          $ref: '#/components/schemas/UserLine'
+        ring_seconds:
+          format: int64
+          type: integer
+        withhold:
+          type: boolean
+      required:
+        - impi
+        - do_not_disturb
+        - withhold
+        - block_anonymous
       type: object
     Version:
       properties:

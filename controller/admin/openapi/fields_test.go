@@ -61,6 +61,9 @@ func fieldDescriptions() map[string]string {
 		"RoutePage.next":              next,
 		"CallerChange.class":          "One of: default, " + strings.Join(api.CallClasses(), ", ") + ".",
 		"CallerChange.caller_id":      "A number, or default.",
+		"CallTarget.problem":          "Why no call reaches the target now.",
+		"ExtensionRemoval.part":       "group, room or hours.",
+		"RingGroupChange.strategy":    "ring-all or linear.",
 
 		"Status.cluster":  "The id of the cluster.",
 		"Status.node":     "The node that answers.",

@@ -38,9 +38,10 @@ func newSource(t *testing.T, full bool) source {
 	s.Traced = func(api.TraceQuery) api.Trace { trace, _ := sample[api.Trace](s); return trace }
 	s.WatchFrom = func(send func(api.Event) bool) { e, _ := sample[api.Event](s); send(e) }
 	var subscriber api.NewSubscriber
+	_, hours := s.DialPlan().SetHours(t.Context(), api.HoursChange{Number: "alice", Closed: new("bob")})
 	for _, err := range []error{
 		json.Unmarshal([]byte(alice), &subscriber), s.AddSubscriber(t.Context(), subscriber, false),
-		s.Grant(t.Context(), api.Grant{Name: "alice", Role: api.Viewer}),
+		s.Grant(t.Context(), api.Grant{Name: "alice", Role: api.Viewer}), hours,
 	} {
 		if err != nil {
 			t.Fatal(err)

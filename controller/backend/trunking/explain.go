@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"time"
 
 	"bellwether/controller/api"
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -25,6 +27,9 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 		Warnings: dialplan.Warnings(a.State, a.Home.Domain),
 	}
 	e.Warnings = append(e.Warnings, a.notShared(withheld, d.Emergency)...)
+	if identity, ok := a.Home.Identity(a.State, d.Local); ok {
+		e.Hops = a.hops(q, d, identity)
+	}
 	if d.Needs != "" {
 		e.Tariff, e.Class, e.Needs = d.Tariff.String(), d.Class, d.Needs
 	}
@@ -43,6 +48,7 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 			step.Text += fmt.Sprintf("; swaps with step %d by weight", i)
 		}
 		step.Text += ")"
+		step.Hops = a.hops(q, d, s.Users...)
 		e.Steps = append(e.Steps, step)
 		if status, _ := statusOf(report, s.Trunk); status.State == trunkstatus.Down {
 			e.Warnings = append(e.Warnings, fmt.Sprintf("trunk %s is down: %s", s.Trunk, status.Cause))
@@ -77,7 +83,8 @@ func (a *Admin) decide(q api.RouteQuery) (d dialplan.Decision, withheld []dialpl
 		if err != nil {
 			return d, nil, err
 		}
-		if d = dialplan.Incoming(a.State, a.Home.Domain, t, u.User, q.From, ""); a.Ring != nil {
+		d = dialplan.Incoming(a.State, a.Home.Domain, t, u.User, q.From, "")
+		if d = reach.Closed(a.State, a.Home.Domain, d, time.Now()); a.Ring != nil {
 			sites := a.Ring.Sites
 			sites.Self = sites.Trunks[t.Name].PN
 			d, withheld = sites.Arrange(d)

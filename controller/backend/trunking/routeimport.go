@@ -45,6 +45,7 @@ func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress f
 	case len(routes) == 1 && len(stale) == 0:
 		result.DialPlanResult, err = a.commit(ctx, "route add", routes[0].Match, apiRoute(&routes[0]).String())
 		result.Warnings = append(result.Warnings, a.sharedWith(&routes[0])...)
+		result.Warnings = append(result.Warnings, adviseGroup(&routes[0])...)
 	default:
 		result.DialPlanResult, err = a.commit(ctx, "route import", countRoutes(len(routes)), text)
 	}

@@ -117,7 +117,7 @@ func (a *Admin) newRoute(in api.Route) (state.Route, error) {
 func (a *Admin) checkUsers(r *state.Route) error {
 	for _, identity := range r.Users {
 		if !dialplan.Exists(a.State, identity) {
-			return api.Errorf(api.NotFound, "%s is not a subscriber, an attendant or a PSI", identity).Advise("see 'bellwether subscriber list'")
+			return api.Errorf(api.NotFound, "%s is not a subscriber, a group, a room, an attendant or a PSI", identity).Advise("see 'bellwether subscriber list'")
 		}
 	}
 	if r.Mailbox != "" && a.State.UserServices(r.Mailbox).RingSeconds == 0 {

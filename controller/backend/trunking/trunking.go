@@ -1,9 +1,10 @@
-// Package trunking changes and explains trunks, routes and callers, for the admin API.
+// Package trunking changes and explains trunks, routes, callers, users' services, ring groups,
+// rooms and opening hours, for the admin API.
 //
 // It decides no call; cscf/service/dialplan does.
 //
 // Invariants: a change is tried on a copy of the state before any of it is proposed, and no
-// result, error or audit entry has a password. Failure mode: a change of many routes is
+// result, error or audit entry has a password or a PIN. Failure mode: a change of many routes is
 // several log entries, so a lost quorum can leave a part of it; repeating it is safe.
 package trunking
 

@@ -1,0 +1,198 @@
+package trunking
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/reach"
+	"bellwether/cscf/sipmsg"
+)
+
+// The problems of a target that have an advice of their own.
+const (
+	noSuchTarget = "does not exist"
+	noMailbox    = "has no mailbox"
+	needsClass   = "needs the class "
+)
+
+func (a *Admin) call() reach.Call { return reach.Call{State: a.State, Domain: a.Home.Domain} }
+
+// identityOf returns the identity of a user part, whether or not it exists.
+func (a *Admin) identityOf(user string) string {
+	return cmp.Or(dialplan.Identity(a.State, a.Home.Domain, user), "sip:"+user+"@"+a.Home.Domain)
+}
+
+// userPart returns what a phone would dial for a user or a number as an operator writes it.
+func (a *Admin) userPart(text string) string {
+	text = strings.TrimSpace(text)
+	if identity, err := a.Identity(text); err == nil && dialplan.Exists(a.State, identity) {
+		if user := dialplan.UserOf(identity); a.sameParty(a.identityOf(user), identity) {
+			return user
+		}
+	}
+	text = strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(text, "tel:"), "sip:"), "@"+a.Home.Domain)
+	if strings.Contains(text, ";") { // a list, whose first number must not pass for the whole
+		return text
+	}
+	return dialplan.Dialled(sipmsg.URI{User: text})
+}
+
+// number is userPart with a public number in international form.
+func (a *Admin) number(text string) string {
+	user := a.userPart(text)
+	if strings.Contains(user, ";") || dialplan.Identity(a.State, a.Home.Domain, user) != "" {
+		return user
+	}
+	if public, err := dialplan.ParseNumber(a.State, user); err == nil {
+		return public
+	}
+	if local := a.call().Resolve("", state.Target(user)).Decision.Number; isPublic(local) {
+		return local
+	}
+	return user
+}
+
+func isPublic(number string) bool { return strings.HasPrefix(number, "+") }
+
+func (a *Admin) sameParty(first, second string) bool {
+	impi, ok := a.State.PrivateIdentity(first)
+	other, _ := a.State.PrivateIdentity(second)
+	return first == second || ok && impi == other
+}
+
+// readTarget returns the stored form of a target of the identity owner.
+func (a *Admin) readTarget(owner, text string) state.Target {
+	text = strings.TrimSpace(text)
+	switch word, user, _ := strings.Cut(text, ":"); {
+	case text == "" || strings.EqualFold(text, api.TargetOff):
+		return ""
+	case strings.EqualFold(word, api.TargetMailbox):
+		return state.Target(state.MailboxPrefix + a.userPart(cmp.Or(user, owner)))
+	}
+	return state.Target(a.number(text))
+}
+
+// setTarget stores a target of the identity owner, unless text is nil.
+func (a *Admin) setTarget(field *state.Target, owner string, text *string) error {
+	if text == nil {
+		return nil
+	}
+	if *field = a.readTarget(owner, *text); *field == "" {
+		return nil
+	}
+	return a.checkTarget(owner, *field)
+}
+
+func (a *Admin) checkTarget(owner string, target state.Target) error {
+	if err := target.Validate(); err != nil {
+		return a.Refusal(err)
+	}
+	t := a.call().Resolve(owner, target)
+	switch problem := a.problem(owner, target); {
+	case t.Kind != reach.Mailbox && (a.sameParty(t.URI, owner) || t.Name == dialplan.UserOf(owner)):
+		return api.Errorf(api.Invalid, "%s cannot send its calls to itself", dialplan.UserOf(owner)).Advise("give another target")
+	case problem == "":
+		return nil
+	case problem == noSuchTarget:
+		return api.Errorf(api.NotFound, "%s %s", t.Name, problem).Advise("give a user, a group, a room, an attendant, an outside number or mailbox:USER")
+	case problem == noMailbox:
+		return api.Errorf(api.NotFound, "%s %s", t.Name, problem).Advise("create one with 'bellwether voicemail set', or give mailbox:USER")
+	case strings.HasPrefix(problem, needsClass):
+		return api.Errorf(api.Invalid, "%s %s, and %s has %s", t.Name, problem, dialplan.UserOf(owner), t.Decision.Class).
+			Advise("'bellwether caller set' changes a user's class; other numbers have that of the setting dial.class")
+	default:
+		return api.Errorf(api.Invalid, "%s %s", t.Name, problem).Advise("give another target")
+	}
+}
+
+// problem says why no call of the identity owner reaches a target now, or is "".
+func (a *Admin) problem(owner string, target state.Target) string {
+	t := a.call().Resolve(owner, target)
+	switch reason := t.Decision.Reason; {
+	case t.Refusal != "":
+		return t.Refusal
+	case t.Kind != reach.Mailbox && a.isEmergency(t.Name) && !dialplan.Exists(a.State, t.URI):
+		return "is an emergency number"
+	case a.call().Usable(t):
+		return ""
+	case t.Kind == reach.Mailbox && dialplan.Exists(a.State, t.URI):
+		return noMailbox
+	case t.Kind == reach.Mailbox:
+		return noSuchTarget
+	case a.ringDecision(owner, t.URI).Cluster:
+		return ""
+	case reason == dialplan.ReasonClass:
+		return needsClass + t.Decision.Needs
+	case reason == dialplan.ReasonBlocked:
+		return "is blocked by a route"
+	case reason == dialplan.ReasonIncomplete:
+		return "has a wrong country code or length"
+	case t.Kind == reach.Outside || isPublic(t.Name):
+		return "has no route"
+	}
+	return noSuchTarget
+}
+
+// ringDecision is zero in a cluster.
+func (a *Admin) ringDecision(caller, uri string) (d dialplan.Decision) {
+	if a.Ring != nil {
+		d, _ = a.Ring.Decide(a.State, caller, uri)
+	}
+	return d
+}
+
+func (a *Admin) isEmergency(user string) bool {
+	uri := a.identityOf(user)
+	return slices.Contains(a.EmergencyNumbers, user) || dialplan.IsEmergency(a.State, a.Home.Domain, uri) || a.ringDecision("", uri).Emergency
+}
+
+func (a *Admin) apiTarget(owner string, target state.Target) api.CallTarget {
+	if target == "" {
+		return api.CallTarget{}
+	}
+	return api.CallTarget{To: string(target), Problem: a.problem(owner, target)}
+}
+
+// hops returns the ways of a call to some identities that ring together.
+func (a *Admin) hops(q api.RouteQuery, d dialplan.Decision, identities ...string) (all []api.RouteHop) {
+	caller := d.Caller
+	if q.FromTrunk == "" && q.From != "" {
+		caller, _ = a.Identity(q.From) // decide has checked it
+	}
+	for _, identity := range identities {
+		way, depth := reach.Explain(a.State, a.Home.Domain, identity, caller, time.Now()), 0
+		if len(identities) > 1 && len(way) > 0 {
+			all, depth = append(all, api.RouteHop{When: "at once", Target: dialplan.UserOf(identity), What: "by the route"}), 1
+		}
+		for _, h := range way {
+			all = append(all, api.RouteHop{Depth: depth + h.Depth, When: h.When, Target: h.Target, What: h.What})
+		}
+	}
+	return all
+}
+
+// adviseGroup warns of a route that was probably meant as a ring group.
+func adviseGroup(r *state.Route) []string {
+	if len(r.Users) < 2 || r.From != "" || !r.Exact() || isPublic(r.Match) {
+		return nil
+	}
+	members := make([]string, len(r.Users))
+	for i, identity := range r.Users {
+		members[i] = dialplan.UserOf(identity)
+	}
+	return []string{fmt.Sprintf("only calls from trunks take this route; for a number that phones can dial, run 'bellwether group set %s --members %s'",
+		r.Match, strings.Join(members, ","))}
+}
+
+// assign changes a field unless value is nil.
+func assign[T any](field, value *T) {
+	if value != nil {
+		*field = *value
+	}
+}
