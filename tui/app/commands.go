@@ -181,7 +181,7 @@ func commands(c *view.Context) []view.Command {
 	if c.Drill != nil {
 		out = append(out, view.Command{Words: "drill", Role: rehearsal.Needs, Ask: view.Open{Screen: rehearsal.New(), Modal: true}})
 	}
-	if out = slices.Concat(out, dialPlanCommands(), ringCommands(), ringtrust.Commands(c), voicemail.Commands(c)); c.NoCluster {
+	if out = slices.Concat(out, dialPlanCommands(), serviceCommands(), ringCommands(), ringtrust.Commands(c), voicemail.Commands(c)); c.NoCluster {
 		return pnCommands(out)
 	}
 	return append(out, frameCommands("cluster")...)

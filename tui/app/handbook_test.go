@@ -164,6 +164,7 @@ func (w *window) picture() string {
 func known(t *testing.T, c *view.Context) *admintest.Source {
 	t.Helper()
 	src := &admintest.Source{State: c.Status, TrialEnd: c.Now.Add(time.Minute)}
+	addGroups(t, src)
 	for _, name := range []string{"alice", "bob", "carol", "dave"} {
 		uri := "sip:" + name + "@example.org"
 		sub := api.NewSubscriber{IMPI: name + "@example.org", Realm: "example.org", HA1: api.Credentials{MD5: strings.Repeat("0a", 16)}, Identities: []api.Identity{{URI: uri}}}

@@ -39,13 +39,13 @@ func (m *Model) connect(cfg Config) {
 }
 
 // pnPages are those of a cluster that a PN has, too.
-var pnPages = []string{"Users", "Calls", "Subscribers", "Alarms", "Settings", "Trunks"}
+var pnPages = []string{"Users", "Calls", "Subscribers", "Alarms", "Settings", "Groups", "Trunks"}
 
 // AtPN reports whether a PN has a command, such as "worker list".
 func AtPN(words string) bool {
 	group, _, _ := strings.Cut(words, " ")
 	return words != "settings confirm" && words != "settings rollback" && slices.Contains([]string{
-		"alarm", "attendant", "backup", "call", "caller", "cdr", "find", "pn", "route", "settings", "status", "subscriber", "trunk", "user", "version", "voicemail",
+		"alarm", "attendant", "backup", "call", "caller", "cdr", "find", "group", "hours", "pn", "room", "route", "settings", "status", "subscriber", "trunk", "user", "version", "voicemail",
 	}, group)
 }
 

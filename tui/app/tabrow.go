@@ -45,6 +45,7 @@ type place struct {
 const (
 	padded  = iota // " 1 Overview "
 	spaced         // "1 Overview "
+	tight          // likewise, without a space after the separator
 	short          // "1 Home "
 	keyOnly        // "1 ", but for the current tab
 	hidden         // but for the current tab
@@ -62,6 +63,7 @@ var rowLayouts = []rowLayout{
 	{padded, nil},
 	{spaced, nil},
 	{spaced, []section{systemSection}},
+	{tight, []section{systemSection}},
 	{spaced, []section{systemSection, clusterSection}},
 	{spaced, []section{systemSection, clusterSection, telephonySection}},
 	{short, []section{systemSection, clusterSection, telephonySection}},
@@ -94,7 +96,7 @@ func (m Model) places() (places []place) {
 // layOut draws the listed tabs. A folded section has the key of its first page.
 func (m Model) layOut(listed []int, layout rowLayout) (places []place) {
 	separator := "│ "
-	if layout.form == padded {
+	if layout.form == padded || layout.form == tight {
 		separator = "│"
 	}
 	for s := range section(len(sectionNames)) {

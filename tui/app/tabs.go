@@ -13,6 +13,7 @@ import (
 	"bellwether/tui/policy"
 	"bellwether/tui/ring"
 	"bellwether/tui/router"
+	"bellwether/tui/services"
 	"bellwether/tui/trunks"
 	"bellwether/tui/view"
 	"bellwether/tui/webcalls"
@@ -45,6 +46,7 @@ func tabs() []tab {
 		{"8", "Events", "Events", "", journal.NewEvents()},
 		{"9", "Settings", "Set", "", policy.NewSettings()},
 		{"0", "Router", "Router", "", router.New()},
+		{"p", "Groups", "Groups", "", services.NewGroups()},
 		{"t", "Trunks", "Trunks", withTrunks, trunks.New()},
 		{"w", "Web", "Web", "webcall", webcalls.New(ladder)},
 		ringTab(),

@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/tui/criteria"
 	"bellwether/tui/draw"
+	"bellwether/tui/services"
 	"bellwether/tui/view"
 	"bellwether/tui/voicemail"
 )
@@ -36,6 +37,9 @@ type person struct {
 	absent *api.Error     // why he is not registered; nil: he is
 	sub    api.Subscriber // zero: there is none
 	calls  []api.Call
+
+	services    api.UserServices // only on the user's own screen
+	servicesErr error
 }
 
 // lookEvery is how often one user is asked for.
@@ -57,8 +61,24 @@ func (s User) ask(c *view.Context) (view.Screen, []view.Ask) {
 	s.asked, s.under = c.Now, true
 	name := s.name
 	return s, []view.Ask{view.Call{Name: "user", Do: func(ctx context.Context, c *api.Client, _ func(any)) (any, error) {
-		return look(ctx, c, name)
+		p, err := look(ctx, c, name)
+		if identity := (User{is: p}).identity(); err == nil && identity != "" {
+			p.services, p.servicesErr = servicesOf(ctx, c, identity)
+		}
+		return p, err
 	}}}
+}
+
+// servicesOf returns none for another core's user, and at a node that is too old.
+func servicesOf(ctx context.Context, c *api.Client, identity string) (api.UserServices, error) {
+	all, err := c.UserServices(ctx, identity)
+	if len(all) == 1 {
+		return all[0], err
+	}
+	if e, ok := errors.AsType[*api.Error](err); ok && (e.Code == api.NotFound || e.Code == api.Unsupported) {
+		err = nil
+	}
+	return api.UserServices{}, err
 }
 
 // look asks for all that is known of somebody.
@@ -125,7 +145,7 @@ func (s User) Keys(c *view.Context) []view.Key {
 	if identity == "" {
 		none = "unknown user"
 	}
-	return append([]view.Key{
+	return slices.Concat([]view.Key{
 		{On: []string{"enter"}, Help: "ladder of the call", Hint: true, Off: off, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{s.ladder(api.TraceQuery{CallID: id})}
 		}},
@@ -133,9 +153,10 @@ func (s User) Keys(c *view.Context) []view.Key {
 			return s, []view.Ask{s.ladder(api.TraceQuery{User: identity})}
 		}},
 		voicemail.Key(c, s, identity),
+	}, services.UserKeys(s, s.is.services), []view.Key{
 		criteria.Key(s, identity),
 		deregisterKey(s, s.is.user.Identity, false), deregisterKey(s, s.is.user.Identity, true),
-	}, s.table().Keys(items, c.Height, func(l view.List) view.Screen { s.list = l; return s })...)
+	}, s.table().Keys(items, c.Height, func(l view.List) view.Screen { s.list = l; return s }))
 }
 
 // identity is a public one of his; empty: none is known.
@@ -171,7 +192,10 @@ func (s User) items(c *view.Context, w int) []view.Item {
 	if s.err != nil {
 		rows = append(rows, styled("Stale", draw.Bad, draw.Span(c.Now.Sub(s.at))+" old: "+s.err.Error()))
 	}
-	rows = slices.Concat(rows, s.is.state(c), subscription(s.is.sub))
+	rows = slices.Concat(rows, s.is.state(c), subscription(s.is.sub), services.Properties(s.is.services))
+	if err := s.is.servicesErr; err != nil {
+		rows = append(rows, styled("Services", draw.Warn, "cannot load: "+err.Error()))
+	}
 	if s.is.absent == nil {
 		rows = slices.Concat(rows, s.is.contacts(c), s.is.routing())
 	}

@@ -69,7 +69,8 @@ func (s Callers) View(_ *view.Context, w, h int) []string {
 func SetCaller(user string) view.Ask {
 	const unchanged = "unchanged"
 	return dialog(change(form.Spec{
-		Title: "set class, caller id and limits", Verb: "set", Check: requiring("user"),
+		Title: "set class, caller id and limits", Verb: "set",
+		Check: func(v form.Values) map[string]string { return requiring("user")(form.Values{"user": v["user"]}) }, // a limit may be a word
 		Fields: []form.Field{
 			{Name: "user", Label: "User", Value: user, Hint: "alice"},
 			choice("class", "Class", "", append([]string{unchanged, byDefault}, api.CallClasses()...)...),

@@ -71,3 +71,14 @@ func (s Routes) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 func (s Routes) View(c *view.Context, w, h int) []string {
 	return draw.Crop(s.window.View(c, w, h), w, h)
 }
+
+// AddNumber opens the form of an incoming route to a user, a group or a room.
+func AddNumber(target string) view.Ask {
+	spec := routeForm(true)
+	for i, f := range spec.Fields {
+		if f.Name == "target" {
+			spec.Fields[i].Value = target
+		}
+	}
+	return dialog(spec)
+}
