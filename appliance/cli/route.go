@@ -24,7 +24,7 @@ func (a *app) routes() *cobra.Command {
 func (a *app) routeFlags(cmd *cobra.Command, r *api.Route) {
 	f := cmd.Flags()
 	f.StringVar(&r.Trunk, "trunk", "", "to the trunk with this `NAME`")
-	f.StringSliceVar(&r.Users, "user", nil, "to these `USERS`, who ring together, or to an attendant")
+	f.StringSliceVar(&r.Users, "user", nil, "to these `USERS`, who ring together, or to a group, room or attendant")
 	f.StringVar(&r.Voicemail, "voicemail", "", "to the mailbox of this `USER`")
 	f.BoolVar(&r.Subscribers, "subscribers", false, "to the subscriber with the called number, extension or name")
 	f.BoolVar(&r.Block, "block", false, "refuse the calls")
@@ -142,9 +142,10 @@ func (a *app) routeExplain() *cobra.Command {
 			q.Number = strings.Join(args, " ")
 			return c.Explain(ctx, q)
 		}, func(e api.Explanation) error {
-			lines := []string{e.Text}
+			lines := append([]string{e.Text}, hopLines("  ", e.Hops)...)
 			for i, s := range e.Steps {
 				lines = append(lines, fmt.Sprintf("  %d. %s", i+1, s.Text))
+				lines = append(lines, hopLines("     ", s.Hops)...)
 			}
 			return a.printWithWarnings(e.Warnings, lines...)
 		}),

@@ -27,7 +27,7 @@ func (a *app) users() *cobra.Command {
 	users.Flags().StringVar(&q.Match, "match", "", "only users with this `TEXT` in the IMPI or an identity")
 	users.Flags().StringVar(&q.Worker, "worker", "", "only users assigned to or served by this `WORKER`")
 	sorted(users, &q.Sort, api.UserColumns)
-	return plural(group("user", "List, show and de-register users", []string{"registration"}, a.userShow(), a.userDeregister()), "users", users)
+	return plural(group("user", "List, show and de-register users, and set their services", []string{"registration"}, a.userShow(), a.userServices(), a.userDeregister()), "users", users)
 }
 
 func (a *app) printUsers(all []api.Registration) error {
@@ -52,18 +52,18 @@ func (a *app) userShow() *cobra.Command {
 		Use: "show IDENTITY", Short: "Show a registered user", Args: exactly("the IDENTITY of a user, such as sip:alice@example.org"),
 		Long:    "Show a registered user. If a phone of the user was refused since the last successful registration, show when\nand why, also for a user who is not registered.",
 		Example: "  bellwether user show 1001\n  bellwether user show sip:alice@example.org\n  bellwether user show tel:+4930123456",
-		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.User, error) {
+		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (shownUser, error) {
 			id, err := nameForNode(args[0])
 			if err != nil {
-				return api.User{}, err
+				return shownUser{}, err
 			}
-			return c.User(ctx, id)
+			return userWithServices(ctx, c, id)
 		}, a.printUser),
 		ValidArgsFunction: a.completed(registered),
 	}
 }
 
-func (a *app) printUser(u api.User) error {
+func (a *app) printUser(u shownUser) error {
 	t := newTable(a.out, "Identity", clean(u.Identity))
 	t.add("IMPI", u.IMPI)
 	if u.OutsideSCSCF != "" {
@@ -85,6 +85,9 @@ func (a *app) printUser(u api.User) error {
 	t.add("Expires", stamp(u.Expires))
 	for _, c := range u.Contacts {
 		t.add("Contact", fmt.Sprintf("%s via %s, q=%g, until %s", c.URI, c.Flow, c.Q, stamp(c.Expires)))
+	}
+	for _, s := range u.Services.Texts() {
+		t.add(s.Name, s.Value)
 	}
 	if r := u.LastRefusal; r != nil {
 		t.add("Last refusal", stamp(r.At)+", because "+r.Cause)
