@@ -149,10 +149,6 @@ func commands(c *view.Context) []view.Command {
 		{Words: "webcall missed show", Takes: "ID", Role: api.Operator, Ask: missed, With: webcalls.ShowMissed, Find: webcalls.MissedIDs},
 		{Words: "webcall missed done", Takes: "ID", Role: api.Operator, Ask: missed, With: webcalls.MarkMissed, Find: webcalls.MissedIDs},
 		{Words: "webcall check", Role: api.Administrator, Ask: webcalls.Check()},
-		{Words: "webcall group list", Ask: agentGroups},
-		{Words: "webcall group show", Takes: "NAME", Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
-		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},
-		{Words: "webcall group remove", Takes: "NAME", Role: api.Administrator, Ask: agentGroups, With: webcalls.RemoveGroup, Find: agentGroupNames},
 		{Words: "call hangup", Takes: "CALL-ID", Role: api.Operator, Ask: view.Go{Page: "calls"}, With: callpages.HangUp},
 		{Words: "call hangup --force", Takes: "CALL-ID", Does: "End an emergency call", Role: api.Operator, With: callpages.HangUpEmergency},
 		{Words: "call hangup --user", Takes: "USER", Does: "End all calls of a user", Role: api.Operator, With: callpages.HangUpUser, Find: provisioned},
@@ -181,7 +177,13 @@ func commands(c *view.Context) []view.Command {
 	if c.Drill != nil {
 		out = append(out, view.Command{Words: "drill", Role: rehearsal.Needs, Ask: view.Open{Screen: rehearsal.New(), Modal: true}})
 	}
-	if out = slices.Concat(out, dialPlanCommands(), serviceCommands(), ringCommands(), ringtrust.Commands(c), voicemail.Commands(c)); c.NoCluster {
+	webGroups := []view.Command{ // after the ring groups, which "group list" means
+		{Words: "webcall group list", Ask: agentGroups},
+		{Words: "webcall group show", Takes: "NAME", Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
+		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},
+		{Words: "webcall group remove", Takes: "NAME", Role: api.Administrator, Ask: agentGroups, With: webcalls.RemoveGroup, Find: agentGroupNames},
+	}
+	if out = slices.Concat(out, dialPlanCommands(), serviceCommands(), webGroups, ringCommands(), ringtrust.Commands(c), voicemail.Commands(c)); c.NoCluster {
 		return pnCommands(out)
 	}
 	return append(out, frameCommands("cluster")...)

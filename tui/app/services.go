@@ -11,7 +11,7 @@ import (
 func serviceCommands() []view.Command {
 	page := view.Go{Page: services.NewGroups().Title()}
 	all := []view.Command{
-		{Words: "group list", Also: "groups", Ask: page}, {Words: "room list", Ask: page}, {Words: "hours list", Ask: page},
+		{Words: "group list", Ask: page}, {Words: "room list", Ask: page}, {Words: "hours list", Ask: page},
 		{Words: "user services", Takes: "USER", Find: provisioned, With: func(name string) view.Ask { return view.Open{Screen: people.NewUser(name, ladder)} }},
 	}
 	for _, x := range []struct{ part, key string }{{api.ExtensionGroup, "a"}, {api.ExtensionRoom, "A"}, {api.ExtensionHours, "O"}} {

@@ -45,7 +45,7 @@ type place struct {
 const (
 	padded  = iota // " 1 Overview "
 	spaced         // "1 Overview "
-	tight          // likewise, without a space after the separator
+	tight          // likewise, with only a space as the separator
 	short          // "1 Home "
 	keyOnly        // "1 ", but for the current tab
 	hidden         // but for the current tab
@@ -96,8 +96,11 @@ func (m Model) places() (places []place) {
 // layOut draws the listed tabs. A folded section has the key of its first page.
 func (m Model) layOut(listed []int, layout rowLayout) (places []place) {
 	separator := "│ "
-	if layout.form == padded || layout.form == tight {
+	switch layout.form {
+	case padded:
 		separator = "│"
+	case tight:
+		separator = " "
 	}
 	for s := range section(len(sectionNames)) {
 		tabs := slices.DeleteFunc(slices.Clone(listed), func(i int) bool { return m.tabs[i].section() != s })
