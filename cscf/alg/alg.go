@@ -94,6 +94,7 @@ type ALG struct {
 	cfg     Config
 	inUse   atomic.Bool // calls is not empty
 	stopped chan struct{}
+	onKey   atomic.Pointer[func(Key)]
 
 	mu       sync.Mutex
 	calls    map[string][]*leg // by Call-ID, with those that ended a moment ago

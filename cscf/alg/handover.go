@@ -36,6 +36,7 @@ func (a *ALG) handOver(p control.Poll) bool {
 			g.Gateway = p.Gateway
 			g.Handovers++ // stored with the gateway's first resume state
 			g.resumeSafe = nil
+			g.handOverKeys()
 			a.publish(g.ID)
 		}
 	}

@@ -35,6 +35,12 @@ type leg struct {
 
 	Emergency bool `json:",omitempty"`
 
+	Plays     bool          `json:",omitempty"` // the relay may add sounds and keys
+	Ringback  bool          `json:",omitempty"`
+	Keys      keyState      `json:",omitzero"`
+	keys      []session.Key // the latest for the gateway
+	keysGiven uint64        // the number of the last that a gateway was told of
+
 	Ports  session.PortRange
 	Local  [2]netip.Addr
 	Public netip.Addr `json:",omitzero"` // of the access side
@@ -118,6 +124,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 	if e.Transit {
 		return g
 	}
+	g.Plays = st.Schema() >= playVersion
 	srtp := srtpSetting(st)
 	g.Terminates = e.webRTC() || e.SDES || e.Trunk != "" || srtp != state.SRTPEndToEnd
 	switch {
@@ -187,6 +194,7 @@ func (g *leg) session(st *state.State) session.Session {
 			Access: g.side(st, access, i, near, mux), Core: g.side(st, core, i, far, mux),
 		}
 	}
+	g.addSounds(st, d, s.Streams)
 	return s
 }
 

@@ -24,6 +24,11 @@ type dialog struct {
 	Solicited [2]int64   // 1 + the CSeq of each side's last INVITE without SDP
 	Agreed    [2][]media // by the last answer; of equal length and modes
 	Offerer   Direction  // of Agreed
+
+	Talked      bool    `json:",omitempty"` // the audio has been two-way
+	MediaServer bool    `json:",omitempty"` // is the core side
+	HadMusic    [2]bool `json:",omitzero"`
+	TakesInfo   [2]bool `json:",omitzero"` // see takesInfo
 }
 
 type offer struct {
@@ -91,7 +96,7 @@ func (a *ALG) negotiate(g *leg, tag string, m *sipmsg.Message, from Direction) (
 	if d == nil {
 		d = g.fork(tag)
 	}
-	if hasSDP {
+	if g.noteParties(d, m, from); hasSDP {
 		text, status := a.exchange(g, d, body.Text(), m, from)
 		if status != 0 && m.IsRequest() && method != "ACK" {
 			return status
@@ -128,14 +133,16 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 	switch o := d.Offers[to]; {
 	case o.isAnsweredBy(m):
 		offered, answered := g.agree(d, o.Media, described, from)
+		parsed = g.adapt(d, parsed, answered, offered, from)
 		if !o.Answered || d.Offerer == to { // else a later exchange has replaced this one
 			g.commit(d, offered, answered, from)
+			g.noteMusic(d)
 			d.Offers[to] = &offer{Media: o.Media, CSeq: o.CSeq, InResponse: o.InResponse, Answered: true, AnswerCSeq: cseq}
 		}
 		return g.rewrite(parsed, to, offered), 0
 	case method == "ACK", !m.IsRequest() && d.Solicited[to] != int64(cseq)+1: // an earlier answer again
-		offered, _ := g.agree(d, d.Agreed[to], described, from)
-		return g.rewrite(parsed, to, offered), 0
+		offered, answered := g.agree(d, d.Agreed[to], described, from)
+		return g.rewrite(g.adapt(d, parsed, answered, offered, from), to, offered), 0
 	}
 	o := d.Offers[from]
 	sameKind := o != nil && o.InResponse != m.IsRequest()
@@ -155,7 +162,12 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 			forms[i].Mid, forms[i].CryptoTag = d.Agreed[to][i].Mid, max(d.Agreed[to][i].CryptoTag, 1)
 		}
 	}
-	return g.rewrite(parsed, to, forms), 0
+	return g.rewrite(g.adapt(d, parsed, o.Media, nil, from), to, forms), 0
+}
+
+// adapt adds to SDP what the relay does in place of its sender. offered is nil for an offer.
+func (g *leg) adapt(d *dialog, parsed sdp.Description, described, offered []media, from Direction) sdp.Description {
+	return g.withMusic(d, d.withEvents(parsed, described, offered, from), described, offered, from)
 }
 
 // isAnsweredBy reports whether the SDP in a message of the other side answers o, which may be nil.

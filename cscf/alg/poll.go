@@ -51,6 +51,7 @@ func (a *ALG) Respond(query []byte) ([]byte, error) {
 		return nil, errNotHolder
 	}
 	changed := a.receive(p)
+	a.deliverKeys(p)
 	unstored := a.storeResumes(p)
 	if changed != nil {
 		select {
@@ -126,7 +127,7 @@ func (a *ALG) updateFor(p control.Poll) (control.Update, bool) {
 	st := a.cfg.State()
 	for _, id := range slices.Compact(slices.Sorted(ids)) {
 		if g := a.live[id]; g != nil {
-			u.Put = append(u.Put, g.session(st))
+			u.Put, g.keysGiven = append(u.Put, g.session(st)), g.Keys.Sent
 		} else {
 			u.Delete = append(u.Delete, id)
 		}

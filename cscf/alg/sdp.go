@@ -7,6 +7,7 @@ import (
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
+	codecs "bellwether/media/offer"
 	"bellwether/media/relay/session"
 )
 
@@ -20,6 +21,11 @@ type media struct {
 	ClockRate uint32         `json:",omitempty"` // of the first format
 	Version   uint64         `json:",omitempty"` // of the o= line
 	ZRTP      bool           `json:"-"`
+
+	Stopped     codecs.Direction `json:",omitempty"` // what the side does not do
+	Formats     []session.Format `json:",omitempty"` // of audio, as far as the relay can send them
+	Encrypted   bool             `json:",omitempty"` // or offered so
+	AddedEvents uint8            `json:",omitempty"` // see withEvents
 
 	// The first a=crypto that the gateway supports.
 	CryptoTag uint32 `json:",omitempty"`
@@ -77,7 +83,15 @@ func describe(d sdp.Description) []media {
 				m.read(s, line)
 			}
 		}
-		m.Held = m.Held || m.RTP.Addr().IsUnspecified() && m.Ufrag == ""
+		if m.RTP.Addr().IsUnspecified() && m.Ufrag == "" {
+			m.Held, m.Stopped = true, m.Stopped|codecs.RecvOnly
+		}
+		m.Encrypted = m.Encrypted || isSecure(proto) || m.ZRTP || m.Fingerprint != ""
+		if m.Kind == session.Audio {
+			for _, c := range codecs.AudioFormats(s) {
+				m.Formats = append(m.Formats, session.Format{PT: c.PT, Name: c.Name, Rate: c.Rate})
+			}
+		}
 	}
 	return all
 }
@@ -102,7 +116,7 @@ func (m *media) read(s sdp.Section, line string) {
 	case "rtcp-mux":
 		m.Mux = true
 	case "sendrecv", "sendonly", "recvonly", "inactive":
-		m.Held = name != "sendrecv"
+		m.Held, m.Stopped = name != "sendrecv", stoppedBy[name]
 	case "rtpmap":
 		format, encoding, _ := strings.Cut(value, " ")
 		if parts := strings.Split(encoding, "/"); len(s.Fields) > 3 && format == s.Fields[3] && len(parts) > 1 {
@@ -110,6 +124,7 @@ func (m *media) read(s sdp.Section, line string) {
 			m.ClockRate = uint32(rate)
 		}
 	case "crypto":
+		m.Encrypted = true
 		m.readCrypto(value)
 	case "zrtp-hash":
 		m.ZRTP = true

@@ -51,7 +51,7 @@ func (a *ALG) reportSilence(now time.Time) {
 		for side, heard := range g.heard {
 			if d := g.confirmed(); d != nil && now.Sub(g.reported) < maxReportAge && g.reported.Sub(heard) >= mediaTimeout {
 				silent = append(silent, release.Silence{
-					CallID: release.Listed(g.CallID), Callee: Direction(side) != g.Caller, Held: !d.flowing(), Trunk: g.Trunk != "",
+					CallID: release.Listed(g.CallID), Callee: Direction(side) != g.Caller, Held: !d.flowing() || g.Ringback, Trunk: g.Trunk != "",
 				})
 			}
 		}

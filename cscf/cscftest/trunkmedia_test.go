@@ -49,7 +49,9 @@ type mediaOffice struct {
 	*ims
 	test                    *testing.T
 	provider, first, second *Phone
-	replaceRelay            func() // as at a failover: what it has not reported is lost
+	replaceRelay            func(meanwhile ...func()) // as at a failover: what it has not reported is lost
+
+	sounds func(mediasession.Sound, string) [][]byte // of the next relay
 }
 
 func runTrunkMedia(t *testing.T, name string, trunk state.Trunk, test func(t *testing.T, o *mediaOffice)) {
@@ -78,9 +80,12 @@ func runTrunkMedia(t *testing.T, name string, trunk state.Trunk, test func(t *te
 		c.incoming(state.Route{Users: []string{o.first.AOR}})
 		stop := func() {}
 		defer func() { stop() }()
-		o.replaceRelay = func() {
+		o.replaceRelay = func(meanwhile ...func()) {
 			stop()
-			stop = o.startRelay(realGateway{mediarelay.New(mediarelay.Config{}), calls, results})
+			for _, f := range meanwhile {
+				f()
+			}
+			stop = o.startRelay(realGateway{mediarelay.New(mediarelay.Config{Sounds: o.sounds}), calls, results})
 		}
 		o.replaceRelay()
 		test(t, o)

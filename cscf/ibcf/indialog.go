@@ -37,7 +37,7 @@ func (b *IBCF) inDialog(r *transaction.Request) {
 		b.takePRACK(r, c, in)
 	case method == "INVITE" && (in.State == early || in.Peer == noLeg || c.Replacing != nil), method == "UPDATE" && in.Peer == noLeg && len(m.Body()) > 0:
 		r.Reply(491, "", nil)
-	case in.Peer == noLeg:
+	case in.Peer == noLeg, method == "INFO" && b.convertKey(r, c, in):
 		r.Reply(200, "", nil)
 	default:
 		b.relay(r, c, in)

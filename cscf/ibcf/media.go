@@ -56,6 +56,11 @@ func (b *IBCF) sendMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Messag
 	return b.alg.Pass(l, m, alg.FromCore, b.edge(c, g))
 }
 
+// setRingback lets the outside party hear a ringing tone while the target of a blind transfer is called.
+func (b *IBCF) setRingback(l *transaction.Layer, c *call) {
+	b.alg.SetRingback(l, c.CallID, b.channelEdge(c), c.Transfer != nil && c.Transfer.To.Replaces == "")
+}
+
 // requireSRTP ends an acknowledged call whose trunk has not agreed to the SRTP that it must use.
 func (b *IBCF) requireSRTP(l *transaction.Layer, c *call) {
 	for _, g := range c.Legs {

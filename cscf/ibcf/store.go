@@ -46,6 +46,7 @@ func (b *IBCF) save(l *transaction.Layer, c *call) {
 		c.Expires = now.Add(ringLifetime)
 	}
 	b.trunkOf(c, c.Channel.Trunk)
+	b.setRingback(l, c)
 	c.Shown = b.alg.Shown(c.CallID, b.channelEdge(c))
 	b.expireAfter(c, time.Until(c.Expires))
 	value, _ := cbor.Marshal(c) // no field of a call can fail

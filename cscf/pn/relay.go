@@ -11,6 +11,7 @@ import (
 	"bellwether/ha"
 	"bellwether/media/relay"
 	"bellwether/media/relay/control"
+	"bellwether/media/relay/sound"
 	"bellwether/media/stream"
 )
 
@@ -61,7 +62,7 @@ func (p *PN) loadRelay() error {
 		return stream.IsRingRTP(port) || p.cfg.Calls != nil && stream.NodePorts.Contains(port)
 	}
 	p.relay = relay.New(relay.Config{
-		Log: p.cfg.Log, Allow: d.Allow, AllowSource: d.AllowSource,
+		Log: p.cfg.Log, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.cfg.Log).Frames,
 		DSCP: func() int { return p.state().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
 	})
 	return nil

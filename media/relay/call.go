@@ -21,6 +21,9 @@ type call struct {
 	ports   portSet
 
 	portRange session.PortRange
+
+	keys      []session.Key // see reportKey
+	keysSince time.Time
 }
 
 // port is a socket of a call.
@@ -62,6 +65,11 @@ type side struct {
 	splice    splice
 	rtp, rtcp component
 	spec
+
+	player player
+	keys   keySender
+	events stream.Events
+	zrtp   bool // see noteZRTP
 }
 
 // component is the RTP or the RTCP of a side.
@@ -114,9 +122,16 @@ func at[T any](list []T, i int) (v T) {
 
 func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
 	g, old := s.call.gateway, s.spec
+	s.zrtp = s.zrtp || stored.ZRTP
+	if sp.Splice && !old.Splice && stored.Splice == (storedSplice{}) {
+		if sp.Splice = !s.zrtp; sp.Splice {
+			s.beginSplice()
+		}
+	}
 	if s.spec = sp; stored.Splice != (storedSplice{}) {
 		s.splice = splice{storedSplice: stored.Splice, resumed: stored.Splice.Packets != 0, lost: stored.Splice.Lost}
 	}
+	s.configurePlayer(old, now)
 	if sp.held != old.held || sp.kind != old.kind || sp.Remote != old.Remote {
 		s.meter.restart()
 	}

@@ -19,9 +19,14 @@ func (p *port) receive(datagram []byte, from netip.AddrPort) {
 	}
 	s, now := p.component.side, g.now()
 	packet, ok := p.component.admit(datagram, from, now)
-	control := p.component == &s.rtcp || secure.IsRTCP(packet)
+	s.forward(packet, ok, p.component == &s.rtcp || secure.IsRTCP(packet), now)
+}
+
+// forward takes a packet that has arrived at s, or without ok counts it as dropped.
+func (s *side) forward(packet []byte, ok, control bool, now time.Time) {
+	g := s.call.gateway
 	// A chain cannot be a cycle: it starts at a side that is not chained, and each side is
-	// chained to at most one other.
+	// chained to at most one other. A packet of our own may circle, until count refuses it.
 	for ok && packet != nil {
 		if ok = s.count(packet, now); !ok {
 			break
@@ -29,7 +34,9 @@ func (p *port) receive(datagram []byte, from netip.AddrPort) {
 		if packet, ok = s.translate(packet, now); !ok {
 			break
 		}
-		g.packets++
+		if g.packets++; packet == nil {
+			break
+		}
 		if s, packet = s.other.send(packet, control, now); s != nil {
 			packet, ok = s.decrypt(packet)
 		}
@@ -110,7 +117,8 @@ func (s *side) decrypt(packet []byte) ([]byte, bool) {
 	return packet, packet != nil
 }
 
-// translate applies the splices of a stream to a packet that has arrived at s.
+// translate applies the splices of a stream to a packet that has arrived at s. The result
+// is nil if the packet ends here.
 func (s *side) translate(packet []byte, now time.Time) (_ []byte, ok bool) {
 	if secure.IsRTCP(packet) {
 		if s.other.Splice {
@@ -123,7 +131,14 @@ func (s *side) translate(packet []byte, now time.Time) (_ []byte, ok bool) {
 		return packet, len(packet) > 0
 	}
 	if _, isRTP := secure.SSRC(packet); !isRTP || !s.Splice {
+		if !isRTP {
+			s.noteZRTP(packet)
+		}
 		return packet, true
+	}
+	if s.withholds(packet, now) {
+		s.splice.omit(packet)
+		return nil, true
 	}
 	ok, changed := s.splice.apply(packet, s.clockRate(packet), now)
 	if changed {

@@ -3,7 +3,8 @@
 // SDES-SRTP and DTLS-SRTP. Package session has the types that control it.
 //
 // It knows no SIP and no SDP, chooses no ports, does not transcode, and ends no session
-// by itself. It has no timers, and no goroutine before its first session.
+// by itself. It has a timer only while it sends sounds or DTMF keys of its own, and no
+// goroutine before its first session.
 //
 // A side accepts packets from one source, and sends only to that source or to the address
 // in SDP. It never sends to a multicast, broadcast or unspecified address, or to one that
@@ -44,6 +45,9 @@ type Config struct {
 	// source of packets, with the port in the peer's SDP or under ICE. sender is that of session.Side.
 	AllowSource func(source netip.AddrPort, sender netip.Addr) bool
 
+	// Sounds returns the frames of a loop, or nil until they are ready; see package sound. nil: none is played.
+	Sounds func(sound session.Sound, codec string) [][]byte
+
 	Log  *slog.Logger // nil: no log
 	DSCP func() int   // as in udp.Options
 }
@@ -64,6 +68,9 @@ type Gateway struct {
 	packets, dropped uint64
 	buf              [udp.MaxDatagram]byte // for encryption
 	report           [udp.MaxDatagram]byte // for the RTCP of a splice
+	own              [udp.MaxDatagram]byte // for the packet of a player
+	playing          []*side
+	ticking          bool
 
 	changesMu sync.Mutex
 	changes   map[*call]struct{}

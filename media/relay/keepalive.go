@@ -4,12 +4,15 @@ package relay
 var emptyRTP = [12]byte{0x80, 20}
 
 // KeepAlive sends the packets of session.Side.KeepAlive. They replace lost ones, and keep a
-// router's mappings while the call is silent.
+// router's mappings while the call is silent. It also ends a DTMF key whose last packets were lost.
 func (g *Gateway) KeepAlive(id string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if c := g.calls[id]; c != nil {
 		for _, s := range c.sides {
+			if len(s.ReportEvents) > 0 {
+				s.reportKey(s.events.Expire(g.now()), g.now())
+			}
 			if s.KeepAlive {
 				s.openPinhole()
 			}

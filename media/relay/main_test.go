@@ -51,6 +51,8 @@ type node struct {
 	*Gateway
 	t     testing.TB
 	clock time.Time // guarded by Gateway.mu
+
+	manual bool // see newPlayingNode
 }
 
 func newNode(t testing.TB) *node {
@@ -92,6 +94,7 @@ func (n *node) failover(s *session.Session) *node {
 	s.Handovers++
 	next := newNode(n.t)
 	next.clock = n.clock
+	next.config, next.manual, next.ticking = n.config, n.manual, n.manual
 	must(n.t, next.Put(*s))
 	next.store(s)
 	return next

@@ -21,6 +21,7 @@ type storedSide struct {
 	Out     secure.State      `cbor:"3,keyasint,omitzero"`
 	WebRTC  webrtc.State      `cbor:"4,keyasint,omitzero"`
 	Splice  storedSplice      `cbor:"5,keyasint,omitzero"`
+	ZRTP    bool              `cbor:"6,keyasint,omitzero"`
 }
 
 func decodeResume(data []byte) (sides []storedSide, err error) {
@@ -32,9 +33,9 @@ func decodeResume(data []byte) (sides []storedSide, err error) {
 
 func (s *side) store() (stored storedSide) {
 	if s.endpoint != nil {
-		return storedSide{WebRTC: s.endpoint.State()}
+		return storedSide{WebRTC: s.endpoint.State(), Splice: s.splice.storedSplice}
 	}
-	stored.Splice = s.splice.storedSplice
+	stored.Splice, stored.ZRTP = s.splice.storedSplice, s.zrtp
 	for i, c := range s.components() {
 		stored.Latches[i] = c.Learned()
 	}
@@ -54,6 +55,7 @@ func (c *call) changed() {
 
 // Keyed returns a channel that is closed when the next DTLS handshake has put keys into
 // Changes. They are urgent: another gateway can learn all else from the packets.
+// A DTMF key closes it too.
 func (g *Gateway) Keyed() <-chan struct{} {
 	g.changesMu.Lock()
 	defer g.changesMu.Unlock()
@@ -94,5 +96,7 @@ func (c *call) store() (report session.Report, sides []storedSide) {
 	for _, s := range c.sides {
 		sides = append(sides, s.store())
 	}
-	return c.report(), sides
+	report = c.report()
+	report.Keys = c.keys
+	return report, sides
 }

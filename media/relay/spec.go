@@ -58,7 +58,7 @@ func prepare(s session.Session) ([]spec, error) {
 func newSpec(stream session.Stream, side session.Side) spec {
 	s := spec{Side: side, kind: stream.Kind, held: stream.Held, rate: cmp.Or(stream.ClockRate, 8000)}
 	if s.WebRTC != nil {
-		s.Side = session.Side{Local: s.Local, Public: s.Public, Sender: s.Sender, Mux: true, SDES: s.SDES, WebRTC: s.WebRTC}
+		s.Side = session.Side{Local: s.Local, Public: s.Public, Sender: s.Sender, Mux: true, SDES: s.SDES, WebRTC: s.WebRTC, Splice: s.Splice, Play: s.Play}
 	}
 	s.Local, s.Remote = canonical(s.Local), canonical(s.Remote)
 	s.RemoteRTCP = cmp.Or(canonical(s.RemoteRTCP), nextPort(s.Remote))

@@ -8,6 +8,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/media/relay"
 	"bellwether/media/relay/control"
+	"bellwether/media/relay/sound"
 	"bellwether/media/stream"
 )
 
@@ -19,7 +20,7 @@ func (p *Process) newRelay() *relay.Gateway {
 		return within(p.cfg.Voicemail.RTPPorts, port) || within(p.cfg.WebCall.RTPPorts, port) || stream.IsRingRTP(port) && hasRing(p.ctl.State())
 	}
 	dscp := func() int { return p.ctl.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
-	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Allow: d.Allow, AllowSource: d.AllowSource})
+	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.log).Frames})
 }
 
 // hasRing reports whether a PN may share a machine with a node.

@@ -20,6 +20,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/tone"
+	"bellwether/media/stream"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
@@ -40,7 +41,10 @@ type audio struct {
 	in, out *srtp.Context
 	voice   *tone.Generator
 	heard   []int16
-	unheard int // packets sent since one was received
+	unheard int    // packets sent since one was received
+	waits   bool   // for a packet, before it sends any
+	pressed byte   // the key to send
+	keys    string // received as events
 }
 
 type body struct{ contentType, text string }
@@ -61,6 +65,9 @@ func (p *phone) describe(direction string) body {
 	p.version++
 	text := fmt.Sprintf("v=0\r\no=- 1 %d IN IP4 %s\r\ns=-\r\nc=IN IP4 %[2]s\r\nt=0 0\r\nm=audio %d %s 0\r\na=%s\r\n",
 		p.version, p.addr.Addr(), p.socket.LocalAddr().(*net.UDPAddr).Port, p.profile(), direction)
+	if p.events {
+		text = strings.Replace(text, "AVP 0", "AVP 0 101", 1) + "a=rtpmap:101 telephone-event/8000\r\n"
+	}
 	if p.srtp {
 		text += "a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:" + base64.StdEncoding.EncodeToString(p.key) + "\r\n"
 	}
@@ -104,11 +111,11 @@ func (p *phone) speak() {
 		header.Timestamp += frame
 		p.locked(func() {
 			p.voice.Fill(pcm)
-			packet, err := (&rtp.Packet{Header: header, Payload: g711.PCMU.Encode(nil, pcm)}).Marshal()
+			packet, err := p.withKey(&rtp.Packet{Header: header, Payload: g711.PCMU.Encode(nil, pcm)}).Marshal()
 			if err == nil && p.srtp {
 				packet, err = p.out.EncryptRTP(nil, packet, nil)
 			}
-			if p.unheard++; err == nil && p.remote.IsValid() {
+			if p.unheard++; err == nil && p.remote.IsValid() && !p.waits {
 				_, _ = p.socket.WriteToUDPAddrPort(packet, p.remote) // else the tone is not heard
 			}
 		})
@@ -116,7 +123,7 @@ func (p *phone) speak() {
 }
 
 func (p *phone) receiveRTP(data []byte, _ netip.AddrPort) {
-	if p.unheard = 0; p.srtp && p.in == nil {
+	if p.unheard, p.waits = 0, false; p.srtp && p.in == nil {
 		return
 	}
 	if p.srtp {
@@ -124,6 +131,8 @@ func (p *phone) receiveRTP(data []byte, _ netip.AddrPort) {
 	}
 	if packet := new(rtp.Packet); packet.Unmarshal(data) == nil && packet.PayloadType == 0 {
 		p.heard = g711.PCMU.Decode(p.heard, packet.Payload)
+	} else if packet.PayloadType == eventsPT && packet.Marker {
+		p.keys += string(stream.Digits[packet.Payload[0]])
 	}
 }
 

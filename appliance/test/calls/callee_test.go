@@ -54,6 +54,8 @@ func (p *phone) receiveSIP(raw []byte, from netip.AddrPort) {
 func (p *phone) answer(m *sipmsg.Message) *sipmsg.Message {
 	first, options := m.ToTag() == "", header(m, "Supported")+header(m, "Require")
 	switch {
+	case p.away:
+		return m.Response(180, "", refuseTag)
 	case p.busy:
 		return m.Response(486, "", refuseTag)
 	case header(m, "Session-Expires") == "30":

@@ -28,6 +28,9 @@ type habits struct {
 	srtp      bool // it refuses plain RTP
 	nat       bool // it names an address from which it does not send
 	busy      bool
+	away      bool // it rings, and does not answer
+	info      bool // it allows INFO
+	events    bool // it has telephone-event
 }
 
 // noOffer is the direction of a request without SDP.
@@ -128,6 +131,9 @@ func (p *phone) complete(m *sipmsg.Message, b body, headers ...string) *sipmsg.M
 	m.Set(sipmsg.Contact, fmt.Sprintf("<sip:%s@%s>", p.user, p.addr))
 	if m.Set(sipmsg.Allow, "INVITE, ACK, CANCEL, BYE, OPTIONS, PRACK, UPDATE, REFER, NOTIFY"); p.timer {
 		m.Set(sipmsg.Supported, "timer")
+	}
+	if p.info {
+		m.Add(sipmsg.Allow, "INFO")
 	}
 	for _, line := range headers {
 		name, value, _ := strings.Cut(line, ": ")

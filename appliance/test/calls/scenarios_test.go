@@ -64,6 +64,13 @@ func TestEveryFarEndPassesEveryScenario(t *testing.T) {
 			}
 		})
 	}
+	for name, system := range map[string]*system{"relay": cluster, "relay on a ring": ring} {
+		wg.Go(func() {
+			for _, s := range relayScenarios {
+				t.Run(name+"/"+s.name, func(t *testing.T) { s.run(system.register(t, s.habits)) })
+			}
+		})
+	}
 	wg.Wait()
 }
 

@@ -2,13 +2,13 @@ package ivr
 
 import (
 	"bytes"
-	"strconv"
 	"strings"
 	"time"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/codec/g711"
+	rtpstream "bellwether/media/stream"
 )
 
 const (
@@ -65,25 +65,9 @@ func (t *tape) take(keep int) []byte {
 
 // infoKey returns the key in an INFO request. It reports false for a body of another type.
 func infoKey(m *sipmsg.Message) (byte, bool) {
-	signal := ""
-	switch dialog.ContentType(m) {
-	case "application/dtmf":
-		signal = string(m.Body())
-	case "application/dtmf-relay":
-		for line := range strings.Lines(string(m.Body())) {
-			if name, value, _ := strings.Cut(line, "="); strings.EqualFold(strings.TrimSpace(name), "signal") {
-				signal = value
-			}
-		}
-	default:
-		return NoKey, len(m.Body()) == 0
+	e, known := rtpstream.ParseInfo(dialog.ContentType(m), m.Body())
+	if strings.IndexByte(AnyKey, e.Digit) < 0 {
+		return NoKey, known || len(m.Body()) == 0
 	}
-	signal = strings.TrimSpace(signal)
-	if n, err := strconv.ParseUint(signal, 10, 8); err == nil && int(n) < len(AnyKey) {
-		return AnyKey[n], true
-	}
-	if signal == "*" || signal == "#" {
-		return signal[0], true
-	}
-	return NoKey, true
+	return e.Digit, true
 }

@@ -110,11 +110,13 @@ type resumeStates struct {
 type resumeState struct {
 	data    []byte
 	version int
+	keys    []session.Key
 }
 
 type installed struct {
 	session.Session
-	sent, acknowledged int // versions of the resume state
+	sent, acknowledged int           // versions of the resume state
+	keys               []session.Key // that came with the one that was sent
 }
 
 // follower mirrors the sessions of one ALG.
@@ -214,9 +216,13 @@ func (f *follower) nextPoll(now time.Time) Poll {
 	}
 	if len(p.Resume) > 0 {
 		p.Wait, p.Handovers = 0, map[string]int{} // the reply tells that they are stored
+		p.Keys = map[string][]session.Key{}
 	}
 	for id := range p.Resume {
 		p.Handovers[id] = f.sessions[id].Handovers
+		if keys := f.sessions[id].keys; keys != nil {
+			p.Keys[id] = keys
+		}
 	}
 	return p
 }
@@ -227,12 +233,12 @@ func (f *follower) unacknowledged() map[string][]byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, change := range r.gateway.Changes() {
-		r.latest[change.ID] = resumeState{change.Resume, r.latest[change.ID].version + 1}
+		r.latest[change.ID] = resumeState{change.Resume, r.latest[change.ID].version + 1, change.Keys}
 	}
 	states := map[string][]byte{}
 	for id, s := range f.sessions {
 		if latest := r.latest[id]; latest.version != s.acknowledged {
-			states[id], s.sent = latest.data, latest.version
+			states[id], s.sent, s.keys = latest.data, latest.version, latest.keys
 		}
 	}
 	return states

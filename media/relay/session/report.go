@@ -18,6 +18,8 @@ type Report struct {
 	// pairs, DTLS-SRTP keys and rollover counters. It changes a few times at the start
 	// of a call, and with SRTP or Splice about once in 1,024 packets. Only Changes sets it.
 	Resume []byte `json:",omitempty"`
+	// Keys are the latest ones of Side.ReportEvents. Only Changes sets them.
+	Keys []Key `json:"-"`
 }
 
 // Quality describes the packets that arrived at one side.

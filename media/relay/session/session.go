@@ -95,6 +95,14 @@ type Side struct {
 	// continuous sequence numbers and timestamps. The packets must not be encrypted end to end.
 	Splice bool `json:",omitempty"`
 
+	// These add to what this peer gets, and need Splice at the other side.
+	Play   Play   `json:",omitzero"`
+	Keys   []Key  `json:",omitempty"` // to send as telephone events (RFC 4733)
+	Events Format `json:",omitzero"`  // the peer's telephone-event
+	// ReportEvents are the payload types of this peer's telephone events, if they go to Report.Keys
+	// and not to the other peer. It needs Splice and Events.
+	ReportEvents []uint8 `json:",omitempty"`
+
 	// At most one of these is set; neither means plain RTP.
 	SDES   *SDES   `json:",omitempty"`
 	WebRTC *WebRTC `json:",omitempty"`

@@ -47,6 +47,9 @@ type Receiver struct {
 	lastSRAt                  time.Time
 }
 
+// Source returns the SSRC and the highest extended sequence number of the last source.
+func (r *Receiver) Source() (ssrc, highest uint32) { return r.ssrc, uint32(r.highest) }
+
 // Restart makes the next packet the first of a new source.
 func (r *Receiver) Restart() { r.active = false }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"bellwether/media/stream"
-	"bellwether/media/stream/reception"
 )
 
 const (
@@ -14,8 +13,7 @@ const (
 	maxEvent      = time.Second // fits the 16 bits of the duration at 48 kHz
 	eventInterval = 20 * time.Millisecond
 	eventPause    = 60 * time.Millisecond
-	endPackets    = 3 // RFC 4733 §2.5.1.4
-	eventVolume   = 10
+	endPackets    = stream.EndPackets
 )
 
 type event struct {
@@ -79,15 +77,13 @@ func (b *Bridge) sendEvent() {
 		out.ts, out.rate, out.at = s.ts, peer.codecs[0].Rate, now
 	}
 	s.elapsed = min(s.elapsed+eventInterval, e.duration)
-	flags := byte(eventVolume)
 	if s.elapsed == e.duration {
-		flags |= 0x80
 		s.ends++
 	}
-	duration := reception.Ticks(s.elapsed, codec.Rate)
+	payload := stream.EventPayload(e.digit, s.elapsed, codec.Rate, s.ends > 0)
 	p := packet{
 		marker: first, pt: codec.PT, ts: s.ts,
-		payload: []byte{byte(strings.IndexByte(stream.Digits, e.digit)), flags, byte(duration >> 8), byte(duration)},
+		payload: payload[:],
 	}
 	out.insert(&p)
 	b.writeRTP(voice, p, time.Now())
