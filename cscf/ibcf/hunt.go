@@ -125,6 +125,7 @@ func (h *hunt) toTrunk(a attempt, m *sipmsg.Message) []transaction.Target {
 		h.count(t.Name, func(s *status) { s.Outgoing++ })
 	}
 	out, invite := h.trunkInvite(h.c, t, a, m)
+	a.CallerID = h.shownNumber(h.c, t, a, m)
 	h.c.Numbers = outgoingNumbers(invite, a)
 	if status := h.sendMedia(h.l, h.c, out, invite); status != 0 {
 		h.status, h.reason = status, ""
