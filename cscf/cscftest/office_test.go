@@ -298,6 +298,19 @@ func TestFeatureCodes(t *testing.T) {
 			t.Errorf("got %+v and %+v, want %+v and the night switch", got, e.Hours, want)
 		}
 	})
+	runTrunks(t, "nobody else makes a phone dial one", func(t *testing.T, c *ims) {
+		alice, bob, provider := c.alice(), c.bob(), c.trunk(1, state.Trunk{})
+		registered(alice, bob)
+		k := answers(alice, bob, alice.Call("INVITE", bobsNumber))
+		alice.Send(alice.InDialog("REFER", k.sent, k.ok, "Refer-To: <sip:*7201711234567@ims.test>"))
+		alice.Expect(403, "REFER")
+		k.end(alice, bob)
+		c.incoming(state.Route{Users: []string{bobsNumber}})
+		for _, caller := range []string{"*7201711234567", "(%2a72)01711234567"} { // for a call back
+			provider.Call("INVITE", "tel:"+mainNumber, "From: <sip:"+caller+"@provider.test>;tag=1")
+			wantText(t, rejects(bob, 486), "!*72", "!%2a72")
+		}
+	})
 	withMediaServer(t, "a subscriber wins", func(_ *testing.T, c *ims, alice, _, _ *Phone) {
 		c.Subscriber("door", "sip:*78@ims.test")
 		door := c.NewPhone("a", "192.0.2.9:5060", "door", "sip:*78@ims.test")

@@ -234,6 +234,9 @@ func callingUser(m *sipmsg.Message) string {
 // outsideURI names an outside party so that a phone can call back, but never as a subscriber.
 func (b *IBCF) outsideURI(number, user, host string) string {
 	st := b.env.State()
+	if reach.IsCode(dialplan.Dialled(sipmsg.URI{User: cmp.Or(number, user)})) { // a call back would dial it
+		number, user = "", ""
+	}
 	var uris []string
 	if number != "" {
 		uris = append(uris, sipURI(number, b.cfg.Home.Domain))

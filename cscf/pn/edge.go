@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/service/notifier"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
@@ -93,6 +94,8 @@ func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message))
 		return 420, func(resp *sipmsg.Message) { resp.Add(sipmsg.Unsupported, strings.Join(required, ", ")) }
 	case interval > 0 && interval < ua.MinInterval && ua.Supports(m, "timer"): // RFC 4028 §8.1
 		return 422, func(resp *sipmsg.Message) { resp.AddNamed("Min-SE", strconv.Itoa(int(ua.MinInterval/time.Second))) }
+	case reach.RefersToCode(p.state(), p.cfg.Home.Domain, m):
+		return 403, nil
 	case m.ToTag() != "":
 	case m.Method() == "INVITE" && p.halves.leaving:
 		return 503, nil

@@ -79,7 +79,10 @@ func (c *CSCF) planFor(r *transaction.Request, m *sipmsg.Message, user string) (
 	if user == "" {
 		called, _ := sipmsg.ParseURI(m.RequestURI())
 		identities := hss.Identities(called)
-		if i := slices.IndexFunc(identities, func(id string) bool { return reach.Applies(st, id) }); i >= 0 {
+		if i := slices.IndexFunc(identities, func(id string) bool {
+			_, barred := st.PrivateIdentity(id)
+			return !barred && reach.Applies(st, id)
+		}); i >= 0 {
 			user = identities[i]
 		}
 	}

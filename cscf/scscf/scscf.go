@@ -300,7 +300,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 	case c.absorbed(r):
 	case registers && mode == token.Term && from.Kind == state.ICSCF:
 		c.register(r)
-	case registers:
+	case registers, reach.RefersToCode(c.core.State(), c.cfg.Domain, m):
 		r.Reply(403, "", nil)
 	case (mode == token.Orig || mode == token.Term || mode == token.ODI) && m.ToTag() != "":
 		r.Reply(481, "", nil) // our Record-Route is in the route set of every dialog

@@ -80,12 +80,26 @@ func Unrouted(st *state.State, domain string, m *sipmsg.Message) string {
 	if m.Method() != "INVITE" || !strings.ContainsAny(m.RequestURI(), "*%") {
 		return ""
 	}
-	u, _ := sipmsg.ParseURI(m.RequestURI())
+	return unrouted(st, domain, m.RequestURI())
+}
+
+func unrouted(st *state.State, domain, uri string) string {
+	u, _ := sipmsg.ParseURI(uri)
 	dialled := dialplan.Dialled(u)
 	if !strings.HasPrefix(dialled, "*") || dialplan.Identity(st, domain, dialled) != "" || st.MatchRoutes(nil, false, dialled) != nil {
 		return ""
 	}
 	return dialled
+}
+
+// RefersToCode reports whether a request is a REFER that would make another phone dial a DialledCode.
+func RefersToCode(st *state.State, domain string, m *sipmsg.Message) bool {
+	if m.Method() != "REFER" {
+		return false
+	}
+	value, _ := m.Value(sipmsg.ReferTo)
+	to, _ := sipmsg.ParseNameAddr(value)
+	return IsCode(unrouted(st, domain, to.URI))
 }
 
 // NumberAfter returns what follows a DialledCode.

@@ -78,7 +78,7 @@ func WithoutReliability(m *sipmsg.Message) {
 
 // Redirects reports whether a response may have a Redirection.
 func Redirects(st *state.State, resp *sipmsg.Message) bool {
-	return resp.Status() >= 300 && resp.Status() <= 302 && st.Schema() >= state.MMTelVersion
+	return resp.Status()/100 == 3 && st.Schema() >= state.MMTelVersion
 }
 
 // Redirection returns the plan for a 3xx of the phones of an identity (TS 24.604 §4.5.2.6.3); false
@@ -96,7 +96,7 @@ func (c Call) Redirection(network home.Network, identity string, resp *sipmsg.Me
 		}
 		_, literal := u.HostPort()
 		_, mailbox := to.Mailbox()
-		if to == "" || mailbox || to.Validate() != nil || u.Scheme != "tel" && !literal && !network.Contains(c.State, u.Host) {
+		if resp.Status() > 302 || to == "" || mailbox || to.Validate() != nil || u.Scheme != "tel" && !literal && !network.Contains(c.State, u.Host) {
 			continue
 		}
 		if t := c.Resolve(identity, to); t.Kind == Outside || c.Usable(t) && !c.sameUser(t.URI, identity) {
