@@ -256,7 +256,7 @@ func TestALoopThroughAProviderEnds(t *testing.T) {
 		c.incoming(state.Route{Users: []string{bobsNumber}})
 		registered(c.bob())
 		c.Apply(state.MMTel{IMPI: "bob", ForwardAlways: mobile}.Put())
-		for range 3 {
+		for range 4 {
 			provider.Call("INVITE", "tel:"+mainNumber)
 			provider.Answer(provider.Expect(0, "INVITE"), 100)
 		}

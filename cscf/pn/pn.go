@@ -46,7 +46,6 @@ import (
 	"bellwether/cscf/report/cdr/replica"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/notifier"
-	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
@@ -124,7 +123,6 @@ type PN struct {
 	lan   *lan
 
 	halves     halves
-	diverted   reach.Pending
 	cdrs       *Calls              // nil: it keeps no call records
 	replicator *replica.Replicator // nil beside a cluster
 	reports    reports

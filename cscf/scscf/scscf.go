@@ -161,7 +161,6 @@ type CSCF struct {
 	began      time.Time
 	peers      peering.Resolver
 	odis       openODIs
-	diverted   reach.Pending
 	servers    serverHealth
 	marks      map[string]bool // of predecessors, see mark; constant after Load
 	thirdParty thirdPartyQueue

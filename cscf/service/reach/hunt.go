@@ -39,12 +39,10 @@ type Hunt struct {
 	Network home.Network
 	Call    Call
 	Plan    Plan
-	Pending *Pending
 
 	position
 	from    string // header of the INVITE
 	stop    func() // of the timer that runs
-	release func() // of Pending
 	ringing *sipmsg.Message
 	rang    time.Time
 }
@@ -79,7 +77,7 @@ func IsBranch(m *sipmsg.Message) bool {
 // Start takes the first step, or goes on with that of a predecessor.
 func (h *Hunt) Start() {
 	h.from, _ = h.Invite.Value(sipmsg.From)
-	h.stop, h.release = func() {}, func() {}
+	h.stop = func() {}
 	at, recovered := positionOf(h.Request.RecoveredBranch().Message)
 	if !recovered {
 		h.follow(h.Plan)
@@ -144,12 +142,8 @@ func (h *Hunt) branches(s Step) (all []transaction.Target) {
 	if s.Phones {
 		add(h.Invite.Clone(), true)
 	}
-	mayLeave := false
 	for _, t := range s.Targets {
-		if t.Kind == Outside && !mayLeave {
-			h.release, mayLeave = h.Pending.admit(h.Plan.Identity, h.Call.Caller, time.Now())
-		}
-		if t.Refusal == "" && (t.Kind != Outside || mayLeave) {
+		if t.Refusal == "" {
 			add(h.invite(s, t), false)
 		}
 	}
@@ -195,15 +189,10 @@ func (h *Hunt) timeOut() {
 
 // failed ends the current step, and reports whether another one follows.
 func (h *Hunt) failed(e service.Event) bool {
-	if h.endStep(); h.event == 0 || h.current().Members {
+	if h.stop(); h.event == 0 || h.current().Members {
 		h.event = e
 	}
 	return h.next()
-}
-
-func (h *Hunt) endStep() {
-	h.stop()
-	h.release()
 }
 
 func (h *Hunt) response(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
@@ -216,7 +205,7 @@ func (h *Hunt) response(r *transaction.Request, _ *transaction.Target, m *sipmsg
 		return transaction.Drop
 	}
 	if status >= 200 {
-		h.endStep()
+		h.stop()
 	}
 	if status < 300 || r.Cancelled() || status == 422 { // with which the caller tries again
 		return h.Proxy.Pass(nil, m)
