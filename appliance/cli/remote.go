@@ -19,6 +19,7 @@ var distant = []string{
 	"worker remove", "worker resume", "worker serve-alone", "worker show",
 	"webcall group add", "webcall group list", "webcall group remove", "webcall group show", "webcall status",
 	"attendant list", "voicemail list", "attendant remove", "attendant show", "voicemail delete", "voicemail get", "voicemail remove", "voicemail set", "voicemail show",
+	"voicemail configure", "voicemail settings", "voicemail test-email",
 	"webcall check", "webcall missed done", "webcall missed list", "webcall missed show",
 	"hss peers", "hss probe", "cluster takeover", "incident list",
 	"trunk add", "trunk list", "trunk remove", "trunk set", "trunk show", "trunk test",

@@ -22,7 +22,8 @@ const messageArg = "the ID of a message, as voicemail show lists it"
 
 func (a *app) voicemail() *cobra.Command {
 	return a.withDir(group("voicemail", "Manage the mailboxes and messages", []string{"mailbox", "mailboxes", "vm"},
-		a.voicemailList(), a.voicemailSet(), a.voicemailShow(), a.voicemailGet(), a.voicemailExport(), a.voicemailDelete(), a.voicemailRemove()))
+		a.voicemailList(), a.voicemailSet(), a.voicemailShow(), a.voicemailGet(), a.voicemailExport(), a.voicemailDelete(), a.voicemailRemove(),
+		a.voicemailSettings(), a.voicemailConfigure(), a.voicemailTestEmail()))
 }
 
 func (a *app) voicemailSet() *cobra.Command {
@@ -31,11 +32,11 @@ func (a *app) voicemailSet() *cobra.Command {
 	var greeting string
 	var ring time.Duration
 	c := askMedia(a, &cobra.Command{
-		Use: "set USER", Short: "Give a subscriber a mailbox, or change it", Args: exactly(pnUserArg),
+		Use: "set USER", Short: "Give a subscriber or a group a mailbox, or change it", Args: exactly(pnUserArg),
 		Long: "Give a subscriber a mailbox, or change it. Options that are not given are unchanged. The mailbox takes a call when\n" +
 			"the user is busy, does not answer, or is not registered. The user's phones reach it at " + service.OwnMailboxCode + "; with a PIN any\n" +
 			"phone does, at " + service.AnyMailboxCode + ".",
-		Example:    "  bellwether voicemail set 1001 --pin\n  bellwether voicemail set 1001 --ring 15s --greeting hello.wav",
+		Example:    "  bellwether voicemail set 1001 --pin\n  bellwether voicemail set 1001 --ring 15s --greeting hello.wav\n  bellwether voicemail set 60 --members 21,22 --email sales@example.org",
 		SuggestFor: []string{"add", "enable", "pin"},
 		PreRunE: func(c *cobra.Command, args []string) (err error) {
 			given := c.Flags().Changed
@@ -68,6 +69,7 @@ func (a *app) voicemailSet() *cobra.Command {
 	f.IntVar(&change.RetentionDays, "keep-days", 0, "`DAYS` after which a new message is deleted (initially 30)")
 	f.StringVar(&greeting, "greeting", "", "WAV, MP3 or M4A `FILE` that callers hear")
 	f.BoolVar(&change.StockGreeting, "stock-greeting", false, "restore the stock greeting")
+	recipientFlags(c, &change)
 	return c
 }
 
@@ -112,7 +114,7 @@ func (a *app) printMailbox(b api.Mailbox) error {
 	}
 	err := a.printLine("Mailbox    %s\nRing       %s\nPIN        %s\nGreeting   %s\nKeep days  %d\nMessages   %d of %d",
 		name, flagTime(b.RingSeconds), yes(b.HasPIN), greetingKind(b.OwnGreeting), b.RetentionDays, len(b.Messages), b.MaxMessages)
-	if err != nil || len(b.Messages) == 0 {
+	if err = cmp.Or(err, a.printRecipients(b)); err != nil || len(b.Messages) == 0 {
 		return err
 	}
 	if err := a.printLine(""); err != nil {

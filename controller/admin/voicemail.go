@@ -40,6 +40,25 @@ func (h *handler) voicemailRoutes() []Route {
 		Summary: "Get a user's own greeting, as a WAV file in base64", Params: []Param{userParam}, Response: []byte{},
 		answer: h.media(api.GetGreeting),
 	}, {
+		ID: "getVoicemailSettings", Method: "GET", Path: api.PathVoicemailSettings, Role: api.Viewer,
+		Summary: "Get the mail server, the operator and the language", Response: api.VoicemailSettings{},
+		answer: func(r *http.Request) (any, error) {
+			return h.src.Media(r.Context(), api.MediaQuery{Op: api.ShowVoicemailSettings})
+		},
+	}, {
+		ID: "putVoicemailSettings", Method: "PUT", Path: api.PathVoicemailSettings, Role: api.Administrator,
+		Summary: "Set the mail server, the operator or the language", Description: "A field that is left out keeps its value.",
+		Request: api.VoicemailSettingsChange{}, Example: `{"operator":"10"}`, Response: api.VoicemailSettings{},
+		answer: received(func(r *http.Request, c api.VoicemailSettingsChange) (any, error) {
+			return h.src.Media(r.Context(), api.MediaQuery{Op: api.SetVoicemailSettings, Settings: c})
+		}),
+	}, {
+		ID: "sendTestEmail", Method: "POST", Path: api.PathTestEmail, Role: api.Administrator,
+		Summary: "Send a test mail", Request: api.TestEmail{}, Example: `{"to":"alice@example.org"}`, Response: struct{}{},
+		answer: received(func(r *http.Request, t api.TestEmail) (any, error) {
+			return h.src.Media(r.Context(), api.MediaQuery{Op: api.SendTestEmail, Test: t})
+		}),
+	}, {
 		ID: "listAttendants", Method: "GET", Path: api.PathAttendants, Role: api.Viewer,
 		Summary: "List the auto-attendants, with the use of the store", Description: shortPage, Params: page, Response: api.AttendantPage{},
 		answer: h.mediaList(api.ListAttendants),

@@ -30,6 +30,7 @@ const NoVoicemailWorker = "the cluster has no voicemail worker"
 // MediaCatalog is a MediaSource that also lists what it has, and gives out all its audio.
 type MediaCatalog interface {
 	MediaSource
+	VoicemailSettingsSource
 	Mailboxes(ctx context.Context, q MediaListQuery) (MailboxPage, error)
 	Attendants(ctx context.Context, q MediaListQuery) (AttendantPage, error)
 	// Greeting returns a user's own greeting as a WAV file.
@@ -127,6 +128,12 @@ func (q MediaQuery) askCatalog(ctx context.Context, s MediaSource) (any, error) 
 		return c.Mailboxes(ctx, q.List)
 	case q.Op == ListAttendants:
 		return c.Attendants(ctx, q.List)
+	case q.Op == ShowVoicemailSettings:
+		return c.VoicemailSettings(ctx)
+	case q.Op == SetVoicemailSettings:
+		return c.SetVoicemailSettings(ctx, q.Settings)
+	case q.Op == SendTestEmail:
+		return struct{}{}, c.SendTestEmail(ctx, q.Test.To)
 	case q.Op == GetGreeting:
 		return c.Greeting(ctx, q.User)
 	case q.Op == GetPrompt:

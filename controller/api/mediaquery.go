@@ -44,6 +44,9 @@ type MediaQuery struct {
 	Mailbox   MailboxChange   `json:"mailbox,omitzero"`
 	Attendant AttendantChange `json:"attendant,omitzero"`
 	List      MediaListQuery  `json:"list,omitzero"`
+
+	Settings VoicemailSettingsChange `json:"settings,omitzero"`
+	Test     TestEmail               `json:"test,omitzero"`
 }
 
 // MediaReply answers a MediaQuery.
@@ -80,7 +83,7 @@ func (c *Client) Mailbox(ctx context.Context, user string) (Mailbox, error) {
 	return get[Mailbox](ctx, c, PathMailbox, url.Values{"user": {user}})
 }
 
-// SetMailbox implements VoicemailSource. The user must be a subscriber.
+// SetMailbox implements VoicemailSource. The user must be a subscriber or a ring group.
 func (c *Client) SetMailbox(ctx context.Context, user string, change MailboxChange) (Mailbox, error) {
 	return putAt[Mailbox](ctx, c, PathMailbox, user, change)
 }

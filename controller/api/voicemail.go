@@ -30,6 +30,10 @@ type Mailbox struct {
 	OwnGreeting   bool           `json:"own_greeting"`
 	Messages      []VoiceMessage `json:"messages"` // the newest first
 
+	Email     []string `json:"email,omitempty"`      // addresses that get each message
+	EmailOnly bool     `json:"email_only,omitempty"` // a message is deleted once it is mailed
+	Members   []string `json:"members,omitempty"`    // canonical SIP URIs of those who share the mailbox
+
 	// SetAsideUntil is when the mailbox of a former subscriber expires.
 	SetAsideUntil time.Time     `json:"set_aside_until,omitzero"`
 	AddedWorkers  []AddedWorker `json:"added_workers,omitempty"` // by this change
@@ -43,6 +47,10 @@ type MailboxChange struct {
 	RetentionDays int    `json:"retention_days,omitempty"`
 	Greeting      []byte `json:"greeting,omitempty"` // a WAV file
 	StockGreeting bool   `json:"stock_greeting,omitempty"`
+
+	Email     []string `json:"email,omitzero"`       // addresses that get each message; an empty list removes all
+	EmailOnly *bool    `json:"email_only,omitempty"` // delete a message once it is mailed
+	Members   []string `json:"members,omitzero"`     // subscribers who share the mailbox; an empty list removes all
 }
 
 // VoiceMessage is a recording in a mailbox.
@@ -52,6 +60,9 @@ type VoiceMessage struct {
 	Received time.Time `json:"received"`
 	Seconds  float64   `json:"seconds"`
 	Heard    bool      `json:"heard"`
+
+	EmailPending bool   `json:"email_pending,omitempty"` // it is yet to be mailed
+	EmailError   string `json:"email_error,omitempty"`   // why the last try has failed
 }
 
 // AttendantSource reads and changes the auto-attendants of a cluster or a ring. A number

@@ -13,6 +13,9 @@ type VoicemailStorage struct {
 	Lost     int    `json:"lost_files,omitempty"`      // that no node has
 	InMemory int64  `json:"in_memory_bytes,omitempty"` // of Bytes: not migrated to files yet
 	Error    string `json:"error,omitempty"`           // why copying or migration does not proceed
+
+	Unmailed   int    `json:"unmailed_messages,omitempty"` // whose e-mail has failed, and is retried
+	EmailError string `json:"email_error,omitempty"`       // the cause for one of them
 }
 
 // Full reports whether callers are refused.

@@ -10,6 +10,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service"
 )
 
 const mediaTimeout = 25 * time.Second
@@ -17,14 +18,17 @@ const mediaTimeout = 25 * time.Second
 // Media has the voicemail worker answer a query. Changes, and the reading of a
 // recording, are audited.
 func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (_ any, err error) {
-	lists := q.Op == api.ListMailboxes || q.Op == api.ListAttendants
-	if !lists {
+	lists := q.Op == api.ListMailboxes || q.Op == api.ListAttendants || q.Op == api.ShowVoicemailSettings
+	if err := checkMediaSchema(s.cfg.Controller.State(), q); err != nil {
+		return nil, err
+	}
+	if !lists && q.Op != api.SetVoicemailSettings && q.Op != api.SendTestEmail {
 		if q.User, err = mediaUser(s.cfg.Controller.State(), s.home(), q); err != nil {
 			return nil, err
 		}
 	}
 	var added []api.AddedWorker
-	if q.Op == api.SetMailbox || q.Op == api.SetAttendant {
+	if q.Op == api.SetMailbox || q.Op == api.SetAttendant || q.Op == api.SetVoicemailSettings {
 		if added, err = s.ensureVoicemailWorkers(ctx); err != nil {
 			return nil, err
 		}
@@ -49,6 +53,9 @@ func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (_ any, err error
 	switch {
 	case added == nil:
 		return reply.Result, nil
+	case q.Op == api.SetVoicemailSettings:
+		result := &api.VoicemailSettings{AddedWorkers: added}
+		return result, json.Unmarshal(reply.Result, result)
 	case q.Op == api.SetMailbox:
 		result := &api.Mailbox{AddedWorkers: added}
 		return result, json.Unmarshal(reply.Result, result)
@@ -61,6 +68,10 @@ func withoutVoicemailWorker(op api.MediaOp) (any, error) {
 	switch op {
 	case api.ListMailboxes:
 		return api.MailboxPage{Mailboxes: []api.MailboxSummary{}}, nil
+	case api.ShowVoicemailSettings:
+		return api.VoicemailSettings{Language: api.PromptLanguages()[0]}, nil
+	case api.SendTestEmail:
+		return nil, api.Errorf(api.Conflict, "no mail server is set").Advise("see bellwether voicemail configure")
 	case api.ListAttendants:
 		return api.AttendantPage{Attendants: []api.AttendantSummary{}}, nil
 	}
@@ -102,7 +113,7 @@ func inheritsMailbox(st *state.State, sub state.Subscriber) *api.Error {
 }
 
 // mediaUser returns the canonical SIP URI that a query is about, or the name of a mailbox that
-// is set aside. Only setting a mailbox needs a subscriber.
+// is set aside. Only setting a mailbox needs a subscriber or a ring group.
 func mediaUser(st *state.State, network home.Network, q api.MediaQuery) (string, error) {
 	if _, id := api.CutSetAside(q.User); id != "" {
 		if q.Op == api.SetMailbox || q.Op == api.SetAttendant {
@@ -116,7 +127,7 @@ func mediaUser(st *state.State, network home.Network, q api.MediaQuery) (string,
 	}
 	sub, subscribed := st.SubscriptionByIdentity(aor)
 	switch {
-	case q.Op == api.SetMailbox && !subscribed:
+	case q.Op == api.SetMailbox && !subscribed && !service.IsGroup(st, network.Domain, aor):
 		return "", noSubscriber(q.User)
 	case strings.HasPrefix(aor, "tel:"):
 		return sipAlias(sub, aor)
@@ -155,6 +166,11 @@ func mediaDetail(q api.MediaQuery) string {
 	add(c.MaxMessages != 0, "max messages %d", c.MaxMessages)
 	add(c.RetentionDays != 0, "keep %d days", c.RetentionDays)
 	add(c.Greeting != nil, "new greeting")
+	add(c.Email != nil, "e-mail: %.100s", strings.Join(c.Email, " "))
+	add(c.EmailOnly != nil, "e-mail only: %t", c.EmailOnly != nil && *c.EmailOnly)
+	add(c.Members != nil, "members: %.100s", strings.Join(c.Members, " "))
+	add(q.Op == api.SetVoicemailSettings, "%s", settingsDetail(q.Settings))
+	add(q.Op == api.SendTestEmail, "to %s", q.Test.To)
 	add(c.StockGreeting, "stock greeting")
 	add(q.Op == api.SetAttendant, "menu of %d bytes, prompts: %d", len(q.Attendant.Menu), len(q.Attendant.Files))
 	return strings.Join(parts, ", ")

@@ -29,3 +29,10 @@ func TestNobodyInheritsAMailboxDuringAnUpgrade(t *testing.T) {
 		}
 	}
 }
+
+func TestTheAuditLogOmitsTheMailPassword(t *testing.T) {
+	q := api.MediaQuery{Op: api.SetVoicemailSettings, Settings: api.VoicemailSettingsChange{SMTPUser: new("pbx"), SMTPPassword: "secret"}}
+	if got := mediaDetail(q); got != `user "pbx", new password` {
+		t.Errorf("got %q", got)
+	}
+}

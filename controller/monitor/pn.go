@@ -71,6 +71,9 @@ func (p PN) Alarms() (out []api.Alarm) {
 	case u.Bytes > 0 && u.NearlyFull() && p.Level == diskspace.OK:
 		say(alarm.VoicemailLow, "", "delete messages, or "+free, "the voicemail storage of PN %s is nearly full (%s)", p.Self, use)
 	}
+	if u.Unmailed > 0 {
+		say(alarm.VoicemailEmail, "", "", "%s", u.EmailWarning())
+	}
 	if u.Missing > 0 {
 		say(alarm.AudioMissing, "", "start the PNs that are down", "audio files of mailboxes or attendants are on no PN that is up (%d)", u.Missing)
 	}

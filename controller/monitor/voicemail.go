@@ -62,6 +62,9 @@ func (v *voicemailStorage) alarms(st *state.State, seen hub.Picture, now time.Ti
 	if why := oneCopy(st, g, u); why != "" {
 		say(alarm.VoicemailOneCopy, "voice messages are stored on only one node: %s", why)
 	}
+	if u.Unmailed > 0 {
+		say(alarm.VoicemailEmail, "%s", u.EmailWarning())
+	}
 	if u.Missing > 0 {
 		say(alarm.AudioMissing, "audio files of mailboxes or attendants are on no node that is up (%d)", u.Missing)
 	}

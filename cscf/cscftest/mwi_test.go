@@ -26,6 +26,7 @@ type bobsMessages struct {
 	mu      sync.Mutex
 	summary document.Summary
 	expires time.Time
+	members []string
 }
 
 func withMessages(t *testing.T, name string, story func(t *testing.T, c *ims, box *bobsMessages)) {
@@ -54,6 +55,11 @@ func (b *bobsMessages) start() {
 	b.publisher = mwi.NewPublisher(mwi.Config{
 		Group: b.group, State: host.State, After: host.After, Query: host.Query,
 		Serving: func() bool { return true }, Changed: func(string) {},
+		Members: func(string) []string {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			return b.members
+		},
 		Read: func(string) (document.Summary, time.Duration) {
 			b.mu.Lock()
 			defer b.mu.Unlock()

@@ -40,6 +40,7 @@ func (p *PN) startNotifier() {
 	cfg := p.notifierConfig(owned{p})
 	cfg.Users, cfg.Shared = owned{p}, notifierRecords{p}
 	p.notifier, p.edge, p.rescan = notifier.New(cfg), newEdgeNotifier(p), make(chan struct{}, 1)
+	p.WatchShared(p.teamChanged)
 }
 
 // stopNotifier needs the sockets.
@@ -56,11 +57,14 @@ func (p *PN) subscribe(j *job, m *sipmsg.Message, a account) bool {
 	}
 	p.notifier.Reload(a.aor)
 	offer := offerTo(a.aor, event, top(m, sipmsg.RecordRoute))
-	switch {
+	switch team := p.teamOf(m, a.aor); {
 	case m.ToTag() != "":
 		p.notifier.Reroute(m, offer) // a flow may change, and its token expires
 		p.notifier.Refresh(j.r, func(w notifier.Watcher) bool { return w == offer.Watcher })
 	case p.watchesSelf(m, a.aor):
+		p.notifier.Subscribe(j.r, offer)
+	case team != "":
+		offer.Topic.Identity = team
 		p.notifier.Subscribe(j.r, offer)
 	default:
 		p.refuse(j, 403)

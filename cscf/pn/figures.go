@@ -9,7 +9,7 @@ import (
 )
 
 // AudioUsage describes the audio on this PN's disk.
-func (p *PN) AudioUsage() api.VoicemailStorage { return p.audio.store.Usage() }
+func (p *PN) AudioUsage() api.VoicemailStorage { return p.mailer.Report(p.audio.store.Usage()) }
 
 // Relay returns the PN's media gateway, or nil.
 func (p *PN) Relay() *relay.Gateway { return p.relay }

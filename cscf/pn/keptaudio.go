@@ -10,6 +10,8 @@ import (
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/attendant"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/options"
+	"bellwether/media/mediaserver/voicemail"
 )
 
 // keepDelay lets the holders of a new recording store it, and gathers changes.
@@ -66,10 +68,16 @@ func (a *ringAudio) spreadAudio() {
 
 func (a *ringAudio) alone() bool { return a.serving.Load() && a.ring.Copy("").CutOff }
 
-// shareAttendant has every PN keep a key while that has an attendant. records are all of the key.
+// isForEveryPN reports whether a record bears on shareAttendant.
+func isForEveryPN(r kv.Record) bool {
+	return strings.HasPrefix(r.Name, attendant.Prefix) || r.Name == kv.OptionsName || r.Name == voicemail.MembersName
+}
+
+// shareAttendant has every PN keep a key while that has an attendant, a team's mailbox or the
+// media server's options. records are all of the key.
 func (p *PN) shareAttendant(ctx context.Context, key string, records []kv.Record) error {
 	switch {
-	case attendant.Exists(records):
+	case attendant.Exists(records), key == options.Key, voicemail.MembersOf(records) != nil:
 		return p.share(ctx, key)
 	case !p.isShared(key) || !strings.HasPrefix(key, "sip:"):
 		return nil

@@ -27,7 +27,7 @@ func isMedia(f sipmsg.Flow) bool { return f.Node == mediaFlow.Node }
 func (p *PN) startMedia() (*mediaserver.Server, error) {
 	server, err := mediaserver.Start(mediaserver.Config{
 		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public, MaxCalls: maxMediaCalls,
-		RTPLow: uint16(stream.RingMediaPorts.Low), RTPHigh: uint16(stream.RingMediaPorts.High), State: p.state,
+		RTPLow: uint16(stream.RingMediaPorts.Low), RTPHigh: uint16(stream.RingMediaPorts.High), State: p.state, Options: p.mediaOptions,
 		NextHop: func(*sipmsg.Message) (transaction.Peer, bool) { return transaction.Peer{Flow: mediaFlow}, true },
 		Store:   p, Log: p.cfg.Log, Machine: p.cfg.Machine, Records: mediaserver.StoreRecords{Store: p.cfg.Ring.Store, Group: mediaGroup},
 		Do: func(_ string, fn func(*transaction.Layer, error)) {

@@ -24,7 +24,7 @@ func (p *PN) describe() (api.PN, []chord.Peer) {
 	s := p.ring.Status()
 	m := api.PN{
 		Address: string(p.self), Up: true, Tier: api.SuperNode, Cluster: p.cfg.Charge != nil, SIP: p.public, TLS: p.cfg.TLS != nil,
-		Users: s.Owned, Replicas: s.Replicated, Storage: new(p.audio.store.Usage()),
+		Users: s.Owned, Replicas: s.Replicated, Storage: new(p.AudioUsage()),
 	}
 	_, m.CallRecords = p.calls.count()
 	if s.Ordinary {

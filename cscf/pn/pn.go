@@ -52,6 +52,7 @@ import (
 	"bellwether/ha/chord/overlay"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/voicemail"
 	"bellwether/media/relay"
 )
 
@@ -107,6 +108,8 @@ type PN struct {
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 	media   *mediaserver.Server
+	mailer  *voicemail.Mailer
+	teams   sync.Map // the members of each mailbox that has had any; see teamChanged
 	calls   *Calls
 	entered chan struct{} // closed when ring and media are set
 	serving atomic.Bool   // phones are served
@@ -166,6 +169,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p.copies.init()
 	p.initTrunks()
 	p.audio = newRingAudio(p)
+	p.mailer = p.newMailer()
 	p.Audio = p.audio.store
 	p.hasLeft = sync.OnceFunc(func() { close(p.left) })
 	if err = p.loadRelay(); err != nil {
@@ -224,6 +228,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p.wg.Go(p.keepShared)
 	p.audio.start()
 	p.wg.Go(p.auditServices)
+	p.wg.Go(func() { p.mailer.Run(p.ctx) })
 	p.serve()
 	return p, nil
 }

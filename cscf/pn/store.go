@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/filestore"
@@ -83,8 +82,9 @@ func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 	select {
 	case err := <-stored:
 		p.mailboxChanged(key, records)
+		p.mailer.Written(records)
 		p.directory.note(key, records)
-		if slices.ContainsFunc(records, func(r kv.Record) bool { return strings.HasPrefix(r.Name, "attendant/") }) {
+		if slices.ContainsFunc(records, isForEveryPN) {
 			if all, errGet := p.get(key); errGet == nil {
 				_ = p.shareAttendant(ctx, key, all) // the next audit repeats it
 			}

@@ -24,8 +24,8 @@ func (owned) IMPI(aor string) string { return aor }
 
 func (owned) Dialogs(_, _ string) []notifier.Dialog { return nil }
 
-func (o owned) MayWatch(w notifier.Watcher, _ notifier.Topic) bool {
-	return o.account(w.IMPI).password != nil
+func (o owned) MayWatch(w notifier.Watcher, t notifier.Topic) bool {
+	return o.account(w.IMPI).password != nil && (t.Identity == w.IMPI || slices.Contains(o.pn.membersOf(t.Identity), w.IMPI))
 }
 
 // Registration dates a contact by the version of its record, which unlike the TTL stays the same.
@@ -47,7 +47,7 @@ func (o owned) Registration(aor string) notifier.Registration {
 func (o owned) Mailbox(aor string) notifier.Mailbox {
 	records, err := o.pn.get(aor)
 	if err != nil {
-		return notifier.Mailbox{Unknown: true}
+		return o.pn.teamMailbox(aor)
 	}
 	return mailboxIn(records)
 }

@@ -30,16 +30,21 @@ func (c *CSCF) mailboxOf(identity string) string {
 	if _, ok := st.VoicemailGroup(); !ok {
 		return ""
 	}
+	if st.UserServices(identity).Mailbox() && c.subscriberOf(identity) == "" { // a ring group's
+		return identity
+	}
 	return hss.MailboxOf(st, identity)
 }
 
 // summaryTopic returns what a SUBSCRIBE to message-summary watches. Phones address it to their own
-// identity or to any voicemail number. The result is false for another subscriber's identity.
+// identity or to any voicemail number. The result is false for another subscriber's identity or
+// a group's mailbox, unless the sender is a member.
 func (c *CSCF) summaryTopic(m *sipmsg.Message, sender string) (notifier.Topic, bool) {
 	u, _ := sipmsg.ParseURI(m.RequestURI())
 	for _, named := range hss.Identities(u) {
-		if impi := c.subscriberOf(named); impi != "" {
-			return notifier.Topic{Event: notifier.SummaryEvent, Identity: named}, impi == c.subscriberOf(sender)
+		if impi := c.subscriberOf(named); impi != "" || c.mailboxOf(named) != "" {
+			shares, _ := c.sharesMailbox(c.subscriberOf(sender), named)
+			return notifier.Topic{Event: notifier.SummaryEvent, Identity: named}, shares
 		}
 	}
 	return notifier.Topic{Event: notifier.SummaryEvent, Identity: sender}, true

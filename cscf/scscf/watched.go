@@ -57,6 +57,8 @@ func (c watched) MayWatch(w notifier.Watcher, t notifier.Topic) bool {
 	switch {
 	case w.IMPI == "":
 		return t.Event == notifier.RegEvent
+	case t.Event == notifier.SummaryEvent && !c.keepsSummary(w.IMPI, t.Identity):
+		return false
 	case t.Event != notifier.RegEvent:
 		return registered && c.unbarred(w.IMPI, w.Identity)
 	case !c.users.holds(w.IMPI) && c.IMPI(t.Identity) == "": // an outside HSS's profile ends with the registration

@@ -92,14 +92,19 @@ func (s *Session) Notify(r Referral, status int, done func(dialog.Response)) {
 	s.Send("NOTIFY", func(m *sipmsg.Message) { r.Report(m, status) }, done)
 }
 
-// Refer asks the peer to call a URI; see Config.Referred.
-func (s *Session) Refer(uri string) {
+// Refer asks the peer to call a URI; see Config.Referred. referredBy may be "".
+func (s *Session) Refer(uri, referredBy string) {
 	if s.state.Phase == Ended {
 		return
 	}
 	s.awaitReferral()
 	round := s.referral.round
-	s.Send("REFER", func(m *sipmsg.Message) { m.Add(sipmsg.ReferTo, sipmsg.NameAddr{URI: uri}.String()) }, func(r dialog.Response) {
+	s.Send("REFER", func(m *sipmsg.Message) {
+		m.Add(sipmsg.ReferTo, sipmsg.NameAddr{URI: uri}.String())
+		if referredBy != "" {
+			m.Add(sipmsg.ReferredBy, referredBy)
+		}
+	}, func(r dialog.Response) {
 		switch {
 		case round != s.referral.round: // a NOTIFY was faster
 		case r.Status() >= 300:

@@ -223,7 +223,7 @@ func TestASuccessorContinuesTheSession(t *testing.T) {
 		},
 		"it gets the result of a REFER": func(w *world) {
 			w.accept()
-			w.Refer("sip:bob@ims.test")
+			w.Refer("sip:bob@ims.test", "")
 			w.respond("REFER", 202, "")
 			w.failOver()
 			w.request("NOTIFY", "SIP/2.0 486 Busy Here\r\n", "Event: refer", "Content-Type: message/sipfrag")

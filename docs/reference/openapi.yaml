@@ -2241,6 +2241,67 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/voicemail/settings:
+    get:
+      operationId: getVoicemailSettings
+      summary: Get the mail server, the operator and the language
+      tags: [voicemail]
+      x-role: viewer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/VoicemailSettings'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    put:
+      operationId: putVoicemailSettings
+      summary: Set the mail server, the operator or the language
+      description: A field that is left out keeps its value.
+      tags: [voicemail]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              operator: "10"
+            schema:
+              $ref: '#/components/schemas/VoicemailSettingsChange'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/VoicemailSettings'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/voicemail/test-email:
+    post:
+      operationId: sendTestEmail
+      summary: Send a test mail
+      tags: [voicemail]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              to: alice@example.org
+            schema:
+              $ref: '#/components/schemas/TestEmail'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: object
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/watch:
     get:
       operationId: watch
@@ -4330,6 +4391,12 @@ components:
           items:
             $ref: '#/components/schemas/AddedWorker'
           type: array
+        email:
+          items:
+            type: string
+          type: array
+        email_only:
+          type: boolean
         enabled:
           type: boolean
         has_pin:
@@ -4337,6 +4404,10 @@ components:
         max_messages:
           format: int64
           type: integer
+        members:
+          items:
+            type: string
+          type: array
         messages:
           items:
             $ref: '#/components/schemas/VoiceMessage'
@@ -4368,6 +4439,12 @@ components:
     MailboxChange:
       additionalProperties: false
       properties:
+        email:
+          items:
+            type: string
+          type: array
+        email_only:
+          type: boolean
         greeting:
           description: A WAV file.
           format: byte
@@ -4375,6 +4452,10 @@ components:
         max_messages:
           format: int64
           type: integer
+        members:
+          items:
+            type: string
+          type: array
         pin:
           type: string
         retention_days:
@@ -6009,6 +6090,12 @@ components:
           description: Answer conflict unless the stored revision is this one. Only for PUT.
           type: string
       type: object
+    TestEmail:
+      additionalProperties: false
+      properties:
+        to:
+          type: string
+      type: object
     Trace:
       properties:
         events:
@@ -6545,6 +6632,10 @@ components:
       type: object
     VoiceMessage:
       properties:
+        email_error:
+          type: string
+        email_pending:
+          type: boolean
         from:
           type: string
         heard:
@@ -6564,6 +6655,58 @@ components:
         - seconds
         - heard
       type: object
+    VoicemailSettings:
+      properties:
+        added_workers:
+          items:
+            $ref: '#/components/schemas/AddedWorker'
+          type: array
+        language:
+          type: string
+        operator:
+          type: string
+        recordings:
+          type: boolean
+        smtp_from:
+          type: string
+        smtp_own_ca:
+          type: boolean
+        smtp_server:
+          type: string
+        smtp_tls:
+          type: string
+        smtp_user:
+          type: string
+      required:
+        - operator
+        - language
+        - recordings
+        - smtp_server
+        - smtp_tls
+        - smtp_from
+        - smtp_user
+        - smtp_own_ca
+      type: object
+    VoicemailSettingsChange:
+      additionalProperties: false
+      properties:
+        language:
+          type: string
+        operator:
+          type: string
+        smtp_ca:
+          type: string
+        smtp_from:
+          type: string
+        smtp_password:
+          type: string
+        smtp_server:
+          type: string
+        smtp_tls:
+          type: string
+        smtp_user:
+          type: string
+      type: object
     VoicemailStorage:
       properties:
         bytes:
@@ -6572,6 +6715,8 @@ components:
         copies:
           format: int64
           type: integer
+        email_error:
+          type: string
         error:
           type: string
         files:
@@ -6594,6 +6739,9 @@ components:
         standby:
           type: string
         uncopied_files:
+          format: int64
+          type: integer
+        unmailed_messages:
           format: int64
           type: integer
       required:

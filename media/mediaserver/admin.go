@@ -1,6 +1,7 @@
 package mediaserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/attendant"
+	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemail"
@@ -23,6 +25,7 @@ import (
 type Admin struct {
 	Store  kv.Store
 	Domain string // of a user who is given without one
+	Email  email.Client
 
 	Owner   state.Owner                                 // of a mailbox that SetMailbox makes; in a ring the PN adds it
 	Storage func(context.Context) *api.VoicemailStorage // for the lists; may be nil
@@ -72,10 +75,12 @@ func (a Admin) Mailbox(ctx context.Context, user string) (api.Mailbox, error) {
 	view := api.Mailbox{
 		User: b.User, Enabled: b.Enabled, RingSeconds: b.RingSeconds, MaxMessages: b.MaxMessages, RetentionDays: b.RetentionDays,
 		HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, Messages: []api.VoiceMessage{}, SetAsideUntil: b.SetAsideUntil(),
+		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.Members,
 	}
 	for _, m := range slices.Backward(b.Messages) {
 		view.Messages = append(view.Messages, api.VoiceMessage{
 			ID: m.ID, From: m.From, Received: m.Received, Seconds: ivr.Seconds(m.Audio.Size), Heard: m.Heard,
+			EmailPending: m.Delivery != nil, EmailError: cmp.Or(m.Delivery, new(voicemail.Delivery)).Error,
 		})
 	}
 	return view, nil
@@ -90,13 +95,13 @@ func mailboxChange(change api.MailboxChange) voicemail.Change {
 	return voicemail.Change{
 		Settings: voicemail.Settings{RingSeconds: change.RingSeconds, MaxMessages: change.MaxMessages, RetentionDays: change.RetentionDays},
 		PIN:      change.PIN, StockGreeting: change.StockGreeting,
+		Email: change.Email, EmailOnly: change.EmailOnly, Members: change.Members,
 	}
 }
 
 // SetMailbox implements api.VoicemailSource. A change that is refused changes nothing.
 func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
 	c := mailboxChange(change)
-	c.Owner, a.Vacant = a.Owner, nil
 	if change.Greeting != nil {
 		pcm, err := wav.Decode(change.Greeting, voicemail.MaxGreeting)
 		if err != nil {
@@ -107,6 +112,11 @@ func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxCh
 	if err := c.Check(); err != nil {
 		return api.Mailbox{}, coded(api.Invalid, err)
 	}
+	members, err := a.resolveMembers(ctx, c.Members)
+	if err != nil {
+		return api.Mailbox{}, err
+	}
+	c.Members, c.Owner, a.Vacant = members, a.Owner, nil
 	b, err := a.open(ctx, user)
 	if err == nil {
 		err = b.Apply(ctx, c)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver/attendant"
 	"bellwether/media/mediaserver/ivr"
@@ -49,7 +50,7 @@ func (s *Server) route(asked ivr.Service) (func(ivr.Call), int) {
 		cause, _ := u.Params.Value("cause")
 		return s.deposit(targetOf(u), caller, cause == "486" || cause == "600")
 	case u.Params.Has("prompt"):
-		return func(c ivr.Call) { s.voicemail.Retrieve(c, "") }, 0
+		return func(c ivr.Call) { s.voicemail.RetrieveAny(c, asked.Asserted) }, 0
 	case asked.Asserted == "":
 		return nil, 403
 	}
@@ -87,7 +88,7 @@ func (s *Server) attend(number string, caller voicemail.Caller) (func(ivr.Call),
 		return s.apologise(err), 0
 	}
 	return func(c ivr.Call) {
-		attendant.Dialogue{Call: c, Attendant: a, Store: s.cfg.Store, Log: s.cfg.Log, Deposit: func(user string) bool {
+		attendant.Dialogue{Call: c, Attendant: a, Store: s.cfg.Store, Log: s.cfg.Log, Outside: s.outside, Deposit: func(user string) bool {
 			dialogue, _ := s.deposit(user, caller, false)
 			if dialogue != nil {
 				dialogue(c)
@@ -95,6 +96,16 @@ func (s *Server) attend(number string, caller voicemail.Caller) (func(ivr.Call),
 			return dialogue != nil
 		}}.Run()
 	}, 0
+}
+
+// outside reports whether a number is an outside or an emergency number.
+func (s *Server) outside(number string) bool {
+	if s.cfg.State == nil {
+		return false
+	}
+	st, domain := s.cfg.State(), s.voicemail.Domain
+	uri := "sip:" + number + "@" + domain
+	return dialplan.Outgoing(st, domain, "", uri, "").Local == "" || dialplan.IsEmergency(st, domain, uri)
 }
 
 func (s *Server) apologise(err error) func(ivr.Call) {

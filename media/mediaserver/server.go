@@ -29,6 +29,7 @@ import (
 	"bellwether/media/mediaserver/conference"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/options"
 	"bellwether/media/mediaserver/voicemail"
 	"bellwether/media/stream"
 )
@@ -49,6 +50,7 @@ type Config struct {
 	MaxCalls int // 0: 100
 	Store    kv.Store
 	Log      *slog.Logger
+	Options  func() options.Options // nil: the defaults
 
 	// Admit reports whether a request comes from a proxy, and may edit it; nil: all do.
 	Admit func(m *sipmsg.Message, from transaction.Peer) bool
@@ -92,6 +94,9 @@ type Server struct {
 func Start(cfg Config) (*Server, error) {
 	cfg.Public = cmp.Or(cfg.Public, cfg.RTP)
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
+	if cfg.Options == nil {
+		cfg.Options = func() options.Options { return options.Options{} }
+	}
 	if cfg.Serving == nil {
 		cfg.Serving = func() bool { return true }
 	}
@@ -108,7 +113,7 @@ func Start(cfg Config) (*Server, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Server{
 		cfg: cfg, started: time.Now(), sockets: sockets, giveUp: cancel, calls: newCalls(cmp.Or(cfg.MaxCalls, defaultMaxCalls), cfg.Log),
-		voicemail: voicemail.Service{Store: cfg.Store, Domain: strings.ToLower(cfg.Domain), Log: cfg.Log},
+		voicemail: voicemail.Service{Store: cfg.Store, Domain: strings.ToLower(cfg.Domain), Log: cfg.Log, Options: cfg.Options},
 		endpoint: ivr.Endpoint{
 			Context: ctx, Domain: cfg.Domain, RecordRoute: cfg.RecordRoute, Records: cfg.Records, Log: cfg.Log, Serving: cfg.Serving,
 			Listen: sockets.listen, Public: cfg.Public, Destinations: stream.NewDestinations(cfg.RTP, cfg.Public, cfg.State, cfg.Log),

@@ -9,6 +9,7 @@ import (
 	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/mediaserver/ivr"
+	"bellwether/media/mediaserver/ivr/prompt"
 )
 
 var _ transaction.UserAgent = (*Server)(nil)
@@ -104,7 +105,10 @@ func (s *Server) resumeSoon(callID string, pause time.Duration) {
 }
 
 func (s *Server) run(session *ivr.Session, dialogue func(ivr.Call)) {
-	cause := session.Run(dialogue)
+	cause := session.Run(func(c ivr.Call) {
+		c.Voice = prompt.Installed().Voice(s.cfg.Options().Language)
+		dialogue(c)
+	})
 	s.calls.release(session)
 	s.cfg.Log.Debug("a call to the media server has ended", "call_id", session.ID().CallID, "cause", cause)
 }

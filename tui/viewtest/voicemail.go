@@ -16,6 +16,8 @@ type Voicemail struct {
 	Menu   api.Attendant
 	Box    api.Mailbox
 	Change api.MailboxChange // the last one
+
+	Settings api.VoicemailSettingsChange // the last one
 }
 
 // NewVoicemail returns a mailbox with a new and a heard message.
@@ -89,3 +91,21 @@ func (v *Voicemail) RemoveAttendant(context.Context, string) error {
 
 // Prompt returns the name.
 func (*Voicemail) Prompt(_ context.Context, _, name string) ([]byte, error) { return []byte(name), nil }
+
+// VoicemailSettings has an operator and a mail server.
+func (*Voicemail) VoicemailSettings(context.Context) (api.VoicemailSettings, error) {
+	return api.VoicemailSettings{
+		Operator: "10", Language: "en", Recordings: true, SMTPServer: "smtp.example.org:587", SMTPTLS: "starttls", SMTPFrom: "pbx@example.org", SMTPUser: "pbx",
+	}, nil
+}
+
+// SetVoicemailSettings notes the change.
+func (v *Voicemail) SetVoicemailSettings(ctx context.Context, c api.VoicemailSettingsChange) (api.VoicemailSettings, error) {
+	v.Settings = c
+	return v.VoicemailSettings(ctx)
+}
+
+// SendTestEmail fails.
+func (*Voicemail) SendTestEmail(context.Context, string) error {
+	return api.Errorf(api.Conflict, "connection refused")
+}

@@ -38,13 +38,14 @@ func settings(source api.VoicemailSource, box api.Mailbox) view.Open {
 		Check: func(v form.Values) map[string]string { _, faults := parseChange(v); return faults },
 		Send: func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
 			change, _ := parseChange(v)
-			saved, err := source.SetMailbox(ctx, box.User, change)
+			saved, err := source.SetMailbox(ctx, box.User, withRecipients(change, box, v))
 			if added := api.DescribeAdded(saved.AddedWorkers); added != "" {
 				return "the mailbox is saved; " + added, err
 			}
 			return "the mailbox of " + box.User + " is saved", err
 		},
 	}
+	s.Fields = append(s.Fields, recipientFields(box)...)
 	if !box.Enabled {
 		s.Verb = "make"
 	}

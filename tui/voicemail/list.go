@@ -95,6 +95,9 @@ func ListKey(c *view.Context, from view.Screen) view.Key {
 // Commands are those of the command line that have a screen here.
 func Commands(c *view.Context) []view.Command {
 	all := []view.Command{{Words: "attendant remove", Takes: "NUMBER", Role: api.Administrator, With: func(number string) view.Ask { return removeAttendant(c, number) }}}
+	all = append(all, view.Command{Words: "voicemail settings", Also: "smtp operator language", Ask: view.Open{Screen: settingsScreen{}}},
+		view.Command{Words: "voicemail configure", Role: api.Administrator, Ask: view.Open{Screen: settingsScreen{}}},
+		view.Command{Words: "voicemail test-email", Takes: "ADDRESS", Role: api.Administrator, With: func(to string) view.Ask { return testEmail(c, to) }})
 	for _, k := range []*kind{mailboxes, attendants} {
 		all = append(all, view.Command{Words: k.command + " list", Also: k.title, Ask: view.Open{Screen: newList(k)}},
 			view.Command{Words: k.command + " show", Takes: k.takes, With: func(name string) view.Ask { return view.Open{Screen: k.open(name)} }})
@@ -129,6 +132,7 @@ func (l List) Keys(c *view.Context) []view.Key {
 		{On: []string{"enter"}, Help: "open", Hint: true, Off: off, Do: opens(view.Open{Screen: l.kind.open(row.ID)})},
 		{On: []string{"x"}, Help: "export", Hint: true, Role: api.Operator, Off: cmp.Or(c.NoFiles, off), Do: opens(l.kind.exportForm(c, row.ID))},
 		{On: []string{"X"}, Help: "export all", Role: api.Operator, Off: cmp.Or(c.NoFiles, off), Do: opens(l.kind.exportForm(c, ""))},
+		{On: []string{"e"}, Help: "settings", Hint: true, Do: opens(view.Open{Screen: settingsScreen{}})},
 	}
 	if l.kind == mailboxes {
 		keys = append(keys, view.Key{On: []string{"a"}, Help: "attendants", Hint: true, Do: opens(view.Open{Screen: newList(attendants)})})

@@ -159,10 +159,14 @@ func (s Screen) head(w int) []string {
 	} else if !box.HasPIN {
 		note = draw.Warn.In("no PIN")
 	}
-	return append(lines, draw.Panel(box.User, note, draw.Indent([]string{
+	about := []string{
 		used.Style.In(draw.Meter(float64(len(box.Messages))/float64(max(1, box.MaxMessages)), w/4)) + used.Text,
 		fmt.Sprintf("answers after %d s, %s, keeps %d days", box.RingSeconds, greeting, box.RetentionDays),
-	}), w, 4)...)
+	}
+	for _, line := range Recipients(box) {
+		about = append(about, draw.Clean(line))
+	}
+	return append(lines, draw.Panel(box.User, note, draw.Indent(about), w, len(about)+2)...)
 }
 
 // View draws the mailbox's settings above its messages.

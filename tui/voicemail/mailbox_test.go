@@ -69,8 +69,8 @@ func TestAMailboxIsMade(t *testing.T) {
 	source := new(viewtest.Voicemail)
 	s := open(t, source, "e")
 	s.Do(text("12x"), enter).Shows("***", "enter digits only")
-	s.Do(viewtest.Press("backspace"), text("34"), enter, text("15"), enter, enter, enter, enter)
-	if want := (api.MailboxChange{PIN: "1234", RingSeconds: 15}); !reflect.DeepEqual(source.Change, want) {
+	s.Do(viewtest.Press("backspace"), text("34"), enter, text("15"), enter, enter, enter, text("a@example.org"), enter, enter, enter, enter)
+	if want := (api.MailboxChange{PIN: "1234", RingSeconds: 15, Email: []string{"a@example.org"}}); !reflect.DeepEqual(source.Change, want) {
 		t.Errorf("got %+v, want %+v", source.Change, want)
 	}
 }

@@ -41,6 +41,9 @@ func Storage(s api.VoicemailStorage) string {
 	if n := s.Missing + s.Lost; n > 0 {
 		text += fmt.Sprintf(", %d missing", n)
 	}
+	if s.Unmailed > 0 {
+		text += fmt.Sprintf(", %d not mailed", s.Unmailed)
+	}
 	return text
 }
 

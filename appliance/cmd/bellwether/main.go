@@ -21,6 +21,7 @@ import (
 	"bellwether/appliance/lab/demo"
 	"bellwether/appliance/lab/drill"
 	"bellwether/appliance/node"
+	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/tui/app"
 )
 
@@ -28,6 +29,7 @@ import (
 var version = "development"
 
 func main() {
+	prompt.UseInstalled()
 	at := func(file string) *node.Node { return &node.Node{Version: version, File: file, Log: os.Stderr} }
 	os.Exit(cli.Main(cli.Hooks{
 		Version: version,

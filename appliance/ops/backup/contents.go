@@ -75,7 +75,7 @@ type savedRecord struct {
 
 // isSaved tells the records of the media server from others under a key, such as a ring's contacts.
 func isSaved(name string) bool {
-	return strings.HasPrefix(name, voicemail.Prefix) || strings.HasPrefix(name, attendant.Prefix)
+	return strings.HasPrefix(name, voicemail.Prefix) || strings.HasPrefix(name, attendant.Prefix) || name == kv.OptionsName
 }
 
 func saveKey(key string, records []kv.Record, now time.Time) savedKey {

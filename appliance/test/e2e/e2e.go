@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/packaging/soak"
 )
 
@@ -32,6 +33,7 @@ var (
 // Main runs the tests, stops the shared clusters, removes all files and returns
 // the exit code.
 func Main(m *testing.M) int {
+	_ = os.Setenv(prompt.SoundsVariable, "") // nodes speak alike on every machine
 	var err error
 	if tmp, err = os.MkdirTemp("", "bw-e2e-"); err == nil {
 		// Without this, a process with the race detector sleeps for a second at its exit.

@@ -131,6 +131,16 @@ func (s source) SetAttendant(context.Context, string, api.AttendantChange) (api.
 	return sample[api.Attendant](s)
 }
 
+func (s source) VoicemailSettings(context.Context) (api.VoicemailSettings, error) {
+	return sample[api.VoicemailSettings](s)
+}
+
+func (s source) SetVoicemailSettings(context.Context, api.VoicemailSettingsChange) (api.VoicemailSettings, error) {
+	return sample[api.VoicemailSettings](s)
+}
+
+func (source) SendTestEmail(context.Context, string) error { return nil }
+
 func (s source) Mailboxes(context.Context, api.MediaListQuery) (api.MailboxPage, error) {
 	return sample[api.MailboxPage](s)
 }

@@ -10,6 +10,9 @@ var (
 	VoicemailFull = define(Definition{Code: "voicemail_storage_full", Severity: Critical,
 		Means: "audio has reached voicemail.storage_mb, or the room on the disk, so callers cannot leave messages",
 		Do:    VoicemailLow.Do})
+	VoicemailEmail = define(Definition{Code: "voicemail_email_failing", Severity: Warning, After: time.Minute,
+		Means: "voice messages cannot be sent by e-mail; they stay in their mailboxes, and are retried",
+		Do:    "run 'bellwether voicemail test-email ADDRESS', and correct the mail server's settings or the mailbox's addresses"})
 	VoicemailOneCopy = define(Definition{Code: "voicemail_one_copy", Severity: Warning, After: 30 * time.Second,
 		Means: "messages are stored on one node only: the voicemail worker has no standby in sync, or audio cannot be copied; not raised in a single-node cluster",
 		Do:    "check the standby's node and its disk; if there is no standby, add one with 'bellwether worker add'"})

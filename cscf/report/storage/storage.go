@@ -15,4 +15,7 @@ type Usage struct {
 	Lost     int    `cbor:"9,keyasint,omitempty"`
 	InMemory int64  `cbor:"10,keyasint,omitempty"`
 	Error    string `cbor:"11,keyasint,omitempty"`
+
+	Unmailed   int    `cbor:"12,keyasint,omitempty"`
+	EmailError string `cbor:"13,keyasint,omitempty"`
 }

@@ -25,6 +25,8 @@ type Dialogue struct {
 	Store     kv.Store
 	// Deposit takes a message in the call, and reports false if the user has no mailbox.
 	Deposit func(user string) bool
+	// Outside, if not nil, reports whether a number leads to a trunk. Callers cannot dial those.
+	Outside func(number string) bool
 	Log     *slog.Logger
 }
 
@@ -36,6 +38,7 @@ type position struct {
 	Closed   bool   `json:"closed,omitempty"` // when the call began
 	Steps    int    `json:"steps,omitempty"`
 	Transfer string `json:"transfer,omitempty"` // the target of one in progress
+	Dialled  bool   `json:"dialled,omitempty"`  // the caller has entered that target
 }
 
 // Run returns when the call is to be ended. Targets without a domain have the attendant's.
@@ -68,11 +71,11 @@ func (d Dialogue) Run() {
 			m, at.Menu = menus[a.target], a.target
 		case transfer:
 			if at.Transfer == "" {
-				at.Transfer = a.target
+				at.Transfer, at.Dialled = a.target, a.dialled
 				c.Checkpoint(dialogueName, at)
 				c.Say(prompt.Transferring)
 			}
-			err := c.Transfer(user)
+			err := c.Transfer(ivr.Referral{Target: user, By: d.Attendant.Number, Configured: !at.Dialled})
 			if at.Transfer = ""; err == nil {
 				return
 			}
@@ -138,7 +141,7 @@ func (d Dialogue) dial(m *menu, first byte) (action, bool) {
 	if a, isKey := m.keys[first]; isKey && len(digits) == 1 {
 		return a, true
 	}
-	return action{verb: transfer, target: digits}, complete
+	return action{verb: transfer, target: digits, dialled: true}, complete && (d.Outside == nil || !d.Outside(digits))
 }
 
 // prompt returns the operator's audio, or else welcome and a list of the choices.

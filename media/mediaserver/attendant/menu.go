@@ -54,6 +54,7 @@ type menu struct {
 type action struct {
 	verb, target string
 	line         int
+	dialled      bool // by the caller
 }
 
 // Files returns the names of the prompts, sorted, or that there are too many. They are

@@ -13,8 +13,8 @@ func TestRecordsOfReleasesLoadWhole(t *testing.T) {
 
 func TestAStoredPositionLoadsWhole(t *testing.T) {
 	var at position
-	err := json.Unmarshal([]byte(`{"menu":"support","closed":true,"steps":2,"transfer":"1001"}`), &at)
-	if err != nil || at != (position{"support", true, 2, "1001"}) {
+	err := json.Unmarshal([]byte(`{"menu":"support","closed":true,"steps":2,"transfer":"1001","dialled":true}`), &at)
+	if err != nil || at != (position{"support", true, 2, "1001", true}) {
 		t.Errorf("got %+v, %v", at, err)
 	}
 }

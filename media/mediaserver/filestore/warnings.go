@@ -24,5 +24,8 @@ func Warnings(u api.VoicemailStorage) (lines []string) {
 	if u.Error != "" {
 		lines = append(lines, "audio is not copied or migrated: "+u.Error)
 	}
+	if u.Unmailed > 0 {
+		lines = append(lines, u.EmailWarning())
+	}
 	return lines
 }

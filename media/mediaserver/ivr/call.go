@@ -62,7 +62,7 @@ type Line interface {
 	// false unless that is a position of this dialogue.
 	Restore(dialogue string, position any) bool
 	// Transfer asks the caller's phone to call a URI, and waits for the result.
-	Transfer(uri string) error
+	Transfer(Referral) error
 	// Done is closed when the call has ended.
 	Done() <-chan struct{}
 	// Hangup ends the call. Its records stay until the dialogue returns.
@@ -73,7 +73,11 @@ type Line interface {
 }
 
 // Call is used by one goroutine.
-type Call struct{ Line }
+type Call struct {
+	Line
+	// Voice, if not nil, returns what is played in place of a clip.
+	Voice func(Clip) Clip
+}
 
 // Ended reports whether the call has ended.
 func (c Call) Ended() bool {
@@ -95,6 +99,9 @@ func (c Call) play(keys <-chan byte, stop string, clips []Clip) byte {
 	for _, clip := range clips {
 		if c.Ended() {
 			return Hangup
+		}
+		if c.Voice != nil {
+			clip = c.Voice(clip)
 		}
 		for played := c.Start(clip); played != nil; {
 			select {

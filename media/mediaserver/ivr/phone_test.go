@@ -213,7 +213,7 @@ func (p *phone) rtp(from netip.AddrPort, h rtp.Header, payload []byte) {
 // keepTalking sends a packet every ten seconds until the call ends.
 func (p *phone) keepTalking() {
 	go func() {
-		for !(Call{p.session}).Ended() {
+		for !(Call{Line: p.session}).Ended() {
 			p.rtp(phoneAddr, rtp.Header{}, make([]byte, frameSamples))
 			time.Sleep(10 * time.Second)
 		}

@@ -166,10 +166,10 @@ func TestASuccessorsRTPNumbersStepForward(t *testing.T) {
 func TestASuccessorWaitsForATransferInProgress(t *testing.T) {
 	withPhone(t, func(p *phone) {
 		const target = "sip:1001@example.org"
-		p.connect(func(c Call) { _ = c.Transfer(target) })
+		p.connect(func(c Call) { _ = c.Transfer(Referral{Target: target}) })
 		(<-p.requests).reply(202, "")
 		result := make(chan error, 1)
-		p.failOver(func(c Call) { result <- c.Transfer(target); wait(c) })
+		p.failOver(func(c Call) { result <- c.Transfer(Referral{Target: target}); wait(c) })
 		(<-p.requests).reply(200, description("0"))
 		p.has((<-p.requests).Message, "ACK ")
 		p.send("NOTIFY", "SIP/2.0 486 Busy\r\n", "Event: refer", "Content-Type: message/sipfrag")

@@ -245,10 +245,10 @@ func (s *Session) Run(dialogue func(Call)) string {
 	select {
 	case <-s.connected:
 		wg.Go(func() { s.run(s.Done(), s.endpoint.Serving) })
-		dialogue(Call{s})
+		dialogue(Call{Line: s})
 	case <-s.Done():
 		if s.first.Dialogue != "" {
-			dialogue(Call{s})
+			dialogue(Call{Line: s})
 		}
 	}
 	s.Hangup("the dialogue has ended")

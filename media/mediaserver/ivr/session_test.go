@@ -166,7 +166,7 @@ func TestTransfer(t *testing.T) {
 	} {
 		withPhone(t, func(p *phone) {
 			result := make(chan error, 1)
-			p.connect(func(c Call) { result <- c.Transfer("sip:1001@example.org"); wait(c) })
+			p.connect(func(c Call) { result <- c.Transfer(Referral{Target: "sip:1001@example.org"}); wait(c) })
 			refer := <-p.requests
 			p.has(refer.Message, "REFER sip:7@10.0.0.7 ", "Refer-To: <sip:1001@example.org>", "Contact: ")
 			tt.phone(p, refer)

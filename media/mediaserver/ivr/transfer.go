@@ -7,6 +7,24 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
+// Referral is a transfer.
+type Referral struct {
+	Target     string // URI
+	By         string // the identity of the attendant or mailbox
+	Configured bool   // an operator has written the target, so it may be an outside number
+}
+
+// referredBy returns the value of that header (RFC 3892); "" for none.
+func (r Referral) referredBy() string {
+	switch {
+	case r.By == "":
+		return ""
+	case r.Configured:
+		return "<" + r.By + ">;configured"
+	}
+	return "<" + r.By + ">"
+}
+
 // asDialled writes the domain in a URI as the caller has written it in To. A phone that
 // knows only a server's address may be unable to resolve the domain.
 func asDialled(uri, domain, to string) string {
@@ -25,13 +43,13 @@ func asDialled(uri, domain, to string) string {
 
 // Transfer implements Line, by a blind transfer (RFC 3515, RFC 5589 §6). A phone that
 // hangs up has taken the transfer over, so that is no error.
-func (s *Session) Transfer(uri string) error {
+func (s *Session) Transfer(r Referral) error {
 	if s.call.Err() != nil {
 		return nil
 	}
 	inherited := s.referring
 	if s.referring = false; !inherited {
-		s.post(func() { s.sip.Refer(asDialled(uri, s.endpoint.Domain, s.sip.State().Dialog.From)) })
+		s.post(func() { s.sip.Refer(asDialled(r.Target, s.endpoint.Domain, s.sip.State().Dialog.From), r.referredBy()) })
 	}
 	select {
 	case err := <-s.referred:

@@ -5,9 +5,12 @@ import (
 	"strings"
 )
 
+// OptionsName is that of the record with the settings of all mailboxes and attendants.
+const OptionsName = "media-options"
+
 // Listed reports whether a record of this name makes Records.Keys list its key.
 func Listed(name string) bool {
-	return strings.HasPrefix(name, "voicemail/") || strings.HasPrefix(name, "attendant/")
+	return strings.HasPrefix(name, "voicemail/") || strings.HasPrefix(name, "attendant/") || name == OptionsName
 }
 
 // Page returns what Records.Keys does, from all listed keys in any order. It modifies keys.

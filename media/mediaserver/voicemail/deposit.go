@@ -11,6 +11,7 @@ import (
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/options"
 )
 
 const (
@@ -21,9 +22,10 @@ const (
 
 // Service runs the dialogues. It is safe for concurrent use.
 type Service struct {
-	Store  kv.Store
-	Domain string // of the mailbox numbers that callers enter
-	Log    *slog.Logger
+	Store   kv.Store
+	Domain  string // of the mailbox numbers that callers enter
+	Log     *slog.Logger
+	Options func() options.Options // may be nil
 
 	recorded atomic.Uint64
 }
@@ -100,6 +102,7 @@ type depositPosition struct {
 	ID       string    `json:"id,omitempty"`      // of the message; set after the beep
 	Received time.Time `json:"received,omitzero"` // set when the recording has ended
 	Stored   bool      `json:"stored,omitempty"`
+	Operator string    `json:"operator,omitempty"` // the target of a transfer in progress, or done
 }
 
 // deposit is the dialogue with a caller who leaves a message.
@@ -126,7 +129,7 @@ func (d *deposit) checkpoint() { d.Checkpoint(depositDialogue, d.at) }
 
 func (d *deposit) run() {
 	switch err := d.take(); {
-	case d.Context().Err() != nil:
+	case d.Context().Err() != nil, err == nil && d.at.Operator != "":
 	case err != nil:
 		d.Log.Error("voicemail not stored", "mailbox", d.at.User, "err", err)
 		d.Say(prompt.NotSaved, prompt.Goodbye)
@@ -145,7 +148,7 @@ func (d *deposit) take() error {
 	case !d.at.Received.IsZero():
 		return d.deliver(d.Call.Recorded(MaxMessage))
 	case d.at.ID == "":
-		if err := d.greet(); err != nil {
+		if err := d.greet(); err != nil || d.at.Operator != "" {
 			return err
 		}
 		d.at.ID = kv.NewBlobID()[:8]
@@ -163,7 +166,9 @@ func (d *deposit) greet() error {
 	go func() { probed <- retry(d.Call, func(ctx context.Context) error { return kv.Probe(ctx, d.Store) }) }()
 	b, err := d.Open(d.at.User)
 	if err == nil {
-		d.Play("#", d.greeting(b, d.at.Busy)...)
+		if d.playGreeting(b) {
+			return nil
+		}
 		err = <-probed
 	}
 	if err == nil {
@@ -210,14 +215,19 @@ func (d *deposit) store(ctx context.Context, blob string, audio []byte) error {
 	if err != nil {
 		return err
 	}
+	mailed := len(b.Email) > 0 && b.ID == d.at.Mailbox
 	b.ID = d.at.Mailbox // not that of the number's next holder
 	m, retention := Message{Caller: d.at.Caller, Received: d.at.Received}, time.Duration(d.at.Days)*24*time.Hour
 	if i := slices.IndexFunc(b.Messages, func(m Message) bool { return m.ID == d.at.ID }); i >= 0 {
-		m = b.Messages[i] // its record may not be safe yet
+		m, mailed = b.Messages[i], false // its record may not be safe yet
 	} else if m.Audio, err = kv.WriteBlob(ctx, d.Store, blob, audio, retention+time.Hour); err != nil { // the audio outlives its entry
 		return err
 	}
-	return b.put(ctx, record(messagePrefix+d.at.ID, m, retention))
+	var records []kv.Record
+	if mailed { // first, so that no message is stored without it
+		records = append(records, record(deliveryPrefix+d.at.ID, Delivery{}, retention))
+	}
+	return b.put(ctx, append(records, record(messagePrefix+d.at.ID, m, retention))...)
 }
 
 func (s *Service) greeting(b *Mailbox, busy bool) []ivr.Clip {
@@ -227,6 +237,9 @@ func (s *Service) greeting(b *Mailbox, busy bool) []ivr.Clip {
 			return []ivr.Clip{own}
 		}
 		s.Log.Warn("the stock greeting replaces the user's own", "mailbox", b.User, "err", err)
+	}
+	if s.operator(b.User) != "" {
+		return []ivr.Clip{stockGreeting(busy), prompt.ReachOperator, prompt.LeaveMessage}
 	}
 	return []ivr.Clip{stockGreeting(busy), prompt.LeaveMessage}
 }

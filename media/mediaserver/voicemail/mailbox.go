@@ -87,6 +87,7 @@ type Message struct {
 	Received time.Time `json:"received"`
 	Audio    kv.Blob   `json:"audio"`
 	Heard    bool      `json:"-"`
+	Delivery *Delivery `json:"-"` // nil: no e-mail is due
 
 	expires time.Time
 }
@@ -103,8 +104,11 @@ type Mailbox struct {
 	ID      string // tells the successive mailboxes of a user apart
 	Enabled bool
 	Settings
-	Greeting kv.Blob   // zero: the stock greeting
-	Messages []Message // the oldest first
+	Greeting  kv.Blob   // zero: the stock greeting
+	Messages  []Message // the oldest first
+	Members   []string  // canonical URIs
+	Email     []string  // addresses
+	EmailOnly bool      // a message is deleted once it is mailed
 
 	store    kv.Store
 	records  []kv.Record
@@ -125,6 +129,7 @@ func Open(ctx context.Context, store kv.Store, user string) (*Mailbox, error) {
 func Read(store kv.Store, user string, records []kv.Record) *Mailbox {
 	s, enabled := readSettings(records)
 	b := &Mailbox{User: user, ID: s.ID, Enabled: enabled, Settings: s.Settings, store: store}
+	b.Members, b.Email, b.EmailOnly = MembersOf(records), valueOf[[]string](records, addressesName), valueOf[bool](records, emailOnlyName)
 	for _, r := range records {
 		if !strings.HasPrefix(r.Name, Prefix) {
 			continue
@@ -132,7 +137,7 @@ func Read(store kv.Store, user string, records []kv.Record) *Mailbox {
 		b.records = append(b.records, r)
 		switch id, isMessage := strings.CutPrefix(r.Name, messagePrefix); {
 		case isMessage:
-			m := Message{ID: id, expires: time.Now().Add(r.TTL)}
+			m := Message{ID: id, Delivery: valueOf[*Delivery](records, deliveryPrefix+id), expires: time.Now().Add(r.TTL)}
 			if _, m.Heard = kv.Find(records, heardPrefix+id); json.Unmarshal(r.Value, &m) == nil {
 				b.Messages = append(b.Messages, m)
 			}
@@ -192,6 +197,9 @@ type Change struct {
 	Greeting      []byte // mu-law
 	StockGreeting bool
 	Owner         state.Owner // of a new mailbox
+
+	Members, Email []string // an empty list that is not nil removes all
+	EmailOnly      *bool
 }
 
 // Check says what is wrong with a change.
@@ -210,7 +218,7 @@ func (c Change) Check() error {
 	if c.Greeting != nil && c.StockGreeting {
 		return errors.New("both a greeting and the stock greeting are given; give one")
 	}
-	return nil
+	return c.checkRecipients()
 }
 
 // Apply makes a change that has passed Check, and the mailbox if there is none. A new PIN
@@ -232,6 +240,7 @@ func (b *Mailbox) Apply(ctx context.Context, c Change) error {
 			RetentionDays: cmp.Or(c.RetentionDays, b.RetentionDays, defaults.RetentionDays),
 		}}, 0))
 	}
+	records = append(records, c.recipientRecords()...)
 	if c.PIN != "" {
 		records = append(append(records, record(pinName, hashPIN(c.PIN), 0)), deletions(b.attempts...)...)
 	}
@@ -271,7 +280,7 @@ func (b *Mailbox) Remove(ctx context.Context) error {
 
 // Delete deletes a message.
 func (b *Mailbox) Delete(ctx context.Context, m Message) error {
-	if err := b.put(ctx, deletions(messagePrefix+m.ID, heardPrefix+m.ID)...); err != nil {
+	if err := b.put(ctx, deletions(messagePrefix+m.ID, heardPrefix+m.ID, deliveryPrefix+m.ID)...); err != nil {
 		return err
 	}
 	kv.Discard(ctx, b.store, m.Audio)

@@ -58,12 +58,13 @@ func (b *Mailbox) longestTTL() (ttl time.Duration) {
 }
 
 // SetAside frees the user's key. Messages keep their expiry, settings and greeting stay for
-// the retention time, and the PIN is deleted. After an error it can be read and set aside again.
+// the retention time, and PIN, members and deliveries are deleted.
+// After an error it can be read and set aside again.
 func (b *Mailbox) SetAside(ctx context.Context) error {
 	retention := max(time.Duration(b.RetentionDays)*24*time.Hour, b.longestTTL())
 	var kept []kv.Record
 	for _, r := range b.records {
-		if r.Name != pinName && !strings.HasPrefix(r.Name, attemptPrefix) {
+		if r.Name != pinName && r.Name != MembersName && !IsDelivery(r.Name) && !strings.HasPrefix(r.Name, attemptPrefix) {
 			r.TTL = cmp.Or(r.TTL, retention)
 			kept = append(kept, r)
 		}

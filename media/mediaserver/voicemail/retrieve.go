@@ -17,8 +17,14 @@ const (
 
 // Retrieve lets the owner into a mailbox. user is the caller's authenticated identity;
 // "" asks for a mailbox number.
-func (s *Service) Retrieve(c ivr.Call, user string) {
-	b, err := s.login(c, user)
+func (s *Service) Retrieve(c ivr.Call, user string) { s.retrieve(c, user, "") }
+
+// RetrieveAny asks for a mailbox number, and treats a member of that mailbox like its owner.
+// caller is an authenticated identity, or "".
+func (s *Service) RetrieveAny(c ivr.Call, caller string) { s.retrieve(c, "", caller) }
+
+func (s *Service) retrieve(c ivr.Call, own, caller string) {
+	b, err := s.login(c, own, caller)
 	if b != nil {
 		err = (&retrieval{Service: s, Call: c, at: retrievalPosition{User: b.User, Mailbox: b.ID}}).run()
 	}
@@ -39,7 +45,7 @@ func (s *Service) takeLeave(c ivr.Call, err error) {
 
 // login returns nil if the caller is not let in. A mailbox number that does not exist is
 // refused like a wrong PIN.
-func (s *Service) login(c ivr.Call, own string) (*Mailbox, error) {
+func (s *Service) login(c ivr.Call, own, caller string) (*Mailbox, error) {
 	for range maxTries {
 		user := own
 		if own == "" {
@@ -53,7 +59,7 @@ func (s *Service) login(c ivr.Call, own string) (*Mailbox, error) {
 		if err != nil {
 			return nil, err
 		}
-		if own != "" && b.Enabled && !b.HasPIN() {
+		if (own != "" || slices.Contains(b.Members, caller)) && b.Enabled && !b.HasPIN() {
 			return b, nil
 		}
 		pin := c.Digits(keyTimeout, prompt.EnterPIN)
@@ -162,7 +168,11 @@ func (r *retrieval) choose(valid string, menu ...ivr.Clip) byte {
 }
 
 func (r *retrieval) mainMenu(b *Mailbox) menu {
-	switch r.choose("10*", append(summary(b), prompt.MainMenu)...) {
+	key := r.choose("10*", append(summary(b), prompt.MainMenu)...)
+	if key == '*' && r.Voice != nil { // the recording offers help
+		key = r.choose("10*", prompt.PressToListen, ivr.Audio(prompt.MainMenu.Audio()))
+	}
+	switch key {
 	case '1':
 		r.at.Messages, r.at.Current = newFirst(b.Messages), 0
 		return messagesMenu
@@ -244,7 +254,7 @@ const messageKeys = "4567*#"
 // play plays a message, which counts as heard once its audio begins.
 func (r *retrieval) play(b *Mailbox, m *Message, position int) byte {
 	// 1 skips the envelope, as in Asterisk.
-	if key := r.Play(messageKeys+"1", envelope(*m, position)...); key != ivr.NoKey && key != '1' {
+	if key := r.Play(messageKeys+"1", r.envelope(*m, position)...); key != ivr.NoKey && key != '1' {
 		return key
 	}
 	audio, err := r.read(m.Audio)
@@ -262,8 +272,8 @@ func (r *retrieval) play(b *Mailbox, m *Message, position int) byte {
 	return r.Play(messageKeys, audio)
 }
 
-// envelope gives the age of a message, which needs no time zone.
-func envelope(m Message, position int) []ivr.Clip {
+// envelope gives the age of a message, which needs no time zone. No recorded voice can say it.
+func (r *retrieval) envelope(m Message, position int) []ivr.Clip {
 	clips := append([]ivr.Clip{prompt.Message}, prompt.Number(position)...)
 	if number := prompt.Digits(m.Number); number != nil {
 		clips = append(append(clips, prompt.From), number...)
@@ -273,7 +283,7 @@ func envelope(m Message, position int) []ivr.Clip {
 		unit time.Duration
 		name prompt.Prompt
 	}{{day, prompt.DaysAgo}, {time.Hour, prompt.HoursAgo}, {time.Minute, prompt.MinutesAgo}} {
-		if n := int(time.Since(m.Received).Round(u.unit) / u.unit); n >= 2 {
+		if n := int(time.Since(m.Received).Round(u.unit) / u.unit); n >= 2 && r.Voice == nil {
 			return append(append(append(clips, pause), prompt.Number(n)...), u.name)
 		}
 	}

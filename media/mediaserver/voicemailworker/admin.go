@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/service"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/voicemail"
 )
@@ -85,7 +86,9 @@ func (g *group) change(ctx context.Context, admin mediaserver.Admin, q api.Media
 		}
 	}
 	if q.Op == api.SetMailbox {
-		if admin.Owner = st.OwnerOf(q.User); admin.Owner == (state.Owner{}) {
+		if admin.Owner = st.OwnerOf(q.User); admin.Owner == (state.Owner{}) && service.IsGroup(st, admin.Domain, q.User) {
+			admin.Owner = voicemail.GroupOwner
+		} else if admin.Owner == (state.Owner{}) {
 			return nil, api.Errorf(api.NotFound, "%s is not a subscriber", q.User)
 		}
 		if err := g.reconcileLocked(ctx, q.User); err != nil { // the last holder's mailbox goes first

@@ -252,3 +252,18 @@ func manyMailboxes(t *testing.T, n int) {
 }
 
 func TestMailboxesAreListedInPages(t *testing.T) { manyMailboxes(t, 2100) }
+
+func TestAGroupKeepsItsMailboxUntilASubscriberGetsTheNumber(t *testing.T) {
+	const team = "sip:60@example.org"
+	group := state.Extension{Number: "60", Group: &state.RingGroup{Members: []state.Target{"21"}, Strategy: state.RingAll, RingSeconds: 20}}
+	d := newDirectory(t, upgrade, group.Put())
+	d.ask(api.SetMailbox, team)
+	d.check(d.audit(t.Context()))
+	if b, err := voicemail.Open(t.Context(), ownedStore{store: d.store}, team); err != nil || !b.Enabled || !d.st.UserServices(team).Mailbox() {
+		t.Fatalf("calls see %+v, %v", b, err)
+	}
+	d.apply(state.Extension{Number: "60"}.Put(), local("ben", team))
+	if d.ask(api.ShowMailbox, team).(api.Mailbox).Enabled {
+		t.Error("the subscriber has the group's mailbox")
+	}
+}

@@ -49,6 +49,7 @@ func startLamps(s *store, domain string) *lamps {
 	l.publisher = mwi.NewPublisher(mwi.Config{
 		Group: env.Group.ID, State: env.State, Serving: env.Serving, After: env.After, Query: env.Query,
 		Read: l.read, Changed: l.notifier.Update,
+		Members: func(mailbox string) []string { return voicemail.MembersOf(s.records(mailbox)) },
 	}, s.users())
 	s.written = l.publisher.Refresh
 	return l

@@ -15,6 +15,7 @@ import (
 	"bellwether/ha"
 	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/voicemail"
 )
 
 // A kv.Record is an ha.Record under recordPrefix, its key, nameSeparator and its name.
@@ -49,6 +50,7 @@ type store struct {
 	env      role.Env
 	maxAudio int64            // bytes
 	written  func(key string) // see changed
+	mailer   *voicemail.Mailer
 
 	mu     sync.Mutex
 	keys   map[string][]record // each sorted by name, and not empty
@@ -64,7 +66,7 @@ func isAudio(key string) bool { return strings.HasPrefix(key, kv.BlobPrefix) }
 
 func loadStore(env role.Env, maxAudio int64) *store {
 	s := &store{env: env, maxAudio: maxAudio, keys: map[string][]record{}}
-	s.Audio = kv.Chunks{Records: s}
+	s.Audio, s.mailer = kv.Chunks{Records: s}, s.newMailer()
 	env.Store.Range(env.Group.ID, func(r ha.Record) bool {
 		if strings.HasPrefix(r.Key, recordPrefix) {
 			s.set(r)
@@ -162,6 +164,7 @@ func (s *store) records(key string) []kv.Record {
 // Put implements kv.Store. It returns when the journal and the standby have the records.
 func (s *store) Put(ctx context.Context, key string, records ...kv.Record) error {
 	defer s.changed(key)
+	defer s.mailer.Written(records)
 	records = slices.Clone(records)
 	for i := range records {
 		records[i].Value = bytes.Clone(records[i].Value)

@@ -24,6 +24,7 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/filestore"
 )
 
@@ -80,12 +81,12 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.lamps = startLamps(g.store, cfg.Domain)
 	g.store.useFiles(g.ctx, files)
-	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain}
+	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain, Email: email.Client{Machine: env.Machine}}
 	var err error
 	g.server, err = mediaserver.Start(mediaserver.Config{
 		Admit: g.admit, NextHop: g.nextHop, RecordRoute: g.recordRoute(),
 		Records: mediaserver.StoreRecords{Store: env.Store, Group: env.Group.ID, Sync: cfg.SyncCalls},
-		Serving: env.Serving, Do: env.Do, Machine: env.Machine,
+		Serving: env.Serving, Do: env.Do, Machine: env.Machine, Options: g.store.options,
 		Domain: cfg.Domain, RTP: cfg.Address, Public: cfg.PublicAddress, RTPLow: cfg.RTPLow, RTPHigh: cfg.RTPHigh,
 		DSCP:     func() int { return env.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
 		MaxCalls: cfg.MaxCalls, State: env.State, Store: ownedStore{g.store, cfg.OutsideHSS}, Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
@@ -97,6 +98,7 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	}
 	g.UserAgent = g.server
 	go g.maintain()
+	go g.store.mailer.Run(g.ctx)
 	return g, nil
 }
 

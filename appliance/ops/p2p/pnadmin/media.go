@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"bellwether/controller/api"
+	"bellwether/cscf/pn"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
 )
@@ -20,7 +21,8 @@ func (s *Source) Media(ctx context.Context, q api.MediaQuery) (any, error) {
 	return q.Ask(ctx, NewMedia(s.pn, s.cfg.Domain))
 }
 
-// ringMedia is the media server of a ring. Like a cluster, it gives mailboxes only to subscribers.
+// ringMedia is the media server of a ring. Like a cluster, it gives mailboxes only to subscribers
+// and ring groups.
 type ringMedia struct {
 	mediaserver.Admin
 	pn MediaHost
@@ -47,6 +49,7 @@ func (r ringMedia) storage(ctx context.Context) (sum *api.VoicemailStorage) {
 		sum = cmp.Or(sum, new(api.VoicemailStorage))
 		sum.Bytes, sum.Limit, sum.InMemory, sum.Files = sum.Bytes+s.Bytes, sum.Limit+s.Limit, sum.InMemory+s.InMemory, sum.Files+s.Files
 		sum.Uncopied, sum.Missing, sum.Lost = sum.Uncopied+s.Uncopied, sum.Missing+s.Missing, sum.Lost+s.Lost
+		sum.Unmailed, sum.EmailError = sum.Unmailed+s.Unmailed, cmp.Or(sum.EmailError, s.EmailError)
 		if s.Copies > 0 {
 			sum.Copies = min(cmp.Or(sum.Copies, s.Copies), s.Copies)
 		}
@@ -59,7 +62,13 @@ func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.Mailb
 	if err != nil {
 		return api.Mailbox{}, err
 	}
-	if !u.Subscriber {
+	allowed := u.Subscriber
+	if !allowed {
+		if allowed, err = pn.IsGroup(ctx, r.pn, u.AOR); err != nil {
+			return api.Mailbox{}, err
+		}
+	}
+	if !allowed {
 		return api.Mailbox{}, api.Errorf(api.NotFound, "%s is not a subscriber", u.AOR).Advise("add it with bellwether pn subscriber add")
 	}
 	return r.Admin.SetMailbox(ctx, u.AOR, change)

@@ -12,6 +12,7 @@
 package mwi
 
 import (
+	"strings"
 	"time"
 
 	"bellwether/cscf/service/notifier/document"
@@ -29,8 +30,21 @@ const (
 
 // update is a query of a Publisher. One is in progress at a time for each group.
 type update struct {
-	Session   uint64                      `cbor:"1,keyasint"`
-	Seq       uint64                      `cbor:"2,keyasint,omitempty"` // 0 begins a session, without summaries
-	Summaries map[string]document.Summary `cbor:"3,keyasint,omitempty"` // by mailbox
-	More      bool                        `cbor:"4,keyasint,omitempty"`
+	Session   uint64           `cbor:"1,keyasint"`
+	Seq       uint64           `cbor:"2,keyasint,omitempty"` // 0 begins a session, without summaries
+	Summaries map[string]entry `cbor:"3,keyasint,omitempty"` // by mailbox
+	More      bool             `cbor:"4,keyasint,omitempty"`
+}
+
+// entry is what is published of a mailbox.
+type entry struct {
+	document.Summary
+	Members string `cbor:"3,keyasint,omitempty"` // canonical URIs, each on a line
+}
+
+// Empty reports whether there is nothing to publish.
+func (e entry) Empty() bool { return e == entry{} }
+
+func (e entry) members() []string {
+	return strings.FieldsFunc(e.Members, func(r rune) bool { return r == '\n' })
 }

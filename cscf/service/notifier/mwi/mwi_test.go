@@ -83,7 +83,7 @@ func TestEachChangeArrivesOnceDespiteABadQuery(t *testing.T) {
 
 func FuzzReplica(f *testing.F) {
 	begin, _ := cbor.Marshal(update{})
-	next, _ := cbor.Marshal(update{Seq: 1, Summaries: map[string]document.Summary{"a": {New: 1}}})
+	next, _ := cbor.Marshal(update{Seq: 1, Summaries: map[string]entry{"a": {Summary: document.Summary{New: 1}}}})
 	f.Add(begin, next)
 	f.Add(next, next)
 	f.Fuzz(func(_ *testing.T, first, second []byte) {

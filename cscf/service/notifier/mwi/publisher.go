@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,6 +30,8 @@ type Config struct {
 	Query   func(context.Context, state.GroupID, []byte) ([]byte, error)
 	// Read returns the summary of a mailbox, and the time until its first message expires; 0: never.
 	Read func(mailbox string) (document.Summary, time.Duration)
+	// Members, if not nil, returns who else may subscribe to a mailbox.
+	Members func(mailbox string) []string
 	// Changed hears that the summary of a mailbox differs.
 	Changed func(mailbox string)
 }
@@ -40,14 +43,14 @@ type Publisher struct {
 	cancel context.CancelFunc
 
 	mu         sync.Mutex
-	mailboxes  map[string]mailbox // those with messages
+	mailboxes  map[string]mailbox // those with messages or members
 	nextExpiry time.Time          // no message expires before; zero: none does
 	sessions   map[state.GroupID]*session
 	stopTick   func()
 }
 
 type mailbox struct {
-	summary document.Summary
+	summary entry
 	expires time.Time
 }
 
@@ -90,7 +93,11 @@ func (p *Publisher) Refresh(name string) {
 
 // read publishes a mailbox if its summary has changed, and reports that. mu is held.
 func (p *Publisher) read(name string) bool {
-	summary, ttl := p.cfg.Read(name)
+	counts, ttl := p.cfg.Read(name)
+	summary := entry{Summary: counts}
+	if p.cfg.Members != nil {
+		summary.Members = strings.Join(p.cfg.Members(name), "\n")
+	}
 	old, box := p.mailboxes[name], mailbox{summary: summary}
 	if ttl > 0 {
 		box.expires = time.Now().Add(ttl)
@@ -165,10 +172,10 @@ func (p *Publisher) send(g state.GroupID, s *session) {
 		return
 	}
 	s.running = true
-	u := update{Session: s.id, Seq: s.seq, Summaries: map[string]document.Summary{}}
+	u := update{Session: s.id, Seq: s.seq, Summaries: map[string]entry{}}
 	for size := 0; len(s.pending) > 0 && size < maxBatch; s.pending = s.pending[1:] {
 		name := s.pending[0]
-		u.Summaries[name], size = p.mailboxes[name].summary, size+len(name)
+		u.Summaries[name], size = p.mailboxes[name].summary, size+len(name)+len(p.mailboxes[name].summary.Members)
 	}
 	if u.More = len(s.pending) > 0; !u.More {
 		s.pending = nil

@@ -22,12 +22,12 @@ var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 type Replica struct {
 	State   func() *state.State
 	After   func(time.Duration, func()) (stop func())
-	Changed func(mailbox string) // its summary differs
+	Changed func(mailbox string) // its summary differs, or that of a mailbox of which it is a member
 	Loaded  func()               // the first copy is complete
 
 	mu           sync.Mutex
-	summaries    map[string]document.Summary // nil before the first copy
-	copying      map[string]document.Summary // of a new session; nil once that is complete
+	summaries    map[string]entry // nil before the first copy
+	copying      map[string]entry // of a new session; nil once that is complete
 	session, seq uint64
 	unlisted     map[string]bool // mailboxes with messages that the cluster state does not list yet
 	stopTick     func()          // nil: no tick is due
@@ -38,7 +38,14 @@ type Replica struct {
 func (r *Replica) Summary(mailbox string) (document.Summary, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.summaries[mailbox], r.summaries != nil
+	return r.summaries[mailbox].Summary, r.summaries != nil
+}
+
+// Members returns those of a mailbox; false before the first copy.
+func (r *Replica) Members(mailbox string) ([]string, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.summaries[mailbox].members(), r.summaries != nil
 }
 
 // Respond takes a query that begins with QueryPrefix.
@@ -60,7 +67,7 @@ func (r *Replica) apply(u update) (changed []string, first bool, err error) {
 	defer r.mu.Unlock()
 	switch {
 	case u.Seq == 0:
-		r.session, r.seq, r.copying = u.Session, 0, map[string]document.Summary{}
+		r.session, r.seq, r.copying = u.Session, 0, map[string]entry{}
 		return nil, false, nil
 	case u.Session != r.session || u.Seq != r.seq+1 || r.summaries == nil && r.copying == nil:
 		return nil, false, errors.New("take message summaries: the update is out of sequence")
@@ -71,16 +78,16 @@ func (r *Replica) apply(u update) (changed []string, first bool, err error) {
 		}
 		for name := range r.summaries {
 			if _, kept := r.copying[name]; !kept {
-				r.copying[name] = document.Summary{}
+				r.copying[name] = entry{}
 			}
 		}
 		if u.Summaries, r.copying, first = r.copying, nil, r.summaries == nil; first {
-			r.summaries, r.unlisted = make(map[string]document.Summary, len(u.Summaries)), map[string]bool{}
+			r.summaries, r.unlisted = make(map[string]entry, len(u.Summaries)), map[string]bool{}
 		}
 	}
 	for name, summary := range u.Summaries {
 		if summary != r.summaries[name] {
-			changed = append(changed, name)
+			changed = append(append(changed, name), r.summaries[name].members()...) // announce adds the new ones
 		}
 		if r.summaries[name] = summary; summary.Empty() {
 			delete(r.summaries, name)
@@ -98,8 +105,12 @@ func (r *Replica) announce(changed []string) {
 		if delete(r.unlisted, name); !listed && !r.summaries[name].Empty() {
 			r.unlisted[name] = true
 		}
+		members := r.summaries[name].members()
 		r.mu.Unlock()
 		r.Changed(name)
+		for _, member := range members {
+			r.Changed(member)
+		}
 	}
 }
 

@@ -225,8 +225,8 @@ func (l line) Restore(dialogue string, position any) bool {
 	return l.c.inherited.dialogue == dialogue && json.Unmarshal(l.c.inherited.position, position) == nil
 }
 
-func (l line) Transfer(uri string) error {
-	l.hear("[transfer " + uri + "]")
+func (l line) Transfer(r ivr.Referral) error {
+	l.hear("[transfer " + r.Target + "]")
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
 	return l.c.transferErr

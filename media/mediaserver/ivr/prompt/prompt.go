@@ -2,6 +2,7 @@
 //
 // Each has a file of mu-law samples in the folder audio, named after its text. After a
 // change of a text, "go generate" writes the files again; that needs espeak-ng.
+// Sounds replaces them with the recordings that a machine has, also in other languages.
 package prompt
 
 //go:generate go run ./generate audio
@@ -38,13 +39,14 @@ var (
 
 // The prompts for a caller who leaves a message.
 var (
-	Busy         = define("The person you have called is on the phone.")
-	NoAnswer     = define("The person you have called is not available.")
-	LeaveMessage = define("Please leave a message after the tone. Then hang up, or press the pound key.")
-	Full         = define("Sorry, the mailbox is full.")
-	Saved        = define("Your message has been saved.")
-	NotSaved     = define("Sorry, your message cannot be saved. Please try again later.")
-	NoSound      = define("Nothing was recorded.")
+	Busy          = define("The person you have called is on the phone.")
+	NoAnswer      = define("The person you have called is not available.")
+	LeaveMessage  = define("Please leave a message after the tone. Then hang up, or press the pound key.")
+	ReachOperator = define("To reach an operator, press 0.")
+	Full          = define("Sorry, the mailbox is full.")
+	Saved         = define("Your message has been saved.")
+	NotSaved      = define("Sorry, your message cannot be saved. Please try again later.")
+	NoSound       = define("Nothing was recorded.")
 )
 
 // The prompts for the owner of a mailbox.

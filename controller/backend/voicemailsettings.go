@@ -1,0 +1,38 @@
+package backend
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+)
+
+// checkMediaSchema refuses what a voicemail worker of version 0.1.0 would ignore.
+func checkMediaSchema(st *state.State, q api.MediaQuery) error {
+	c := q.Mailbox
+	if st.Schema() < state.ServicesVersion && (q.Op == api.SetVoicemailSettings || c.Email != nil || c.EmailOnly != nil || c.Members != nil) {
+		return api.Errorf(api.Unsupported, "not every node knows e-mail, members and voicemail settings").Advise("finish the upgrade first")
+	}
+	return nil
+}
+
+// settingsDetail describes a change for the audit log, without the password.
+func settingsDetail(c api.VoicemailSettingsChange) string {
+	var parts []string
+	for name, value := range map[string]*string{
+		"operator": c.Operator, "language": c.Language, "mail server": c.SMTPServer, "TLS": c.SMTPTLS, "sender": c.SMTPFrom, "user": c.SMTPUser,
+	} {
+		if value != nil {
+			parts = append(parts, fmt.Sprintf("%s %.80q", name, *value))
+		}
+	}
+	if slices.Sort(parts); c.SMTPPassword != "" {
+		parts = append(parts, "new password")
+	}
+	if c.SMTPCA != nil {
+		parts = append(parts, "new CA")
+	}
+	return strings.Join(parts, ", ")
+}

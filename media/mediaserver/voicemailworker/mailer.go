@@ -1,0 +1,27 @@
+package voicemailworker
+
+import (
+	"slices"
+
+	"bellwether/media/mediaserver/email"
+	"bellwether/media/mediaserver/options"
+	"bellwether/media/mediaserver/voicemail"
+)
+
+func (s *store) newMailer() *voicemail.Mailer {
+	return voicemail.NewMailer(voicemail.MailerConfig{Store: s, Log: s.env.Log, Options: s.options, Pending: s.unmailed, Send: email.Client{Machine: s.env.Machine}.Send})
+}
+
+func (s *store) options() options.Options { return options.Read(s.records(options.Key)) }
+
+// unmailed is voicemail.MailerConfig.Pending.
+func (s *store) unmailed() (keys []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key, records := range s.keys {
+		if slices.ContainsFunc(records, func(r record) bool { return voicemail.IsDelivery(r.name) }) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
