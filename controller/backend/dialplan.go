@@ -11,7 +11,7 @@ import (
 func (s *Backend) DialPlan() api.DialPlanSource {
 	st := s.cfg.Controller.State()
 	return &trunking.Admin{
-		State: st, Home: s.home(), EmergencyNumbers: s.cfg.EmergencyNumbers, Propose: s.commit, Refusal: refused, Status: s.cfg.Monitor.Trunks,
+		State: st, Home: s.home(), EmergencyNumbers: s.cfg.EmergencyNumbers, Propose: s.commitDialPlan, Refusal: refused, Status: s.cfg.Monitor.Trunks,
 		EndCalls: s.endTrunkCalls,
 		Identity: func(name string) (string, error) { return resolveIdentity(st, s.home(), name) },
 		Record: func(ctx context.Context, what, target, detail string) {

@@ -1,0 +1,66 @@
+//go:build !race || soak
+
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/phone"
+	"bellwether/controller/api"
+	"bellwether/controller/machine"
+	"bellwether/controller/state"
+)
+
+// member returns a registered phone that plays a tone.
+func (c *cluster) member(user string, hz int) *phone.Phone {
+	const password = "simulated"
+	_, err := c.all[0].admin.ImportSubscribers(c.t.Context(), crowd.Config{Domain: domain, Password: password, Users: []string{user}}.Subscribers())
+	c.must(err)
+	p, err := phone.New(phone.Config{
+		Machine: machine.Machine{Virtual: c.phones.Start(user)}, AOR: "sip:" + user + "@" + domain, Password: password, Domain: domain,
+		LocalIP: address(100), Proxy: c.all[0].proxy(), ToneHz: hz, MaxCalls: 8,
+	})
+	c.must(err)
+	c.must(p.Register(c.t.Context()))
+	return p
+}
+
+func TestRoomsAreSpreadOverTheVoicemailWorkersAndOutliveTheirNode(t *testing.T) {
+	simulate(t, "rooms", setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
+		ctx, admin, o := c.t.Context(), c.all[0].admin, office{c: c}
+		c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		low, high := c.member("low", 600), c.member("high", 900)
+		defer low.Close()
+		defer high.Close()
+		hears := map[*officeCall]float64{}
+		for n := 70; n < 74; n++ {
+			room := strconv.Itoa(n)
+			_, err := admin.SetRoom(ctx, api.RoomChange{Number: room}) // the first adds the workers
+			c.must(err)
+			hears[o.call(low, "sip:"+room+"@"+domain, 0)] = 900
+			hears[o.call(high, "sip:"+room+"@"+domain, 0)] = 600
+		}
+		time.Sleep(4 * time.Second)
+		second, err := admin.Worker(ctx, "v2") // it has no mailboxes
+		c.must(err)
+		c.named(second.Node).powerOff()
+		time.Sleep(3 * time.Second)
+		for k := range hears {
+			k.HangUp()
+		}
+		var gaps []time.Duration
+		for k, hz := range hears {
+			if err := <-k.ended; err != nil || k.result.ToneHz != hz || !k.result.ToneHeard {
+				c.t.Errorf("want %v Hz, got %+v, %v", hz, k.result, err)
+			}
+			gaps = append(gaps, k.result.Talk-time.Duration(k.result.RTPReceived)*20*ms)
+		}
+		if c.t.Log("gaps:", gaps); slices.Min(gaps) > 100*ms || slices.Max(gaps) < 100*ms || slices.Max(gaps) > 1500*ms {
+			c.t.Error("want some rooms without a gap, and the others with one of at most 1.5 s")
+		}
+	})
+}
