@@ -55,7 +55,10 @@ func outsidePartyWaits(p *phone) {
 	target.send(invite.Response(486, "", refuseTag))
 	p.receives("NOTIFY", "SIP/2.0 486")
 	p.wants(p.negotiate(d, "INVITE", "sendrecv"), 200)
-	k.hearsUntilHangup(p, d)
+	k.provider.hears(phoneHz)
+	k.provider.locked(func() { d = k.provider.incoming })
+	k.provider.hangUp(d) // the phone's BYE would recall it, so soon after a failed transfer
+	p.receives("BYE")
 }
 
 func colleagueWaits(p *phone) {
