@@ -35,8 +35,8 @@ func (a *app) voicemailConfigure() *cobra.Command {
 		Use: "configure", Short: "Set the mail server, the operator or the language", Args: exactly(),
 		Long: "Set what all mailboxes and attendants share. Options that are not given are unchanged, and an empty one is reset.\n" +
 			"The certificate of the mail server is always verified. A new server or CA needs the password again.",
-		Example: "  bellwether voicemail configure --smtp-server smtp.example.org --smtp-from pbx@example.org\n" +
-			"  bellwether voicemail configure --smtp-user pbx\n" +
+		Example: "  bellwether voicemail configure --smtp-server smtp.example.org \\\n" +
+			"    --smtp-from pbx@example.org --smtp-user pbx\n" +
 			"  bellwether voicemail configure --operator 10 --language fr",
 		SuggestFor: []string{"smtp", "email", "operator", "language"},
 		PreRunE: func(c *cobra.Command, _ []string) (err error) {

@@ -3,6 +3,7 @@ package backend
 import (
 	"testing"
 
+	"bellwether/controller/api"
 	"bellwether/controller/state"
 )
 
