@@ -40,6 +40,9 @@ func (b *IBCF) inDialog(r *transaction.Request) {
 	case in.Peer == noLeg, method == "INFO" && b.convertKey(r, c, in):
 		r.Reply(200, "", nil)
 	default:
+		if method == "INVITE" && in.Trunk == "" { // a transferor who takes the call back is not rung again
+			c.Failed = nil
+		}
 		b.relay(r, c, in)
 	}
 }
