@@ -59,7 +59,7 @@ func TestAsteriskOfficeDay(t *testing.T) {
 			run  func(*testing.T)
 		}{
 			{"forwarded to the mobile", d.forward}, {"desk and mobile together", d.alsoRing}, {"1 for sales", d.sales}, {"transferred to the mobile", d.transfer},
-			{"on hold", d.hold}, {"picked up by baresip", d.pickUp}, {"picked up by linphonec", d.pickUpByReplaces}, {"2 for the room", d.confer},
+			{"on hold", d.hold}, {"picked up by baresip", d.pickUp}, {"picked up by linphonec", d.pickUpByLamp}, {"2 for the room", d.confer},
 		} {
 			step(t, fmt.Sprint("round ", round+1, ", ", s.name), func(t *testing.T) {
 				for _, p := range []*phone{d.desk.phone, d.colleague.phone, d.assistant} {
@@ -174,10 +174,13 @@ func (d officeDay) pickUp(t *testing.T) {
 	d.answersForDesk(t, d.customer, d.colleague)
 }
 
-func (d officeDay) pickUpByReplaces(t *testing.T) {
+// pickUpByLamp has linphonec answer by hand: it rings for a Replaces that names its own early dialog.
+func (d officeDay) pickUpByLamp(t *testing.T) {
 	d.customer.place(t, accountNumber)
 	d.desk.await(t, incoming, customerNumber)
 	d.assistant.dial(t, "**"+d.desk.user)
+	d.assistant.await(t, incoming, customerNumber)
+	d.assistant.answer(t, customerNumber)
 	d.assistant.await(t, established, customerNumber)
 	d.desk.await(t, ended, customerNumber)
 	d.customer.hears(t, assistantHz, 0)
