@@ -11,6 +11,11 @@ import (
 
 // longestSilence runs f, and returns the longest time in which one of the phones decoded no packet.
 func longestSilence(ctx context.Context, phones []*phone, f func()) time.Duration {
+	return longestPause(ctx, phones, func(p *phone) int64 { _, size := p.recording(); return size }, f)
+}
+
+// longestPause runs f, and returns the longest time in which a count of one of the phones stood still.
+func longestPause(ctx context.Context, phones []*phone, count func(*phone) int64, f func()) time.Duration {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make(chan time.Duration, len(phones))
@@ -19,7 +24,7 @@ func longestSilence(ctx context.Context, phones []*phone, f func()) time.Duratio
 			var longest time.Duration
 			var size int64
 			for last, tick := time.Now(), time.Tick(5*time.Millisecond); ctx.Err() == nil; <-tick {
-				if _, now := p.recording(); now != size {
+				if now := count(p); now != size {
 					longest, last, size = max(longest, time.Since(last)), time.Now(), now
 				}
 			}

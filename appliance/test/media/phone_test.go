@@ -105,18 +105,21 @@ func (p *phone) hears(t testing.TB, peer *phone) {
 
 var inDatagrams = regexp.MustCompile(`\nUdp: (\d+)`)
 
+// datagrams counts those that the phone's namespace has received; 0 once the phone has ended.
+func (p *phone) datagrams() (n int64) {
+	counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/snmp", p.Cmd.Process.Pid))
+	if found := inDatagrams.FindSubmatch(counters); found != nil {
+		n, _ = strconv.ParseInt(string(found[1]), 10, 64)
+	}
+	return n
+}
+
 // receives waits for a second of packets. After a hold, baresip 1.0 records no more.
 func (p *phone) receives(t testing.TB) {
 	t.Helper()
-	count := func() int {
-		counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/snmp", p.Cmd.Process.Pid))
-		must(t, err)
-		n, _ := strconv.Atoi(string(inDatagrams.FindSubmatch(counters)[1]))
-		return n
-	}
-	before := count()
+	before := p.datagrams()
 	eventually.NoError(t, timeout, func() error {
-		if n := count() - before; n < 50 { // more than RTCP and SIP bring within the timeout
+		if n := p.datagrams() - before; n < 50 { // more than RTCP and SIP bring within the timeout
 			return fmt.Errorf("%s has received %d datagrams", p.user, n)
 		}
 		return nil

@@ -63,8 +63,13 @@ func (ns Namespace) Do(t testing.TB, f func()) {
 
 func (ns Namespace) path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), ns.file.Fd()) }
 
-// Prefix is the command that runs another one in the namespace.
-func (ns Namespace) Prefix() []string { return []string{"nsenter", "--net=" + ns.path()} }
+// Prefix is the command that runs another one in the namespace. The zero value is the test's own.
+func (ns Namespace) Prefix() []string {
+	if ns.file == nil {
+		return nil
+	}
+	return []string{"nsenter", "--net=" + ns.path()}
+}
 
 // Command is exec.Command in the namespace.
 func (ns Namespace) Command(args ...string) *exec.Cmd {
