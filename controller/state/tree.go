@@ -127,15 +127,16 @@ func valuesOf[T any](t tree[T]) iter.Seq[T] {
 func entriesFrom[T any](t tree[T], key string) iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
 		if t.root != nil {
-			twigFrom(t.root, key, yield)
+			t.root.from(key, yield)
 		}
 	}
 }
 
-func twigFrom[T any](n *twig[T], key string, yield func(string, T) bool) bool {
+// from is a method, or an importer would not know that yield does not escape.
+func (n *twig[T]) from(key string, yield func(string, T) bool) bool {
 	if n.children != nil {
 		for i := n.child(key); i < len(n.children); i++ {
-			if !twigFrom(n.children[i], key, yield) {
+			if !n.children[i].from(key, yield) {
 				return false
 			}
 		}
