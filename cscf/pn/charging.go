@@ -55,6 +55,9 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 		dialog := dialogID(r.CallID, resp.FromTag(), resp.ToTag())
 		if by != "" {
 			p.recordDiversion(dialog, &r, resp, by, target)
+			if r.Callee == p.identity(target) && !resp.WithholdsIdentity() {
+				h.Answerer = r.Callee
+			}
 		}
 		p.cdrs.add(dialog, r)
 		if last := p.halves.emergencies; r.Emergency {

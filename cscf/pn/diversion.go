@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
 )
 
 // A user's reach.Hunt runs at the PN that would ring the phones, and a room's at the owner of its
@@ -154,4 +155,25 @@ func (p *PN) recordDiversion(dialog string, r *cdr.Record, resp *sipmsg.Message,
 	leg.Dialled, leg.TrunkInFrom, leg.TrunkInTo, leg.Transfer = "", "", "", false
 	r.TrunkOut, r.TrunkOutFrom, r.TrunkOutTo = "", "", ""
 	p.cdrs.add(dialog+divertedLeg, leg)
+}
+
+// referToAnswerer leads an attended transfer to the user who has answered the call that it
+// replaces. Many phones name the number that they have dialled.
+func (p *PN) referToAnswerer(m *sipmsg.Message) {
+	if m.Method() != "REFER" {
+		return
+	}
+	referral, _ := ua.ParseRefer(m)
+	replaces := ua.ParseReplaces(referral.Replaces)
+	h := p.halves.answered[halfKey{dialogID(replaces.CallID, replaces.FromTag, replaces.ToTag), callerSide}]
+	if h == nil || h.Answerer == "" {
+		return
+	}
+	value, _ := m.Value(sipmsg.ReferTo)
+	to, _ := sipmsg.ParseNameAddr(value)
+	_, headers, _ := strings.Cut(to.URI, "?")
+	if to.URI = h.Answerer + "?" + headers; sipmsg.IsSIPS(referral.Target) {
+		to.URI = strings.Replace(to.URI, "sip:", "sips:", 1)
+	}
+	m.Set(sipmsg.ReferTo, to.String())
 }

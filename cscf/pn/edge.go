@@ -71,6 +71,7 @@ func (u user) Request(r *transaction.Request) {
 	}
 	if m.ToTag() != "" && u.followsDialog(m) {
 		u.inCall(m, r.From)
+		u.referToAnswerer(m)
 	}
 	if !u.callIn(j, m) && !u.fromCluster(j, m) {
 		u.route(j, m)

@@ -52,6 +52,9 @@ func (p *PN) answerPickup(o pickup.Order) (found []pickup.Ringing, _ error) {
 		if !genuine || h == nil || h.invite == nil || flow.PN != p.self && hubPathOf(j.invite).step != "" { // its hubs are those of this PN
 			continue
 		}
+		if j.r.Message.Secure() && !flow.Transport.Secure() {
+			continue
+		}
 		r := pickup.Ringing{CallID: h.CallID, User: strings.TrimPrefix(h.User, "sip:"), Since: h.Started}
 		if o.Selects(r, h.From) && (o.CallID == "" || len(found) == 0 && p.forkToPicker(j, o, phone.URI, flow)) {
 			found = append(found, r)

@@ -86,7 +86,11 @@ func (c *CSCF) forkToPicker(k hash, o pickup.Order) bool {
 		if err == nil {
 			l.Each(func(r *transaction.Request) bool {
 				if c.ringsPhones(r, k) {
-					ok = r.ForkLeg(c.spiral(o.Invite(r.Message, string(o.Phone)), o.Picker, false))
+					uri := string(o.Phone)
+					if _, sealed := cutTarget(uri); r.Message.Secure() { // a tel URI cannot ask for TLS
+						uri = withTarget(c.sipURI(o.Picker), sealed)
+					}
+					ok = r.ForkLeg(c.spiral(o.Invite(r.Message, uri), o.Picker, false))
 				}
 				return !ok
 			})
@@ -99,6 +103,15 @@ func (c *CSCF) forkToPicker(k hash, o pickup.Order) bool {
 	case <-time.After(pickupTimeout):
 		return false
 	}
+}
+
+// forPicker reports whether a branch that is of no hunt, and may be nil, is that of forkToPicker.
+func (c *CSCF) forPicker(sent *sipmsg.Message) bool {
+	if sent == nil {
+		return false
+	}
+	at, ok := c.openODI(sent)
+	return ok && !at.terminating()
 }
 
 // ringsPhones reports whether a request is the pass of the set k that goes to a P-CSCF.

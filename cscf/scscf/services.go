@@ -117,7 +117,7 @@ func (c *CSCF) hasOwnPass(r *transaction.Request, call *serviceCall, s served) b
 	if r.Recovered() { // the services may have changed since
 		to, _ := st.Group(r.RecoveredBranch().To.Group)
 		_, rang := c.dialogs.terminatingSince(r.Message, c.legOf(r, Terminating))
-		return to.ID == c.cfg.Group || to.Kind == state.Voicemail && !rang
+		return to.ID == c.cfg.Group && !c.forPicker(r.RecoveredBranch().Message) || to.Kind == state.Voicemail && !rang
 	}
 	return call != nil && (call.decision.Target != "" || len(s.contacts) == 0 || st.Schema() < state.ServicesVersion)
 }

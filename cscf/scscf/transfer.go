@@ -31,10 +31,11 @@ func (c *CSCF) rewriteReferTo(m *sipmsg.Message, sender string, now time.Time) {
 	referral, _ := ua.ParseRefer(m)
 	replaces := ua.ParseReplaces(referral.Replaces)
 	t, ok := c.dialogs.byDialog(user.IMPI, replaces.CallID, replaces.FromTag, replaces.ToTag)
+	diverted := ok && c.answersFor(t.identity, uri)
 	if !ok {
 		t, ok = c.dialogs.byContact(user.IMPI, uri)
 	}
-	if !ok || t.Public && c.home(uri) {
+	if !ok || t.Public && c.home(uri) && !diverted {
 		return
 	}
 	shown := "sip:anonymous@" + c.cfg.Domain

@@ -49,11 +49,11 @@ func (r *Request) startGroup() {
 		return
 	}
 	var begun []*branch
+	shares, given := g.shares(r.breadth), 0
 	for i := range g.targets {
-		share := r.breadth / n
-		if i < r.breadth%n {
-			share++
-		}
+		own := 1 + g.targets[i].ExtraBreadth
+		share := r.breadth/shares*own + min(own, max(0, r.breadth%shares-given))
+		given += own
 		b := r.newBranch(g.forward, &g.targets[i], g.index+i, share)
 		if !b.to.carries(len(b.raw)) || b.to.Group != 0 && !b.target.Message.WithinLimits() {
 			r.finals = append(r.finals, final{g.forward, b.target, 513, nil, nil})
@@ -74,6 +74,19 @@ func (r *Request) startGroup() {
 	for _, b := range begun {
 		b.start()
 	}
+}
+
+// shares counts those of a Max-Breadth, and takes its ExtraBreadth from a target for which there is no room.
+func (g group) shares(breadth int) int {
+	n := len(g.targets)
+	for i := range g.targets {
+		if t := &g.targets[i]; n+t.ExtraBreadth > breadth {
+			t.ExtraBreadth = 0
+		} else {
+			n += t.ExtraBreadth
+		}
+	}
+	return n
 }
 
 // moved notes of the targets that wait that a group may be in another process.

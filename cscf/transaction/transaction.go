@@ -229,6 +229,8 @@ type Target struct {
 	// Leg marks the Via, see BeginsLeg. The role may go on after this target's refusal, so
 	// without a transaction only a 2xx of it is relayed.
 	Leg bool
+	// ExtraBreadth is how many further shares of Max-Breadth a target gets, if that has room.
+	ExtraBreadth int
 }
 
 // Forward is where a request goes and what the role wants to see of it.

@@ -58,6 +58,9 @@ func (o Order) Selects(r Ringing, caller string) bool {
 // Invite returns the copy of a ringing INVITE for the picker, without a Route.
 func (o Order) Invite(ringing *sipmsg.Message, uri string) *sipmsg.Message {
 	m := ringing.Clone()
+	if _, rest, _ := strings.Cut(uri, ":"); m.Secure() { // RFC 5630 §5.3
+		uri = "sips:" + rest
+	}
 	m.SetRequestURI(uri)
 	m.Remove(sipmsg.Route)
 	reach.WithoutReliability(m)

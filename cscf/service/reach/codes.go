@@ -80,12 +80,11 @@ func Unrouted(st *state.State, domain string, m *sipmsg.Message) string {
 	if m.Method() != "INVITE" || !strings.ContainsAny(m.RequestURI(), "*%") {
 		return ""
 	}
-	return unrouted(st, domain, m.RequestURI())
+	u, _ := sipmsg.ParseURI(m.RequestURI())
+	return unrouted(st, domain, dialplan.Dialled(u))
 }
 
-func unrouted(st *state.State, domain, uri string) string {
-	u, _ := sipmsg.ParseURI(uri)
-	dialled := dialplan.Dialled(u)
+func unrouted(st *state.State, domain, dialled string) string {
 	if !strings.HasPrefix(dialled, "*") || dialplan.Identity(st, domain, dialled) != "" || st.MatchRoutes(nil, false, dialled) != nil {
 		return ""
 	}
@@ -97,9 +96,20 @@ func RefersToCode(st *state.State, domain string, m *sipmsg.Message) bool {
 	if m.Method() != "REFER" {
 		return false
 	}
-	value, _ := m.Value(sipmsg.ReferTo)
-	to, _ := sipmsg.ParseNameAddr(value)
-	return IsCode(unrouted(st, domain, to.URI))
+	return slices.ContainsFunc(codesIn(m, sipmsg.ReferTo), func(code string) bool { return unrouted(st, domain, code) != "" })
+}
+
+// codesIn returns the feature codes among the addresses of a header. It parses no URI, since a
+// phone may complete one that is malformed.
+func codesIn(m *sipmsg.Message, h sipmsg.Header) (codes []string) {
+	for value := range m.Values(h) {
+		for word := range strings.FieldsFuncSeq(value, func(r rune) bool { return strings.ContainsRune("<>:@?,", r) }) {
+			if dialled := dialplan.Dialled(sipmsg.URI{User: strings.TrimSpace(word)}); IsCode(dialled) {
+				codes = append(codes, dialled)
+			}
+		}
+	}
+	return codes
 }
 
 // NumberAfter returns what follows a DialledCode.

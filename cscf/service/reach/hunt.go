@@ -1,12 +1,14 @@
 package reach
 
 import (
+	"crypto/rand"
 	"fmt"
 	"strings"
 	"time"
 
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -78,7 +80,8 @@ func IsBranch(m *sipmsg.Message) bool {
 func (h *Hunt) Start() {
 	h.from, _ = h.Invite.Value(sipmsg.From)
 	h.stop = func() {}
-	at, recovered := positionOf(h.Request.RecoveredBranch().Message)
+	sent := h.Request.RecoveredBranch().Message
+	at, recovered := positionOf(sent)
 	if !recovered {
 		h.follow(h.Plan)
 		return
@@ -86,6 +89,11 @@ func (h *Hunt) Start() {
 	if h.position = at; at.deflected && !h.Plan.Transfer {
 		h.Plan = h.Call.deflection(h.Plan.Identity, "")
 		h.Plan.Steps = append([]Step{{}}, h.Plan.Steps...)
+	}
+	u, _ := sipmsg.ParseURI(sent.RequestURI())
+	if missing := h.step + 1 - len(h.Plan.Steps); missing >= 0 && !h.Plan.Transfer && !service.IsDeposit(u) { // the plan may have become shorter
+		h.Plan.Steps = append(h.Plan.Steps, make([]Step, missing)...)
+		h.Call.endAtMailbox(&h.Plan)
 	}
 	h.forward(nil)
 }
@@ -131,20 +139,20 @@ func (h *Hunt) forward(branches []transaction.Target) {
 }
 
 func (h *Hunt) branches(s Step) (all []transaction.Target) {
-	add := func(m *sipmsg.Message, phones bool) {
+	add := func(m *sipmsg.Message, phones bool, extra int) {
 		if t, ok := h.Proxy.Spiral(m, h.Plan.Identity, phones); ok {
 			route, _ := m.Value(sipmsg.Route)
 			m.Set(sipmsg.Route, fmt.Sprintf("%s;%s="+positionFormat+">", strings.TrimSuffix(route, ">"), positionParam, h.step, h.event, h.until, h.deflected))
-			t.Leg = true
+			t.Leg, t.ExtraBreadth = true, extra
 			all = append(all, t)
 		}
 	}
 	if s.Phones {
-		add(h.Invite.Clone(), true)
+		add(h.Invite.Clone(), true, 0)
 	}
 	for _, t := range s.Targets {
 		if t.Refusal == "" {
-			add(h.invite(s, t), false)
+			add(h.invite(s, t), false, h.Call.width(t)-1)
 		}
 	}
 	return all
@@ -179,6 +187,12 @@ func (h *Hunt) invite(s Step, t Target) *sipmsg.Message {
 }
 
 func (h *Hunt) timeOut() {
+	if h.Plan.Name != "" && time.Since(h.rang) > h.current().Ring && !h.Request.Cancelled() { // no member has rung
+		own := h.Request.Message.Response(180, "", rand.Text()[:8])
+		own.Set(sipmsg.PAssertedIdentity, "<"+h.Plan.Identity+">")
+		own.Set(sipmsg.Contact, "<"+h.Invite.RequestURI()+">")
+		h.ring(own)
+	}
 	h.after(cancelTimeout, func() {
 		if h.Request.Abandon(); !h.failed(service.NoAnswer) {
 			h.refuse()
@@ -195,7 +209,7 @@ func (h *Hunt) failed(e service.Event) bool {
 	return h.next()
 }
 
-func (h *Hunt) response(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+func (h *Hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 	if h.Plan.Name != "" {
 		m.Set(sipmsg.From, h.from)
 	}
@@ -210,7 +224,11 @@ func (h *Hunt) response(r *transaction.Request, _ *transaction.Target, m *sipmsg
 	if status < 300 || r.Cancelled() || status == 422 { // with which the caller tries again
 		return h.Proxy.Pass(nil, m)
 	}
-	if p, ok := h.Call.Redirection(h.Network, h.Plan.Identity, m); ok && s.Phones {
+	if reason, _ := m.Value(sipmsg.ReasonHeader); status == 487 && reason == release.Operator {
+		return h.Proxy.Pass(nil, m)
+	}
+	own := s.Phones && (len(s.Targets) == 0 || t.Message != nil && t.Message.RequestURI() == h.Invite.RequestURI())
+	if p, ok := h.Call.Redirection(h.Network, h.Plan.Identity, m); ok && own {
 		h.follow(p)
 		return transaction.Drop
 	}

@@ -87,13 +87,13 @@ func (c Call) Redirection(network home.Network, identity string, resp *sipmsg.Me
 	if !Redirects(c.State, resp) {
 		return Plan{}, false
 	}
+	if len(codesIn(resp, sipmsg.Contact)) > 0 {
+		return c.deflection(identity, ""), true
+	}
 	for contact := range resp.Elements(sipmsg.Contact) {
 		a, _ := sipmsg.ParseNameAddr(contact)
 		u, _ := sipmsg.ParseURI(a.URI)
 		to := state.Target(dialplan.Dialled(u))
-		if IsCode(string(to)) {
-			return c.deflection(identity, ""), true
-		}
 		_, literal := u.HostPort()
 		_, mailbox := to.Mailbox()
 		if resp.Status() > 302 || to == "" || mailbox || to.Validate() != nil || u.Scheme != "tel" && !literal && !network.Contains(c.State, u.Host) {

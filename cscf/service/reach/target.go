@@ -58,6 +58,14 @@ func (c Call) resolveURI(identity, uri string) Target {
 	return t
 }
 
+// width is the number of members that a target rings at once; 1 if it is no group.
+func (c Call) width(t Target) int {
+	if e, _ := c.State.Extension(dialplan.UserOf(t.URI)); t.Kind == Internal && e.Group != nil && e.Group.Strategy == state.RingAll {
+		return len(e.Group.Members)
+	}
+	return 1
+}
+
 // Usable reports whether the dial plan has a way to a target.
 func (c Call) Usable(t Target) bool {
 	switch {
