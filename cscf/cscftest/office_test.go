@@ -255,8 +255,8 @@ func TestALoopThroughAProviderEnds(t *testing.T) {
 		provider := c.trunk(1, state.Trunk{})
 		c.incoming(state.Route{Users: []string{bobsNumber}})
 		registered(c.bob())
-		c.Apply(state.MMTel{IMPI: "bob", ForwardAlways: mobile}.Put())
-		for range 4 {
+		for i := range 4 { // as the members of a group would
+			c.Apply(state.MMTel{IMPI: "bob", ForwardAlways: state.Target(fmt.Sprint(mobile, i))}.Put())
 			provider.Call("INVITE", "tel:"+mainNumber)
 			provider.Answer(provider.Expect(0, "INVITE"), 100)
 		}

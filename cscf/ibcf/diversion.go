@@ -14,7 +14,7 @@ import (
 const (
 	diversionHeader = "Diversion"
 	maxDiversions   = 10
-	// maxAlike is how many diverted calls from one caller to one number may ring at once. It ends
+	// maxAlike is how many calls from one caller one user, group or route may divert at once. It ends
 	// a loop through a provider that drops Diversion and begins a new call.
 	maxAlike = 4
 )
@@ -127,12 +127,12 @@ func (b *IBCF) loops(c *call, m *sipmsg.Message) bool {
 	if count == 0 || c.Emergency || partyOf(m).Trunk == "" {
 		return false
 	}
-	alike := 0
-	c.diversionKey = hash(firstAddress(m, sipmsg.PAssertedIdentity).URI, c.Number)
+	alike := map[string]bool{} // by Call-ID, which the members of a group share
+	c.diversionKey = hash(firstAddress(m, sipmsg.PAssertedIdentity).URI, cmp.Or(servedUser(m), c.Number))
 	b.calls.eachActive(func(other *call) {
-		if other.diversionKey == c.diversionKey && other.Answered == 0 {
-			alike++
+		if other.diversionKey == c.diversionKey && other.Answered == 0 && other.CallID != c.CallID {
+			alike[other.CallID] = true
 		}
 	})
-	return count > maxDiversions || alike >= maxAlike
+	return count > maxDiversions || len(alike) >= maxAlike
 }
