@@ -70,6 +70,8 @@ type side struct {
 	keys   keySender
 	events stream.Events
 	zrtp   bool // see noteZRTP
+
+	converter *converter // nil unless the call is transcoded
 }
 
 // component is the RTP or the RTCP of a side.
@@ -132,6 +134,7 @@ func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
 		s.splice = splice{storedSplice: stored.Splice, resumed: stored.Splice.Packets != 0, lost: stored.Splice.Lost}
 	}
 	s.configurePlayer(old, now)
+	s.configureConverter(now)
 	if sp.held != old.held || sp.kind != old.kind || sp.Remote != old.Remote {
 		s.meter.restart()
 	}

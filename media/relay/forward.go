@@ -136,6 +136,9 @@ func (s *side) translate(packet []byte, now time.Time) (_ []byte, ok bool) {
 		}
 		return packet, true
 	}
+	if s.other.converter != nil {
+		return nil, s.convert(packet, now)
+	}
 	if s.withholds(packet, now) {
 		s.splice.omit(packet)
 		return nil, true

@@ -2,8 +2,9 @@
 // two sides of a session, learns the addresses of peers behind NATs, and terminates
 // SDES-SRTP and DTLS-SRTP. Package session has the types that control it.
 //
-// It knows no SIP and no SDP, chooses no ports, does not transcode, and ends no session
-// by itself. It has a timer only while it sends sounds or DTMF keys of its own, and no
+// It knows no SIP and no SDP, chooses no ports, runs no codec (see package transcode),
+// and ends no session by itself.
+// It has a timer only while it sends sounds or DTMF keys of its own, and no
 // goroutine before its first session.
 //
 // A side accepts packets from one source, and sends only to that source or to the address
@@ -29,6 +30,7 @@ import (
 	"time"
 
 	"bellwether/media/relay/session"
+	"bellwether/media/relay/transcode"
 	"bellwether/media/stream/udp"
 )
 
@@ -71,6 +73,8 @@ type Gateway struct {
 	own              [udp.MaxDatagram]byte // for the packet of a player
 	playing          []*side
 	ticking          bool
+	transcoder       *transcode.Client // nil before the first transcoded call; a write also needs control
+	converting       map[uint32]*side  // by converter.id
 
 	changesMu sync.Mutex
 	changes   map[*call]struct{}
@@ -192,6 +196,9 @@ func (g *Gateway) Close() {
 	g.closed = true
 	for _, c := range g.calls {
 		g.remove(c)
+	}
+	if g.transcoder != nil {
+		g.transcoder.Close()
 	}
 	if g.loop != nil {
 		_ = g.loop.Close() // the descriptors are released in any case

@@ -149,10 +149,14 @@ func (p *player) timestamp(rate uint32) uint32 {
 
 // emit sends a packet of the gateway's own. payloadType includes the marker.
 func (s *side) emit(payloadType byte, timestamp uint32, payload []byte, now time.Time) {
-	p, splice := &s.player, &s.other.splice
-	p.seq++
-	packet := binary.BigEndian.AppendUint16(append(s.call.gateway.own[:0], 0x80, payloadType), p.seq)
-	packet = append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(packet, timestamp), p.ssrc), payload...)
+	s.player.seq++
+	s.emitAs(s.player.ssrc, s.player.seq, payloadType, timestamp, payload, now)
+}
+
+func (s *side) emitAs(ssrc uint32, seq uint16, payloadType byte, timestamp uint32, payload []byte, now time.Time) {
+	splice := &s.other.splice
+	packet := binary.BigEndian.AppendUint16(append(s.call.gateway.own[:0], 0x80, payloadType), seq)
+	packet = append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(packet, timestamp), ssrc), payload...)
 	splice.before.until = time.Time{} // we replace the other source, and do not alternate with it
 	ok, changed := splice.apply(packet, s.clockRate(packet), now)
 	if splice.before.until = (time.Time{}); changed {

@@ -56,7 +56,7 @@ func prepare(s session.Session) ([]spec, error) {
 }
 
 func newSpec(stream session.Stream, side session.Side) spec {
-	s := spec{Side: side, kind: stream.Kind, held: stream.Held, rate: cmp.Or(stream.ClockRate, 8000)}
+	s := spec{Side: side, kind: stream.Kind, held: stream.Held, rate: cmp.Or(side.Codec.Rate, stream.ClockRate, 8000)}
 	if s.WebRTC != nil {
 		s.Side = session.Side{Local: s.Local, Public: s.Public, Sender: s.Sender, Mux: true, SDES: s.SDES, WebRTC: s.WebRTC, Splice: s.Splice, Play: s.Play}
 	}

@@ -22,6 +22,7 @@ import (
 	"bellwether/appliance/lab/drill"
 	"bellwether/appliance/node"
 	"bellwether/media/mediaserver/ivr/prompt"
+	"bellwether/media/relay/transcode"
 	"bellwether/tui/app"
 )
 
@@ -29,6 +30,7 @@ import (
 var version = "development"
 
 func main() {
+	transcode.UseChildProcess()
 	prompt.UseInstalled()
 	at := func(file string) *node.Node { return &node.Node{Version: version, File: file, Log: os.Stderr} }
 	os.Exit(cli.Main(cli.Hooks{

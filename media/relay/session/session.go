@@ -103,6 +103,10 @@ type Side struct {
 	// and not to the other peer. It needs Splice and Events.
 	ReportEvents []uint8 `json:",omitempty"`
 
+	// In a transcoded stream both sides have these, and Splice.
+	Codec Format   `json:",omitzero"`  // in which this peer gets the other's audio
+	Sends []Format `json:",omitempty"` // the codecs and telephone events of this peer's packets
+
 	// At most one of these is set; neither means plain RTP.
 	SDES   *SDES   `json:",omitempty"`
 	WebRTC *WebRTC `json:",omitempty"`
