@@ -32,6 +32,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
+	"bellwether/media/codec"
 	"bellwether/media/relay/control"
 )
 
@@ -79,12 +80,13 @@ type Edge struct {
 
 // Config describes the group of an ALG.
 type Config struct {
-	Group state.GroupID
-	State func() *state.State
-	Store ha.Store // keys that begin with "media/" are the ALG's
-	Log   *slog.Logger
-	Query release.Client // nil: silence is not reported
-	Site  Site           // nil: the service address of Group
+	Group  state.GroupID
+	State  func() *state.State
+	Store  ha.Store // keys that begin with "media/" are the ALG's
+	Log    *slog.Logger
+	Query  release.Client // nil: silence is not reported
+	Site   Site           // nil: the service address of Group
+	Codecs *codec.Budget  // admits transcoded calls; nil: codec.ProcessBudget
 
 	SyncCalls bool // the session of an answered call waits for the disk, not only for the standby
 }
@@ -116,6 +118,9 @@ type ALG struct {
 func New(cfg Config) *ALG {
 	if cfg.Site == nil {
 		cfg.Site = groupSite{cfg.Group, cfg.State}
+	}
+	if cfg.Codecs == nil {
+		cfg.Codecs = codec.ProcessBudget
 	}
 	return &ALG{
 		cfg: cfg, stopped: make(chan struct{}), calls: map[string][]*leg{}, live: map[string]*leg{}, shown: map[trunkCall][]netip.AddrPort{},

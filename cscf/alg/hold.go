@@ -1,6 +1,7 @@
 package alg
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -130,7 +131,7 @@ func (g *leg) play(d *dialog, side Direction) session.Play {
 	if !ok || !g.Plays || !sides[side].direction().Receives() {
 		return session.Play{}
 	}
-	format, other := commonFormat(sides[d.Offerer.other()], sides[side]), sides[side.other()].direction()
+	format, other := cmp.Or(sides[side].Codec, commonFormat(sides[d.Offerer.other()], sides[side])), sides[side.other()].direction()
 	switch toTrunk := g.Trunk != "" && side == access; {
 	case format.Rate != 0 && toTrunk && g.Ringback:
 		return session.Play{Sound: session.Ringback, Format: format}
@@ -166,6 +167,7 @@ func (g *leg) addSounds(st *state.State, d *dialog, streams []session.Stream) {
 		}
 		source.Splice = source.Splice || d.HadMusic[side]
 		g.addKeys(end, sides, side)
+		d.addCodecs(end, sides, side)
 	}
 }
 

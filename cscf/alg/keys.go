@@ -91,7 +91,7 @@ func (g *leg) addKeys(end *session.Side, sides [2]media, side Direction) {
 		return
 	}
 	answer := sides[g.dialog(g.Active).Offerer.other()]
-	if end.Events = own.events(cmp.Or(answer.ClockRate, eventsRate)); end.Events.Rate != 0 && other.AddedEvents != 0 {
+	if end.Events = own.events(cmp.Or(own.Codec.Rate, answer.ClockRate, eventsRate)); end.Events.Rate != 0 && other.AddedEvents != 0 {
 		end.ReportEvents = []uint8{other.AddedEvents}
 		if end.Events.PT != other.AddedEvents && !slices.ContainsFunc(other.Formats, func(f session.Format) bool { return f.PT == end.Events.PT }) {
 			end.ReportEvents = append(end.ReportEvents, end.Events.PT) // some send with their own number

@@ -13,6 +13,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/codec"
 	"bellwether/media/relay/control"
 	"bellwether/media/relay/session"
 )
@@ -41,6 +42,9 @@ type leg struct {
 	keys      []session.Key // the latest for the gateway
 	keysGiven uint64        // the number of the last that a gateway was told of
 
+	Transcodes bool           `json:",omitempty"` // where the sides have no common codec
+	shares     [2]codec.Share // see charge
+
 	Ports  session.PortRange
 	Local  [2]netip.Addr
 	Public netip.Addr `json:",omitzero"` // of the access side
@@ -62,7 +66,7 @@ type leg struct {
 	Active  string    // the tag of the dialog whose media is relayed
 	Resume  []byte    `json:",omitempty"`
 
-	// Renewals is added to the version of a side's SDP, which changes with our key alone.
+	// Renewals is added to the version of a side's SDP, which changes with our key or codecs alone.
 	Renewals [2]uint64 `json:",omitzero"`
 
 	Gateway    uint64        `json:",omitempty"` // control.Poll.Gateway of the one that has the session

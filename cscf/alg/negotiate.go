@@ -150,6 +150,7 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 		if refusal = a.plan(g, d, described, from); refusal != 0 && m.IsRequest() {
 			return nil, refusal
 		}
+		g.planCodecs(d, described, from)
 		outdated := sameKind && cseq < o.CSeq
 		if o = (&offer{Media: described, CSeq: cseq, InResponse: !m.IsRequest()}); !outdated {
 			d.Offers[from] = o
@@ -167,7 +168,8 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 
 // adapt adds to SDP what the relay does in place of its sender. offered is nil for an offer.
 func (g *leg) adapt(d *dialog, parsed sdp.Description, described, offered []media, from Direction) sdp.Description {
-	return g.withMusic(d, d.withEvents(parsed, described, offered, from), described, offered, from)
+	parsed = g.withCodecs(d, d.withEvents(parsed, described, offered, from), described, offered, from)
+	return g.withMusic(d, parsed, described, offered, from)
 }
 
 // isAnsweredBy reports whether the SDP in a message of the other side answers o, which may be nil.

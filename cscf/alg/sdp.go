@@ -27,6 +27,10 @@ type media struct {
 	Encrypted   bool             `json:",omitempty"` // or offered so
 	AddedEvents uint8            `json:",omitempty"` // see withEvents
 
+	Widened bool             `json:",omitempty"` // the offer gets the relay's codecs
+	Added   []session.Format `json:",omitempty"` // which are these
+	Codec   session.Format   `json:",omitzero"`  // that the side gets, if the audio is transcoded
+
 	// The first a=crypto that the gateway supports.
 	CryptoTag uint32 `json:",omitempty"`
 	Suite     string `json:",omitempty"`
@@ -88,9 +92,7 @@ func describe(d sdp.Description) []media {
 		}
 		m.Encrypted = m.Encrypted || isSecure(proto) || m.ZRTP || m.Fingerprint != ""
 		if m.Kind == session.Audio {
-			for _, c := range codecs.AudioFormats(s) {
-				m.Formats = append(m.Formats, session.Format{PT: c.PT, Name: c.Name, Rate: c.Rate})
-			}
+			m.Formats = audioFormats(s)
 		}
 	}
 	return all

@@ -54,6 +54,7 @@ func (a *ALG) Load(r ha.Record) {
 		}
 	}
 	a.add(g)
+	a.charge(g)
 }
 
 // Stop ends the timer and the polls. The sessions stay, for the group's next worker.
@@ -62,6 +63,9 @@ func (a *ALG) Stop() {
 	defer a.mu.Unlock()
 	if !a.isStopped() {
 		close(a.stopped)
+	}
+	for _, g := range a.live {
+		a.charge(g)
 	}
 	if a.sweeper != nil {
 		a.sweeper.Stop()
@@ -80,7 +84,7 @@ func (a *ALG) add(g *leg) {
 
 // save stores a session if it has changed, and tells the gateway.
 func (a *ALG) save(l *transaction.Layer, g *leg) {
-	if a.write(l, g) {
+	if a.charge(g); a.write(l, g) {
 		a.publish(g.ID)
 	}
 }
@@ -131,6 +135,7 @@ func (a *ALG) end(g *leg) {
 	}
 	g.ended, g.seen, g.stored = true, time.Now(), nil
 	a.ports.release(g)
+	a.charge(g)
 	delete(a.live, g.ID)
 	if g.unauthenticated {
 		a.forget(g)

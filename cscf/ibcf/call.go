@@ -119,6 +119,7 @@ type leg struct {
 	Origin origin
 
 	FirstSDP []byte `cbor:",omitempty"` // once SDP is another
+	Refused  uint32 `cbor:",omitempty"` // the CSeq of our INVITE that was repeated with more codecs
 
 	SDPSource, OfferSource netip.Addr `json:",omitzero"` // see sdp.Source
 }

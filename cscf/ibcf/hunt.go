@@ -235,7 +235,7 @@ func (h *hunt) failed(m *sipmsg.Message) {
 		h.refuse(h.r.Message.Response(487, "", ""))
 	case h.challenged(m):
 		h.try()
-	case h.advance(m):
+	case h.widen(m), h.advance(m):
 		h.credentials = credentials{}
 		h.try()
 	case m.Status() == 487: // the ring time is over
@@ -254,13 +254,18 @@ func (h *hunt) challenged(m *sipmsg.Message) bool {
 	if t, _ := h.env.State().Trunk(out.Trunk); !h.credentials.accept(t, m) && !h.learn(h.c, out, h.r.Message, m) {
 		return false
 	}
+	h.c.renumber(out)
+	return true
+}
+
+// renumber gives a leg's INVITE the next CSeq.
+func (c *call) renumber(out *leg) {
 	number := out.CSeq + 1
-	for _, g := range h.c.Legs {
+	for _, g := range c.Legs {
 		if g.LocalTag == out.LocalTag { // the trunk may use the tag of an early dialog again
 			g.CSeq, g.Invite.CSeq = max(g.CSeq, number), number
 		}
 	}
-	return true
 }
 
 // advance moves to the attempt that follows a refusal, and reports whether there is one.

@@ -23,6 +23,7 @@ type target struct {
 	Replaces   string `cbor:",omitempty"`
 	ReferredBy string `cbor:",omitempty"`
 	G711       bool   `cbor:",omitempty"` // is offered though the trunk has not named it
+	Wideband   bool   `cbor:",omitempty"` // so are G.722 and Opus
 	Recall     bool   `cbor:",omitempty"` // it is the transferor
 }
 
@@ -74,7 +75,7 @@ func (b *IBCF) callTarget(l *transaction.Layer, c *call, t *transfer, tag string
 		if setAllow(m); b.env.State().Schema() >= prackVersion {
 			m.Add(sipmsg.Supported, "100rel")
 		}
-		setOffer(m, outside.fullOffer(to.G711), outside.SDPSource)
+		setOffer(m, outside.offerFor(to), outside.SDPSource)
 	})
 }
 
@@ -91,6 +92,8 @@ func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int)
 		}
 	case (status == 488 || status == 606) && !t.To.G711 && !slices.Equal(outside.fullOffer(true), outside.fullOffer(false)):
 		t.To.G711 = true
+	case refusesMedia(status) && b.mayOfferWideband(c, t):
+		t.To.G711, t.To.Wideband = true, true
 	default:
 		return false
 	}

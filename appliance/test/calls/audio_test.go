@@ -18,6 +18,7 @@ import (
 	"github.com/pion/srtp/v3"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/codec"
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/tone"
 	"bellwether/media/stream"
@@ -32,11 +33,14 @@ const (
 	frame = 160 // samples
 )
 
-// audio is a phone's one stream of PCMU.
+// audio is a phone's one stream.
 type audio struct {
 	socket  *net.UDPConn
 	key     []byte
 	version int
+	pt      int
+	encoder codec.Encoder
+	decoder codec.Decoder
 	remote  netip.AddrPort // zero: nothing is sent
 	in, out *srtp.Context
 	voice   *tone.Generator
@@ -63,8 +67,11 @@ func (p *phone) profile() string {
 // describe returns an offer or an answer.
 func (p *phone) describe(direction string) body {
 	p.version++
-	text := fmt.Sprintf("v=0\r\no=- 1 %d IN IP4 %s\r\ns=-\r\nc=IN IP4 %[2]s\r\nt=0 0\r\nm=audio %d %s 0\r\na=%s\r\n",
-		p.version, p.addr.Addr(), p.socket.LocalAddr().(*net.UDPAddr).Port, p.profile(), direction)
+	text := fmt.Sprintf("v=0\r\no=- 1 %d IN IP4 %s\r\ns=-\r\nc=IN IP4 %[2]s\r\nt=0 0\r\nm=audio %d %s %d\r\na=%s\r\n",
+		p.version, p.addr.Addr(), p.socket.LocalAddr().(*net.UDPAddr).Port, p.profile(), p.pt, direction)
+	if p.codec == "opus" {
+		text += fmt.Sprintf("a=rtpmap:%d opus/48000/2\r\n", p.pt)
+	}
 	if p.events {
 		text = strings.Replace(text, "AVP 0", "AVP 0 101", 1) + "a=rtpmap:101 telephone-event/8000\r\n"
 	}
@@ -80,7 +87,7 @@ func (p *phone) describe(direction string) body {
 
 var (
 	connectionLine = regexp.MustCompile(`c=IN IP4 (\S+)`)
-	audioLine      = regexp.MustCompile(`m=audio ([1-9]\d*) (\S+)( \d+)* 0\s`)
+	audioLine      = regexp.MustCompile(`m=audio ([1-9]\d*) (\S+)((?: \d+)+)\s`)
 	cryptoLine     = regexp.MustCompile(`a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:([\w+/]{40})\s`)
 )
 
@@ -88,8 +95,8 @@ var (
 func (p *phone) apply(m *sipmsg.Message) (direction string, err error) {
 	text := string(m.Body())
 	connection, media, crypto := connectionLine.FindStringSubmatch(text), audioLine.FindStringSubmatch(text), cryptoLine.FindStringSubmatch(text)
-	if connection == nil || media == nil || media[2] != p.profile() || p.srtp && crypto == nil {
-		return "", errors.New("the description has no PCMU over " + p.profile())
+	if connection == nil || media == nil || media[2] != p.profile() || p.srtp && crypto == nil || !p.findsCodec(text, media[3]) {
+		return "", errors.New("the description has no " + p.codecName() + " over " + p.profile())
 	}
 	if p.srtp {
 		key, _ := base64.StdEncoding.DecodeString(crypto[1]) // as the pattern has checked
@@ -108,10 +115,16 @@ func (p *phone) speak() {
 	header, pcm := rtp.Header{Version: 2, SSRC: rand.Uint32()}, make([]int16, frame)
 	for tick := time.Tick(20 * time.Millisecond); p.t.Context().Err() == nil; <-tick {
 		header.SequenceNumber++
-		header.Timestamp += frame
+		if header.Timestamp += frame; p.codec == "opus" {
+			header.Timestamp += 5 * frame
+		}
 		p.locked(func() {
-			p.voice.Fill(pcm)
-			packet, err := p.withKey(&rtp.Packet{Header: header, Payload: g711.PCMU.Encode(nil, pcm)}).Marshal()
+			if p.voice.Fill(pcm); p.pauses && header.SequenceNumber%25 >= 15 {
+				clear(pcm)
+			}
+			header.PayloadType = uint8(p.pt)
+			payload, _ := p.encoder.Encode(nil, pcm) // else the tone is not heard
+			packet, err := p.withKey(&rtp.Packet{Header: header, Payload: payload}).Marshal()
 			if err == nil && p.srtp {
 				packet, err = p.out.EncryptRTP(nil, packet, nil)
 			}
@@ -129,8 +142,8 @@ func (p *phone) receiveRTP(data []byte, _ netip.AddrPort) {
 	if p.srtp {
 		data, _ = p.in.DecryptRTP(nil, data, nil) // nil is no packet
 	}
-	if packet := new(rtp.Packet); packet.Unmarshal(data) == nil && packet.PayloadType == 0 {
-		p.heard = g711.PCMU.Decode(p.heard, packet.Payload)
+	if packet := new(rtp.Packet); packet.Unmarshal(data) == nil && int(packet.PayloadType) == p.pt {
+		p.heard, _ = p.decoder.Decode(p.heard, packet.Payload) // else the tone is not heard
 	} else if packet.PayloadType == eventsPT && packet.Marker {
 		p.keys += string(stream.Digits[packet.Payload[0]])
 	}

@@ -76,7 +76,7 @@ type trunk struct{ p, provider *phone }
 
 func newTrunk(p *phone) farEnd {
 	h, name := p.habits, "t"+p.user
-	h.nat = false
+	h.nat, h.codec = false, ""
 	provider := newPhone(p.t, p.system, "8"+p.user, h)
 	provider.play(farHz)
 	p.system.run(p.t, fmt.Sprintf("trunk add %s --transport udp --probe 0 --server %s --require-srtp=%t", name, provider.addr, h.srtp))

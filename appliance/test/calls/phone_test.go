@@ -18,6 +18,7 @@ import (
 
 	"bellwether/appliance/test/e2e"
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/codec"
 )
 
 // habits are what a phone insists on, as caller and as callee.
@@ -31,6 +32,9 @@ type habits struct {
 	away      bool // it rings, and does not answer
 	info      bool // it allows INFO
 	events    bool // it has telephone-event
+
+	codec  string // its only one; "": PCMU
+	pauses bool   // in its tone, which Opus would else take for background noise
 }
 
 // noOffer is the direction of a request without SDP.
@@ -66,6 +70,11 @@ func newPhone(t *testing.T, s *system, user string, h habits) *phone {
 	p.key = []byte((rand.Text() + rand.Text())[:30])
 	var err error
 	p.out, err = newContext(p.key)
+	must(t, err)
+	p.pt = map[string]int{"G722": 9, "opus": 96}[h.codec]
+	p.encoder, err = codec.NewEncoder(h.codecName(), codec.Narrowband)
+	must(t, err)
+	p.decoder, err = codec.NewDecoder(h.codecName(), codec.Narrowband)
 	must(t, err)
 	p.play(phoneHz)
 	var wg sync.WaitGroup

@@ -28,6 +28,10 @@ var relayScenarios = []struct {
 	{"a colleague hears music", habits{nat: true}, colleagueWaits},
 	{"keys are converted", habits{info: true}, convertKeys},
 	{"a provider waits for the first packet", habits{}, providerWaits},
+	{"transcoding of G.722", habits{codec: "G722"}, withoutCommonCodec},
+	{"transcoding of Opus", habits{codec: "opus", pauses: true, nat: true, reliable: true}, withoutCommonCodec},
+	{"transcoding begins at a transfer", habits{pauses: true}, transferTo("opus")},
+	{"transcoding ends at a transfer", habits{codec: "G722", srtp: true}, transferTo("")},
 }
 
 func (p *phone) mute() { p.locked(func() { p.remote = netip.AddrPort{} }) }

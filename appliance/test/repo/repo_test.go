@@ -83,7 +83,7 @@ var imports = map[string][]string{
 	"controller/state":        {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
 
 	"cscf/...":             role(),
-	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/offer", "media/relay/control", "media/relay/session", "media/stream"),
+	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/codec", "media/offer", "media/relay/control", "media/relay/session", "media/stream"),
 	"cscf/cx/...":          role("cscf/cx/...", "cscf/diameter", "cscf/icscf", "controller/api"),
 	"cscf/diameter/...":    {},
 	"cscf/encoding/...":    {"cscf/sipmsg"},

@@ -1,0 +1,92 @@
+package alg
+
+import (
+	"cmp"
+	"slices"
+
+	"bellwether/cscf/transaction"
+	"bellwether/media/codec"
+	codecs "bellwether/media/offer"
+	"bellwether/media/relay/session"
+)
+
+// A session transcodes only after an offer was refused. From then on, an offer
+// that its receiver is not known to take gets the relay's other codecs; see widen.go.
+
+// Transcode is called when an offer of a call was refused for its media. It reports whether the
+// offer is worth passing again: there are codecs to add, and the processor time is set aside.
+// already says that an earlier call has done so. l is as in Pass.
+func (a *ALG) Transcode(l *transaction.Layer, callID string, e Edge) (ok, already bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	g := a.atEdge(callID, e)
+	if g == nil || g.Transcodes || !g.mayHaveLackedCodec() {
+		already = g != nil && g.Transcodes
+		return already, already
+	}
+	if g.shares[0].Budget = a.cfg.Codecs; !g.shares[0].Take(codecs.Opus) && !g.Emergency {
+		a.cfg.Log.Warn("refuse a call without a common codec: the node has no processor time left to transcode it", "call", callID)
+		return false, false
+	}
+	if g.Transcodes = true; g.confirmed() == nil {
+		g.Dialogs, g.Active = g.Dialogs[:1], "" // the callee may use the tag of an early dialog again
+	}
+	a.save(l, g)
+	return true, false
+}
+
+// CanTranscode reports whether the relay could convert the audio of the trunk in an answered call.
+func (a *ALG) CanTranscode(callID string, e Edge) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	g := a.atEdge(callID, e)
+	if g == nil || !g.Plays {
+		return false
+	}
+	sides, _, _ := g.dialog(g.Active).voice()
+	return sides[access].convertible()
+}
+
+// mayHaveLackedCodec reports whether an unanswered offer would get more codecs.
+func (g *leg) mayHaveLackedCodec() bool {
+	d := cmp.Or(g.confirmed(), g.Dialogs[0])
+	for from, o := range d.Offers {
+		if g.Plays && o != nil && !o.Answered && d.lacksCodec(o.Media, Direction(from)) {
+			return true
+		}
+	}
+	return false
+}
+
+// charge brings a session's part of the budget up to date. Until its codecs are known, that is
+// the cost of Opus. The two laws of G.711 cost as much as G.722, for the pipes.
+func (a *ALG) charge(g *leg) {
+	if !g.Transcodes {
+		return
+	}
+	sides, _, _ := g.dialog(g.Active).voice()
+	names := [2]string{cmp.Or(sides[access].Codec.Name, codecs.Opus), sides[core].Codec.Name}
+	if codec.Cost(names[0])+codec.Cost(names[1]) == 0 {
+		names[0] = codecs.G722
+	}
+	for i, name := range names {
+		if g.shares[i].Budget = a.cfg.Codecs; g.ended || a.isStopped() {
+			g.shares[i].Close()
+		} else {
+			g.shares[i].Force(name)
+		}
+	}
+}
+
+// addCodecs completes one side of a session's audio. An answerer should send with the payload
+// types of the offer, but some use their own.
+func (d *dialog) addCodecs(end *session.Side, sides [2]media, side Direction) {
+	own, other := sides[side], sides[side.other()]
+	if own.Codec.Rate == 0 {
+		return
+	}
+	if end.Codec, end.Sends = own.Codec, own.Formats; side != d.Offerer {
+		offered := slices.DeleteFunc(slices.Concat(other.Formats, other.Added), func(f session.Format) bool { return !has(own.Formats, f) })
+		end.Sends = append(offered, own.Formats...)
+	}
+}
