@@ -29,6 +29,7 @@ func TestARefusedOfferIsRepeatedOnceWithMoreCodecs(t *testing.T) {
 				caller.Expect(180, "INVITE")
 				b.at(1).Die()
 				b.lives(successor, true, 1)
+				b.Settle()
 				caller.Drain() // the successor repeats the 180 and the INVITE
 				callee.Drain()
 				if callee.Send(withG722(callee.Response(again, status), callee)); status != 200 {

@@ -171,14 +171,14 @@ func cpuTime() (sum time.Duration) {
 	return sum
 }
 
-// BenchmarkCalls converts speech both ways in real time, for as many calls as codec.Cost gives one
+// BenchmarkCalls converts speech both ways in real time, for as many calls as codec.Cost gives half a
 // core. It counts the processor time of both processes.
 func BenchmarkCalls(b *testing.B) {
 	speech := new(codec.Resampler).Convert(nil, g711.PCMU.Decode(nil, prompt.MessageMenu.Audio()[:4*g711.Rate]), codec.Narrowband, codec.Wideband)
 	for _, wide := range []Codec{opus, g722} {
 		b.Run(codecs[wide].name+" with PCMA", func(b *testing.B) {
 			pair, said := [2]Codec{wide, pcma}, [2][][]byte{encode(wide, codec.Wideband, speech), encode(pcma, codec.Wideband, speech)}
-			streams, sent, got := 2*(codec.Core/codec.Cost(codecs[wide].name)), 0, 0
+			streams, sent, got := 2*(codec.Core/2/codec.Cost(codecs[wide].name)), 0, 0
 			before, began := cpuTime(), time.Now()
 			c := New(func(Frame) { got++ }, quiet)
 			for n := 0; b.Loop(); n++ {
