@@ -18,7 +18,7 @@ func TestTheScreenOfADemoRing(t *testing.T) {
 	c.sees(`Owner +[A-E] 127\.`, `Phone +sip:1007@`)
 	c.press("v")
 	c.sees(`sip:1007@p2p.test has no mailbox`)
-	c.press("e", "1234", "Enter", "15", "Enter", "Enter", "Enter", "Enter")
+	c.press("e", "1234", "Enter", "15", "Enter", "Enter", "Enter", "Enter", "Enter", "Enter", "Enter")
 	c.sees(`answers after 15 s`)
 	c.press("r", "End", "Enter")
 	c.sees(`Virtual nodes of E ─+ 64`)
