@@ -47,7 +47,7 @@ func confer(b *testing.B, server netip.AddrPort, pids []int) {
 	for _, members := range []struct {
 		user  string
 		n, hz int
-	}{{"21", 3, 440}, {"22", 47, 0}} {
+	}{{"21", 3, 600}, {"22", 47, 0}} {
 		p, err := builtin.New(builtin.Config{
 			AOR: "sip:" + members.user + "@" + domain, Password: e2e.Password, Domain: domain, Proxy: server, LocalIP: loopback(3),
 			Ordinary: true, ToneHz: members.hz, MaxCalls: members.n,
@@ -58,7 +58,7 @@ func confer(b *testing.B, server netip.AddrPort, pids []int) {
 		for range members.n {
 			up := make(chan *builtin.Talk, 2)
 			calls.Go(func() {
-				if r, err := p.Call(b.Context(), "sip:70@"+domain, builtin.CallOptions{OnTalk: func(t *builtin.Talk) { up <- t }}); err != nil || r.ToneHz != 440 {
+				if r, err := p.Call(b.Context(), "sip:70@"+domain, builtin.CallOptions{OnTalk: func(t *builtin.Talk) { up <- t }}); err != nil || r.ToneHz != 600 {
 					b.Errorf("a member has not heard the speakers: %+v, %v", r, err)
 				}
 				up <- nil
