@@ -27,10 +27,11 @@ func BenchmarkRoomBesideConfBridge(b *testing.B) {
 		must(b, s.command(b, args...))
 	}
 	s.set(b, "media.relay", "never")
+	endpoint := "rewrite_contact=yes\nbind_rtp_to_media_address=yes\nmedia_address=" + loopback(2).String()
 	pbx := asterisk.Start(b, netns.Namespace{}, "PBX", asterisk.Config{
 		DialPlan: "exten=70,1,ConfBridge(70)",
 		Files: process.Files{
-			"pjsip.conf":      "[udp]\ntype=transport\nbind=" + loopback(2).String() + "\n" + asterisk.Account("21", "rewrite_contact=yes") + asterisk.Account("22", "rewrite_contact=yes"),
+			"pjsip.conf":      "[udp]\ntype=transport\nbind=" + loopback(2).String() + "\n" + asterisk.Account("21", endpoint) + asterisk.Account("22", endpoint),
 			"confbridge.conf": "[default_user]\ntype=user\nquiet=yes\n[default_bridge]\ntype=bridge\n",
 		},
 	})
