@@ -14,7 +14,7 @@ func longestSilence(ctx context.Context, phones []*phone, f func()) time.Duratio
 	return longestPause(ctx, phones, func(p *phone) int64 { _, size := p.recording(); return size }, f)
 }
 
-// longestPause runs f, and returns the longest time in which a count of one of the phones stood still.
+// longestPause runs f, and returns the longest time in which a count of one of the phones stalled.
 func longestPause(ctx context.Context, phones []*phone, count func(*phone) int64, f func()) time.Duration {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -489,20 +489,6 @@ func (s *Source) Audit(_ context.Context, since time.Time) (api.AuditLog, error)
 	return out, s.Err
 }
 
-// CallRecords returns those of Records that are of a user, in one page.
-func (s *Source) CallRecords(_ context.Context, q api.CallRecordQuery) (api.CallRecordPage, error) {
-	if s.Recorded != nil {
-		return s.Recorded(q), s.Err
-	}
-	out := api.CallRecordPage{Silent: s.SilentWorkers}
-	for _, r := range s.Records {
-		if (q.User == "" || r.From == q.User) && len(out.Records) < q.Limit {
-			out.Records = append(out.Records, r)
-		}
-	}
-	return out, s.Err
-}
-
 // Profile returns a profile of nothing.
 func (s *Source) Profile(_ context.Context, q api.ProfileQuery) (api.Profile, error) {
 	return api.Profile{Process: q.Process, Kind: q.Kind, Data: []byte(q.For.String())}, s.Err
