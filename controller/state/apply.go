@@ -156,9 +156,9 @@ func (c *change) run(cmd *Command) Result {
 	case cmd.PutSubscribers != nil:
 		r = c.putSubscribers(cmd.PutSubscribers)
 	case cmd.RemoveSubscriber != nil:
+		sub, _ := c.subscriber(cmd.RemoveSubscriber.IMPI)
 		if r = c.removeSubscriber(cmd.RemoveSubscriber.IMPI); r.Err == nil {
-			c.s.dial.putCaller(Caller{IMPI: cmd.RemoveSubscriber.IMPI})
-			c.s.dial.putMMTel(MMTel{IMPI: cmd.RemoveSubscriber.IMPI})
+			c.s.dial.removeUser(cmd.RemoveSubscriber.IMPI, sub.Identities)
 		}
 	case cmd.ResyncAKA != nil:
 		r = c.resyncAKA(cmd.ResyncAKA)

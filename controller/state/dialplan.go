@@ -69,6 +69,10 @@ type DialPlanChange struct {
 	PutCaller    *Caller         `cbor:"c,omitempty"` // with only an IMPI: removes the record
 	PutMMTel     *MMTel          `cbor:"m,omitempty"` // likewise
 	PutExtension *Extension      `cbor:"e,omitempty"` // removes an Empty one
+
+	// What the proposer has edited, for Merge.
+	BaseMMTel     *MMTel     `cbor:"mb,omitempty"`
+	BaseExtension *Extension `cbor:"eb,omitempty"`
 }
 
 // Caller is what a subscriber may call, and shows to the callee.
@@ -84,7 +88,10 @@ type Caller struct {
 func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
 
 func (d *DialPlanChange) since() int {
-	if t := d.PutTrunk; d.PutMMTel != nil || d.PutExtension != nil || t != nil && (t.CallerIDHeader != "" || t.CalledHeader != "" || t.AllowRefer) {
+	if d.PutMMTel != nil || d.PutExtension != nil || d.BaseMMTel != nil || d.BaseExtension != nil {
+		return MMTelVersion
+	}
+	if t := d.PutTrunk; t != nil && (t.CallerIDHeader != "" || t.CalledHeader != "" || t.AllowRefer) {
 		return MMTelVersion
 	}
 	for i := range d.PutRoutes {
@@ -186,6 +193,10 @@ func (c *change) changeDialPlan(d *DialPlanChange) Result {
 		if _, ok := c.subscribers.get(p.IMPI); !ok {
 			return refused(NotFound, "subscriber %s is unknown", p.IMPI)
 		}
+	}
+	d, err := c.s.merged(*d)
+	if err != nil {
+		return Result{Err: err}
 	}
 	if p := d.PutMMTel; p != nil && !p.Empty() {
 		if _, ok := c.subscribers.get(p.IMPI); !ok {

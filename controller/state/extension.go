@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -153,4 +154,17 @@ func (p *dialPlan) putExtension(e Extension) *Error {
 		return refuse(Limit, "there cannot be more than %d groups, rooms and numbers with opening hours", MaxExtensions)
 	}
 	return nil
+}
+
+// removeUser removes what the dial plan has of a subscriber, so that the next holder of a number
+// inherits nothing. The hours of a public number are those of its route.
+func (p *dialPlan) removeUser(impi string, identities []Identity) {
+	p.putCaller(Caller{IMPI: impi})
+	p.putMMTel(MMTel{IMPI: impi})
+	for _, id := range identities {
+		number, _, _ := strings.Cut(strings.TrimPrefix(id.URI, "sip:"), "@")
+		if e, ok := p.extensions.get(number); ok && !e.Answers() && !strings.HasPrefix(number, "+") {
+			_ = p.putExtension(Extension{Number: number}) // a removal passes no limit
+		}
+	}
 }

@@ -85,3 +85,38 @@ func TestInvalidServicesAndExtensionsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestSimultaneousEditsAreBothKept(t *testing.T) {
+	sales := func(night bool, members ...Target) Extension {
+		return Extension{Number: "60", Group: &RingGroup{Members: members, Strategy: RingAll, RingSeconds: 20}, Hours: &OpeningHours{Closed: "21", Night: night}}
+	}
+	read, user := sales(false, "21"), MMTel{IMPI: "x", Withhold: true}
+	before, _ := withSubscriberX().Apply(2, []Command{read.Put(), user.Put()})
+	s, _ := before.Apply(3, []Command{
+		sales(false, "21", "22").PutOver(read), sales(true, "21").PutOver(read),
+		MMTel{IMPI: "x", Withhold: true, ForwardBusy: "21"}.PutOver(user), MMTel{IMPI: "x"}.PutOver(user),
+	})
+	if got, _ := s.Extension("60"); !reflect.DeepEqual(got, sales(true, "21", "22")) {
+		t.Errorf("got %+v and %+v", got.Group, got.Hours)
+	}
+	if got, _ := s.MMTel("x"); !reflect.DeepEqual(got, MMTel{IMPI: "x", ForwardBusy: "21"}) {
+		t.Errorf("got %+v", got)
+	}
+	if got, _ := before.Extension("60"); !reflect.DeepEqual(got, sales(false, "21")) {
+		t.Error("the earlier state has changed")
+	}
+
+	none := Extension{Number: "60"}
+	changeDial(t, s, Conflict, *Extension{Number: "60", Room: &Room{}}.PutOver(none).DialPlan)
+	s, _ = s.Apply(4, []Command{none.Put(), sales(true, "21").PutOver(read)})
+	if _, ok := s.Extension("60"); ok {
+		t.Error("the night switch has brought a removed group back")
+	}
+}
+
+func TestOpeningHoursEndWithTheirSubscriber(t *testing.T) {
+	s := changeDial(t, withSubscriberX(), "", DialPlanChange{PutExtension: &Extension{Number: "x", Hours: &OpeningHours{Closed: "21"}}})
+	if s, _ = s.Apply(s.Index()+1, []Command{{RemoveSubscriber: &RemoveSubscriber{IMPI: "x"}}}); s.HasExtensions() {
+		t.Error("the next holder of the number would inherit them")
+	}
+}

@@ -95,7 +95,8 @@ func (a *Admin) claim(number string, name *string) (state.Extension, error) {
 
 // putExtension stores an extension, and warns if calls do not reach it.
 func (a *Admin) putExtension(ctx context.Context, what string, e state.Extension, text func(api.Extension) string) (api.DialPlanResult, error) {
-	if err := a.stage(state.DialPlanChange{PutExtension: &e}); err != nil {
+	base, _ := a.State.Extension(e.Number)
+	if err := a.stage(*e.PutOver(base).DialPlan); err != nil {
 		return api.DialPlanResult{}, err
 	}
 	stored := a.apiExtension(e)

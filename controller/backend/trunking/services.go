@@ -100,7 +100,8 @@ func (a *Admin) SetUserServices(ctx context.Context, c api.ServicesChange) (resu
 	); err != nil {
 		return result, err
 	}
-	if err := a.stage(state.DialPlanChange{PutMMTel: &u}); err != nil {
+	base, _ := a.State.MMTel(u.IMPI)
+	if err := a.stage(*u.PutOver(base).DialPlan); err != nil {
 		return result, err
 	}
 	return a.commit(ctx, "user services", u.IMPI, u.IMPI+": "+a.services(u).String())

@@ -149,14 +149,14 @@ func (c Call) ApplyCode(m *sipmsg.Message, dialled string) Outcome {
 	if referred := len(slices.Collect(m.Named("Referred-By"))) > 0; !known || !subscribed || referred || len(c.Diverters) > 0 {
 		return Outcome{Says: service.Unavailable}
 	}
-	s := setting{Call: c, number: NumberAfter(dialled)}
-	s.user, _ = c.State.MMTel(impi)
+	user, _ := c.State.MMTel(impi)
+	s := setting{Call: c, number: NumberAfter(dialled), user: user}
 	if strings.Trim(s.number, "+0123456789") != "" || !code.apply(&s) || s.user.Validate() != nil {
 		return Outcome{Says: service.InvalidNumber}
 	}
-	cmd := s.user.Put()
-	if s.extension.Number != "" {
-		cmd = s.extension.Put()
+	cmd := s.user.PutOver(user)
+	if extension, ok := c.State.Extension(s.extension.Number); ok {
+		cmd = s.extension.PutOver(extension)
 	}
 	return Outcome{&cmd, code.says, s.number}
 }
