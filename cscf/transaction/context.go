@@ -129,20 +129,20 @@ func (r *Request) succeeded(b *branch, m *sipmsg.Message) {
 		return
 	}
 	r.decided = true
-	refusals := len(r.finals)
+	refusals, callID := len(r.finals), r.Message.CallID()
 	r.waiting, r.finals = nil, nil
-	if b.invite {
-		r.answered = true
-		switch {
-		case len(r.live) > 0:
-			r.note()
-		case refusals > 0:
-			r.layer.afterSent(r.Message.CallID(), r.tx.drop)
-		default:
-			r.tx.drop() // a 2xx that is lost is repeated, and passes without a transaction
-		}
+	if r.answered = r.answered || b.invite; b.invite && len(r.live) > 0 {
+		r.note()
 	}
-	r.deliver(b.forward, b.target, m)
+	verdict := r.show(b.forward, b.target, m) // first, so that a successor finds the role's record or ours
+	switch {
+	case !b.invite || len(r.live) > 0:
+	case refusals > 0:
+		r.layer.afterSent(callID, r.tx.drop)
+	default:
+		r.tx.drop() // a 2xx that is lost is repeated, and passes without a transaction
+	}
+	r.carryOut(verdict, m)
 	r.cancelLive(answeredElsewhere)
 	r.settle()
 }
@@ -199,11 +199,16 @@ func (r *Request) end(b *branch) {
 }
 
 // deliver shows the role a response and sends it upstream unless it objects.
-func (r *Request) deliver(f *Forward, t *Target, m *sipmsg.Message) {
-	verdict := Pass
-	if f.Response != nil {
-		verdict = f.Response(r, t, m)
+func (r *Request) deliver(f *Forward, t *Target, m *sipmsg.Message) { r.carryOut(r.show(f, t, m), m) }
+
+func (r *Request) show(f *Forward, t *Target, m *sipmsg.Message) Verdict {
+	if f.Response == nil {
+		return Pass
 	}
+	return f.Response(r, t, m)
+}
+
+func (r *Request) carryOut(verdict Verdict, m *sipmsg.Message) {
 	switch {
 	case verdict == Pass:
 		r.send(m)

@@ -153,3 +153,22 @@ func TestInvitesBeyondTheirSpaceAreRefused(t *testing.T) {
 		}
 	})
 }
+
+// A node that dies between two writes must leave one record of the call.
+func TestTheRecordOfAnInviteStaysUntilTheRoleHasSeenItsAnswer(t *testing.T) {
+	env, records := &storing{there: map[string][]byte{}}, 0
+	l := New(testConfig, env, role{request: func(r *Request) {
+		r.Forward(Forward{Groups: [][]Target{{{To: bob, Message: r.Message.Clone()}}}, Response: func(*Request, *Target, *sipmsg.Message) Verdict {
+			records = len(env.there)
+			return Pass
+		}})
+	}})
+	receive(t, l, call{}.String(), alice)
+	sent, err := sipmsg.Parse(env.sent[1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if l.Receive(sent.Response(200, "", "t"), bob); records != 1 || len(env.there) != 0 {
+		t.Errorf("%d records when the role saw the 200, and %d after it; want 1 and 0", records, len(env.there))
+	}
+}
