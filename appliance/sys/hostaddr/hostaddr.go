@@ -126,6 +126,10 @@ func change(kind uint16, flags uint16, a netip.Addr, index int, more ...[]byte) 
 	for _, m := range more {
 		body = append(body, m...)
 	}
+	return netlinkRequest(kind, flags, body)
+}
+
+func netlinkRequest(kind, flags uint16, body []byte) error {
 	req := make([]byte, unix.SizeofNlMsghdr, unix.SizeofNlMsghdr+len(body))
 	binary.NativeEndian.PutUint32(req, uint32(unix.SizeofNlMsghdr+len(body)))
 	binary.NativeEndian.PutUint16(req[4:], kind)

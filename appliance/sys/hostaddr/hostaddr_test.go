@@ -41,6 +41,10 @@ func act(role string) error {
 	if words[0] == "outage" {
 		return ask(a)
 	}
+	if words[0] == "taken" {
+		fmt.Println(Taken(a))
+		return nil
+	}
 	p, err := Find(a, "")
 	if err != nil {
 		return err
@@ -317,6 +321,14 @@ func TestAnAddressOfSomebodyElseIsLasting(t *testing.T) {
 			run(t, n1, "find "+netip.MustParsePrefix(tt.addr).Addr().String()).says(tt.want)
 		})
 	}
+}
+
+func TestAnAddressIsFreeAsSoonAsItsHolderHasDroppedIt(t *testing.T) {
+	holder, asker, _ := lan(t)
+	sh(t, "ip -n "+holder+" addr add 10.77.0.80/32 dev eth0")
+	run(t, asker, "taken 10.77.0.80").says("true")
+	sh(t, "ip -n "+holder+" addr del 10.77.0.80/32 dev eth0")
+	run(t, asker, "taken 10.77.0.80").says("false")
 }
 
 func TestFind(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 
@@ -30,9 +31,14 @@ func Own() (all []netip.Prefix) {
 const answersWithin = 400 * time.Millisecond
 
 // Taken reports whether another machine answers for an address of a subnet, whatever its
-// firewall says: the kernel is made to ask for it, by ARP or neighbour discovery. That
-// takes no privilege.
+// firewall says: the kernel is made to ask for it, by ARP or neighbour discovery. It does
+// not ask for a cached neighbour, which may be gone, so root flushes that first.
 func Taken(a netip.Addr) bool {
+	for _, entry := range neighbours(a) {
+		if stateOf(entry)&(unix.NUD_PERMANENT|unix.NUD_NOARP) == 0 {
+			_ = netlinkRequest(unix.RTM_DELNEIGH, 0, entry) // without privilege, the cache decides
+		}
+	}
 	const discard = 9
 	c, err := net.DialTimeout("tcp", netip.AddrPortFrom(a, discard).String(), answersWithin)
 	if err == nil {
@@ -41,14 +47,20 @@ func Taken(a netip.Addr) bool {
 	if err == nil || errors.Is(err, unix.ECONNREFUSED) {
 		return true
 	}
+	return slices.ContainsFunc(neighbours(a), func(entry []byte) bool { return stateOf(entry)&unix.NUD_REACHABLE != 0 })
+}
+
+// neighbours returns the entries of the neighbour cache for an address: struct ndmsg, and the address.
+func neighbours(a netip.Addr) (entries [][]byte) {
 	rib, _ := syscall.NetlinkRIB(unix.RTM_GETNEIGH, unix.AF_UNSPEC) // then nobody is known
 	all, _ := syscall.ParseNetlinkMessage(rib)
+	destination := attr(unix.NDA_DST, a.AsSlice())
 	for _, m := range all {
-		// struct ndmsg with its state, and the address as the first attribute.
-		if len(m.Data) > unix.SizeofNdMsg && bytes.HasPrefix(m.Data[unix.SizeofNdMsg:], attr(unix.NDA_DST, a.AsSlice())) &&
-			binary.NativeEndian.Uint16(m.Data[8:])&unix.NUD_REACHABLE != 0 {
-			return true
+		if len(m.Data) > unix.SizeofNdMsg && bytes.HasPrefix(m.Data[unix.SizeofNdMsg:], destination) {
+			entries = append(entries, m.Data[:unix.SizeofNdMsg+len(destination)])
 		}
 	}
-	return false
+	return entries
 }
+
+func stateOf(entry []byte) uint16 { return binary.NativeEndian.Uint16(entry[8:]) }
