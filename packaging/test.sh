@@ -39,5 +39,6 @@ wait
 [ -d "$bare" ]
 
 # In namespaces of its own, so that no process, mount or interface outlives it.
-TMPDIR=$work CGO_ENABLED=1 go test -race -tags deb -count=1 -v -timeout 12m \
-	-exec 'unshare --net --pid --fork --kill-child --mount-proc' ./appliance/test/installed -bare "$bare" -deb "$deb" -next "$next"
+TMPDIR=$work CGO_ENABLED=1 go test -race -tags deb -count=1 -json -vet=off -timeout 12m \
+	-exec 'unshare --net --pid --fork --kill-child --mount-proc' ./appliance/test/installed -bare "$bare" -deb "$deb" -next "$next" 2>&1 |
+	go run ./packaging/testreport -v
