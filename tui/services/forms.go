@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -81,6 +82,18 @@ func numberField(old api.Extension, hint string) form.Field {
 	return form.Field{Name: "number", Label: "Number", Value: old.Number, Hint: hint, Fixed: old.Number != ""}
 }
 
+// checkNew keeps the form that adds a part from changing an existing one.
+func checkNew(ctx context.Context, c *api.Client, old api.Extension, e edits, part string) error {
+	if old.Number != "" {
+		return nil
+	}
+	numbers, err := Numbers(part)(ctx, c, "")
+	if slices.Contains(numbers, *e["number"]) {
+		return api.Errorf(api.Conflict, "%s %s exists", part, *e["number"]).Advise("choose another number, or edit it with e")
+	}
+	return err
+}
+
 func ringField(seconds int, hint string) form.Field {
 	f := form.Field{Name: "ring", Label: "Ring, seconds", Hint: hint}
 	if seconds > 0 {
@@ -111,6 +124,9 @@ func groupForm(old api.Extension) view.Ask {
 		ringField(g.RingSeconds, "20"),
 		{Name: "overflow", Label: "Overflow", Value: g.Overflow.To, Hint: "off; a number or mailbox:USER"},
 	}}, func(ctx context.Context, c *api.Client, e edits) (api.DialPlanResult, error) {
+		if err := checkNew(ctx, c, old, e, api.ExtensionGroup); err != nil {
+			return api.DialPlanResult{}, err
+		}
 		return c.SetRingGroup(ctx, api.RingGroupChange{
 			Number: *e["number"], Name: e["name"], Members: e.list("members"), Strategy: e["strategy"], RingSeconds: e.ring(), Overflow: e["overflow"],
 		})
@@ -128,6 +144,9 @@ func roomForm(old api.Extension) view.Ask {
 		fields = append(fields, switchField("ask", "Ask for the PIN", true))
 	}
 	return dialog(form.Spec{Title: "conference room", Verb: "set", Fields: fields}, func(ctx context.Context, c *api.Client, e edits) (api.DialPlanResult, error) {
+		if err := checkNew(ctx, c, old, e, api.ExtensionRoom); err != nil {
+			return api.DialPlanResult{}, err
+		}
 		if e["ask"] != nil {
 			e["pin"] = new("")
 		} else if pin := e["pin"]; pin != nil && *pin == "" { // a stray space removes no PIN

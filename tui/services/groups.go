@@ -9,6 +9,7 @@ import (
 	"bellwether/tui/draw"
 	"bellwether/tui/trunks"
 	"bellwether/tui/view"
+	"bellwether/tui/voicemail"
 )
 
 // Groups lists the ring groups, the rooms and the numbers with opening hours (view.Screen).
@@ -122,6 +123,10 @@ func (s Groups) Keys(c *view.Context) []view.Key {
 		noHours = cmp.Or(none, "the number has no opening hours; o sets them")
 	}
 	part, edit := kind(e)
+	mailbox := voicemail.Key(c, s, e.Number)
+	if mailbox.Hint = false; e.Group == nil {
+		mailbox.Off = "no group is selected"
+	}
 	return append([]view.Key{
 		key(s, "a", "add group", api.Administrator, "", groupForm(api.Extension{})),
 		key(s, "A", "add room", api.Administrator, "", roomForm(api.Extension{})),
@@ -133,6 +138,7 @@ func (s Groups) Keys(c *view.Context) []view.Key {
 		key(s, "n", "add number", api.Administrator, none, trunks.AddNumber(e.Number)),
 		key(s, "O", "hours of another number", api.Administrator, "", hoursForm(api.Extension{})),
 		key(s, "D", "remove hours", api.Administrator, noHours, Remove(api.ExtensionHours, e.Number)),
+		mailbox,
 	}, s.list.Keys(s.items(), c.Height-len(s.head(c.Width)), func(l view.List) view.Screen { s.list = l; return s })...)
 }
 

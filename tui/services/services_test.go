@@ -65,6 +65,7 @@ func TestAGroupFromItsFormToItsRemoval(t *testing.T) {
 	p.submit(press("a"), text("60"), enter, enter, text("carol")).Shows("carol does not exist")
 	p.submit(press("a"), text("60"), enter, text("Sales"), enter, text("alice, 0171 2345678"), enter, right)
 	p.submit(press("a"), text("61"), enter, text("Everybody"), enter, text("60"))
+	p.submit(press("a"), text("60"), enter, text("Other"), enter, text("bob")).Shows("group 60 exists")
 	p.submit(down, press("e"), enter, text(", bob"))
 	s := p.submit(down, press("x"))
 	s.Shows("+491712345678 (trunk acme")
