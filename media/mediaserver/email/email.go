@@ -118,7 +118,7 @@ func (s Server) client(conn net.Conn) (*mail.Client, error) {
 
 func (s Server) explain(err error) error {
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Errorf("the certificate of the mail server is not trusted: %s; check its name, or give its CA", s.quote(e.Err))
+		return fmt.Errorf("the certificate of the mail server is not trusted: %s; check its name, or give its CA with --smtp-ca", s.quote(e.Err))
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok && s.TLS == ImplicitTLS {
 		return fmt.Errorf("the mail server %s does not begin with TLS; try %s", s.Address, StartTLS)

@@ -65,7 +65,7 @@ func (b *Mailbox) mailOf(ctx context.Context, m Message) (email.Mail, error) {
 		ID: fmt.Sprintf("voicemail.%d.%s.%s", received.Unix(), b.ID, m.ID), Date: received,
 		Subject: "Voice message for " + number + " from " + m.short(),
 		Text: fmt.Sprintf("Mailbox: %s\nFrom: %s\nReceived: %s\nLength: %.0f s\n\nThe recording is attached.\n",
-			number, m.From, received.Format("2006-01-02 15:04 MST"), ivr.Seconds(len(audio))),
+			number, m.short(), received.Format("2006-01-02 15:04 MST"), ivr.Seconds(len(audio))),
 		FileName: received.Format("voicemail-20060102-150405.wav"), WAV: wav.Encode(g711.PCMU.Decode(nil, audio)),
 	}, err
 }
