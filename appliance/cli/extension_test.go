@@ -43,14 +43,24 @@ func TestHoursOfAPublicNumber(t *testing.T) {
 	s := newDialShell(t)
 	s.expect(OK, "hours set '030 555010' --closed bob", "+4930555010 is open now", "has no incoming route")
 	s.expect(OK, "route add 030555010 --user alice")
+	s.expect(OK, "route explain 030555010 --from-trunk acme", "when +4930555010 is closed: bob")
 	s.expect(OK, "hours night 004930555010 on", "closed by the night switch")
-	s.expect(OK, "route explain 030555010 --from-trunk acme", "closed now: bob")
+	s.expect(OK, "route explain 030555010 --from-trunk acme", "1. the opening hours of +4930555010", "closed now: bob")
 	s.expect(OK, "hours set +4930555010 --hours 'mon-fri 09:00-17:00' --hours 'sat 10:00-12:00' --timezone Europe/Berlin --closed-days 01-01..12-31")
 	s.expect(OK, "hours list", "night mon-fri 09:00-17:00; sat 10:00-12:00, Europe/Berlin, not on 01-01..12-31 bob")
 	s.expect(OK, "hours night 030555010 off", "closed now")
 	s.expect(OK, "hours set 030555010 --hours= --closed-days=", "open now")
 	s.expect(OK, "hours remove 030555010", "always open")
 	s.expect(OK, "hours list", "No opening hours")
+}
+
+func TestExplainKnowsFeatureCodes(t *testing.T) {
+	s := newDialShell(t)
+	s.expect(OK, "route explain *6701712345678 --from alice", "+491712345678 is allowed", "acme")
+	s.expect(OK, "route explain *7201712345678 --from alice", "is a feature code")
+	s.expect(OK, "route explain *8", "is a feature code")
+	s.expect(OK, "user services bob --dnd on")
+	s.expect(OK, "route explain bob", "do not disturb: bob (busy)")
 }
 
 func TestARoomsPINIsNeverShown(t *testing.T) {

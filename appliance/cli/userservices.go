@@ -20,7 +20,9 @@ func (a *app) userServices() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "services [USER]", Short: "Show or set forwarding, do not disturb and blocked callers", Args: between(0, "a USER"),
 		Long: "List the users that have a service, or show one user. With flags, change those services and keep the others.\n\n" +
-			targetHelp + " The word mailbox is the user's own, and off removes the target. A call to an outside number has the user's class and limits.",
+			targetHelp + " The word mailbox is the user's own, and off removes the target. A call to an outside number has the user's class and limits.\n\n" +
+			"Users set these with feature codes, on and off: forward always *72NUMBER *73, when busy *90NUMBER *91, without an answer *52NUMBER *53, " +
+			"when unreachable *62NUMBER *63, also ring *21NUMBER *22, do not disturb *78 *79, withhold *36 *37, block *30NUMBER *31NUMBER, block anonymous *77 *87.",
 		Example: "  bellwether user services 21 --forward-no-answer '0171 2345678' --ring 15s\n" +
 			"  bellwether user services 21 --forward-busy mailbox --dnd on\n  bellwether user services 21 --block '0900*' --forward off",
 		SuggestFor: []string{"set", "forward", "dnd", "block"}, ValidArgsFunction: a.completed(impis),

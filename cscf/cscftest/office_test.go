@@ -293,7 +293,7 @@ func TestFeatureCodes(t *testing.T) {
 		dial("*36", "activated")
 		callsOut(mobile, "Privacy: id")
 		got, _ := c.State().MMTel("bob")
-		want := state.MMTel{IMPI: "bob", ForwardAlways: "01711234567", ForwardBusy: "mailbox:bob", Withhold: true, Blocked: []string{"+49401234567"}}
+		want := state.MMTel{IMPI: "bob", ForwardAlways: mobile, ForwardBusy: "mailbox:bob", Withhold: true, Blocked: []string{"+49401234567"}}
 		if e, _ := c.State().Extension(mainNumber); fmt.Sprint(got) != fmt.Sprint(want) || !e.Hours.Night {
 			t.Errorf("got %+v and %+v, want %+v and the night switch", got, e.Hours, want)
 		}

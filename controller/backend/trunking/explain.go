@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,12 +13,16 @@ import (
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 )
 
 // Explain decides a call as a worker would, and describes the decision.
 func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation, error) {
+	if dial := sipmsg.NewRequest("INVITE", a.identityOf(q.Number)); q.FromTrunk == "" && reach.WithholdOnce(dial, reach.DialledCode(a.State, a.Home.Domain, dial)) {
+		q.Number = dialplan.UserOf(dial.RequestURI())
+	}
 	d, withheld, err := a.decide(q)
 	if err != nil {
 		return api.Explanation{}, err
@@ -37,6 +42,9 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 	for i, s := range d.Steps {
 		step := api.RouteStep{Route: apiRoute(s.Route), Users: s.Users, Number: s.Number, CallerID: s.CallerID}
 		step.Text = cmp.Or(strings.Join(s.Users, ", "), step.Route.Target())
+		if q.FromTrunk != "" && reach.IsClosed(a.extension(d.Number).Hours, time.Now()) && !d.Emergency {
+			step.Text = "the opening hours of " + d.Number
+		}
 		if s.Trunk != "" {
 			step.Text += a.at(s.Trunk) + fmt.Sprintf(" as %s, caller id %s", strings.TrimSuffix(s.Number+"@"+s.Domain, "@"), cmp.Or(s.CallerID, "none"))
 		}
@@ -49,6 +57,11 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 		}
 		step.Text += ")"
 		step.Hops = a.hops(q, d, s.Users...)
+		if called := a.identityOf(d.Number); q.FromTrunk != "" && i == len(d.Steps)-1 && !slices.Contains(s.Users, called) {
+			for _, h := range a.call().WhenClosed(called) {
+				step.Hops = append(step.Hops, api.RouteHop(h))
+			}
+		}
 		e.Steps = append(e.Steps, step)
 		if status, _ := statusOf(report, s.Trunk); status.State == trunkstatus.Down {
 			e.Warnings = append(e.Warnings, fmt.Sprintf("trunk %s is down: %s", s.Trunk, status.Cause))
@@ -123,6 +136,8 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 		return number + " stays in the " + a.network() + ": " + identity
 	case d.Local != "" && service.IsFeatureCode(number):
 		return number + " stays in the " + a.network() + ": voicemail"
+	case d.Local != "" && (reach.IsCode(number) || pickup.IsCode(number)):
+		return number + " is a feature code"
 	case d.Local != "" && a.Ring != nil:
 		return number + " goes to no trunk, and stays in the ring"
 	case d.Local != "":

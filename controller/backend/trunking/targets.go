@@ -21,7 +21,9 @@ const (
 	needsClass   = "needs the class "
 )
 
-func (a *Admin) call() reach.Call { return reach.Call{State: a.State, Domain: a.Home.Domain} }
+func (a *Admin) call() reach.Call {
+	return reach.Call{State: a.State, Domain: a.Home.Domain, Now: time.Now()}
+}
 
 // identityOf returns the identity of a user part, whether or not it exists.
 func (a *Admin) identityOf(user string) string {
@@ -102,7 +104,7 @@ func (a *Admin) checkTarget(owner string, target state.Target) error {
 	case problem == noSuchTarget:
 		return api.Errorf(api.NotFound, "%s %s", t.Name, problem).Advise("give a user, a group, a room, an attendant, an outside number or mailbox:USER")
 	case problem == noMailbox:
-		return api.Errorf(api.NotFound, "%s %s", t.Name, problem).Advise("create one with 'bellwether voicemail set', or give mailbox:USER")
+		return api.Errorf(api.NotFound, "%s %s", t.Name, problem).Advise("create one with 'bellwether voicemail set', or give another user's as mailbox:USER")
 	case strings.HasPrefix(problem, needsClass):
 		return api.Errorf(api.Invalid, "%s %s, and %s has %s", t.Name, problem, dialplan.UserOf(owner), t.Decision.Class).
 			Advise("'bellwether caller set' changes a user's class; other numbers have that of the setting dial.class")

@@ -34,6 +34,11 @@ const (
 	idleDelay = 300 * time.Millisecond
 )
 
+// IsCode reports whether a number is a code for a pickup.
+func IsCode(dialled string) bool {
+	return dialled == anyCode || strings.HasPrefix(dialled, directedCode)
+}
+
 // Order asks for the calls that ring some users, or with a CallID has that one picked up. Its JSON is on the wire.
 type Order struct {
 	Users    []string `json:"users"`  // private identities
@@ -78,7 +83,7 @@ func Dialled(st *state.State, domain, picker string, m *sipmsg.Message) (Order, 
 	}
 	dialled := reach.Unrouted(st, domain, m)
 	number, directed := strings.CutPrefix(dialled, directedCode)
-	if !directed && dialled != anyCode {
+	if !IsCode(dialled) {
 		return Order{}, false
 	}
 	userOf := func(name string) string {

@@ -170,6 +170,9 @@ func set[T any](s *setting, field *T, value T) bool {
 func (s *setting) forward(field *state.Target) bool {
 	*field = state.Target(cmp.Or(s.number, state.MailboxPrefix+dialplan.UserOf(s.Caller)))
 	t := s.Resolve(s.Caller, *field)
+	if t.Kind == Outside && dialplan.IsPublic(t.Decision.Number) {
+		*field = state.Target(t.Decision.Number)
+	}
 	return s.Usable(t) && !s.isCaller(t)
 }
 

@@ -27,7 +27,22 @@ func Explain(st *state.State, domain, identity, caller string, now time.Time) []
 	if caller != "" && dialplan.UserOf(caller) == "" {
 		caller = uriOf(caller, domain)
 	}
-	return Call{State: st, Domain: domain, Now: now, Caller: caller}.explain(nil, identity)
+	c := Call{State: st, Domain: domain, Now: now, Caller: caller}
+	hops := c.explain(nil, identity)
+	if name := dialplan.UserOf(identity); len(hops) == 0 && st.UserServices(identity).Attendant {
+		hops = []Hop{{0, "at once", name, "attendant; 'bellwether attendant show " + name + "' has its keys"}}
+	}
+	return append(hops, c.WhenClosed(identity)...)
+}
+
+// WhenClosed returns the hop that a number which is open now has outside its hours, if it has any.
+func (c Call) WhenClosed(identity string) []Hop {
+	e, _ := c.State.Extension(dialplan.UserOf(identity))
+	if e.Hours == nil || IsClosed(e.Hours, c.Now) {
+		return nil
+	}
+	t := c.Resolve(identity, e.Hours.Closed)
+	return []Hop{{0, "when " + e.Number + " is closed", t.Name, c.describe(t, Step{})}}
 }
 
 func (c Call) explain(hops []Hop, identity string) []Hop {
@@ -36,8 +51,10 @@ func (c Call) explain(hops []Hop, identity string) []Hop {
 	switch _, box := hss.ServicesOf(c.State, identity); {
 	case !ok && box.Mailbox() && !c.Member && !c.State.UserServices(identity).Attendant:
 		return append(hops, Hop{depth, fmt.Sprintf("when busy, or after %d s", box.RingSeconds), name, "mailbox"})
+	case ok && len(p.Steps) == 0 && p.Event == service.Busy:
+		return append(hops, Hop{depth, "do not disturb", name, "busy"})
 	case ok && len(p.Steps) == 0:
-		return append(hops, Hop{depth, "at once", name, fmt.Sprint("refused with ", p.refusal(p.Event))})
+		return append(hops, Hop{depth, "at once", name, fmt.Sprint("refused with ", p.Status)})
 	}
 	for i, s := range p.Steps {
 		if s.Phones {
