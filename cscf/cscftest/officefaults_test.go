@@ -76,6 +76,30 @@ func TestAnAttendedTransferReachesWhoHasAnswered(t *testing.T) {
 	}
 }
 
+func TestAnAttendedTransferReachesTheMobileThatHasAnswered(t *testing.T) {
+	runBorder(t, "between colleagues", state.Trunk{}, func(t *testing.T, b *border) {
+		s := &transfer{ims: b.ims, t: t, alice: b.alice, bob: b.bob, invite: b.alice.Request("INVITE", b.bob.AOR)}
+		s.ok = connect(s.alice, s.bob, s.invite)
+		b.Apply(state.MMTel{IMPI: "carol", ForwardAlways: cellNumber}.Put())
+		consultation := offers(b.alice, "sip:carol@ims.test")
+		b.Sleep(400 * time.Millisecond) // the I-CSCF waits for carol to register
+		k := answers(b.alice, b.carrier, consultation)
+		invite := withAudio(s.follow(s.refer("sip:carol@ims.test"+replaces(k.ok.CallID(), k.ok.FromTag(), k.ok.ToTag()))), b.bob, "")
+		b.bob.Send(invite)
+		wantText(t, answers(b.bob, b.carrier, invite).got, "Call-ID: "+k.got.CallID())
+		b.alice.Expect(0, "BYE")
+	})
+}
+
+func TestAForgedTransferDoesNotDisturb(t *testing.T) {
+	runBorder(t, "from a colleague or from outside", state.Trunk{}, func(_ *testing.T, b *border) {
+		b.Apply(state.MMTel{IMPI: "alice", DoNotDisturb: true}.Put())
+		isRefused(b.bob, offers(b.bob, b.alice.AOR+";gr=x"), 486)
+		isRefused(b.provider, offers(b.provider, "sip:"+mainNumber+"@ims.test;gr=x", "Replaces: a;to-tag=b;from-tag=c"), 486)
+		b.alice.Silent()
+	})
+}
+
 func TestASIPSCallIsPickedUpOnlyOverTLS(t *testing.T) {
 	for _, secure := range []bool{false, true} {
 		run(t, fmt.Sprint(secure), func(t *testing.T, c *ims) {

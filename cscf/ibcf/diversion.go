@@ -4,16 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 )
 
 const (
-	diversionHeader = "Diversion"
-	maxDiversions   = 10
+	maxDiversions = 10
 	// maxAlike is how many calls from one caller one user, group or route may divert at once. It ends
 	// a loop through a provider that drops Diversion and begins a new call.
 	maxAlike = 4
@@ -26,23 +25,12 @@ var diversionReasons = []string{
 
 // diversionsOf returns the entries of Diversion, the latest first, and one more than a call may have.
 func diversionsOf(m *sipmsg.Message) (all []sipmsg.NameAddr) {
-	for line := range m.Named(diversionHeader) {
-		for element := range sipmsg.SplitElements(line) {
-			if a, err := sipmsg.ParseNameAddr(element); err == nil && len(all) <= maxDiversions {
-				all = append(all, a)
-			}
+	for a := range service.Diversions(m) {
+		if all = append(all, a); len(all) > maxDiversions {
+			break
 		}
 	}
 	return all
-}
-
-func countDiversions(entries []sipmsg.NameAddr) (sum int) {
-	for _, a := range entries {
-		value, _ := a.Params.Value("counter")
-		n, _ := strconv.ParseUint(value, 10, 8) // too high a number reads as the highest
-		sum += max(1, int(n))
-	}
-	return sum
 }
 
 func diversion(uri, reason string, count int) string {
@@ -99,10 +87,10 @@ func (b *IBCF) addDiversion(invite, m *sipmsg.Message, t *state.Trunk, a attempt
 		if len(own) > 0 {
 			reason, _ = own[0].Params.Value("reason")
 		}
-		invite.AddNamed(diversionHeader, diversion(sipURI(cmp.Or(a.CallerID, t.User, "unknown"), domainOf(t)), reason, max(1, countDiversions(own))))
+		invite.AddNamed(service.DiversionHeader, diversion(sipURI(cmp.Or(a.CallerID, t.User, "unknown"), domainOf(t)), reason, max(1, service.CountDiversions(own...))))
 	}
 	for _, entry := range foreign {
-		invite.AddNamed(diversionHeader, entry.String())
+		invite.AddNamed(service.DiversionHeader, entry.String())
 	}
 }
 
@@ -113,17 +101,12 @@ func (b *IBCF) divertByRoute(c *call, a attempt, invite *sipmsg.Message) {
 	if !ok || !a.Forwards {
 		return
 	}
-	earlier := diversionsOf(invite)
-	invite.RemoveNamed(diversionHeader)
-	invite.AddNamed(diversionHeader, diversion(sipURI(dialplan.Format(st, t, c.Number), domainOf(t)), "unconditional", 1))
-	for _, entry := range earlier {
-		invite.AddNamed(diversionHeader, entry.String())
-	}
+	service.AddDiversion(invite, diversion(sipURI(dialplan.Format(st, t, c.Number), domainOf(t)), "unconditional", 1))
 }
 
 // loops reports whether an outgoing call, which is not in the table yet, has been diverted too often.
 func (b *IBCF) loops(c *call, m *sipmsg.Message) bool {
-	count := countDiversions(diversionsOf(m))
+	count := service.CountDiversions(diversionsOf(m)...)
 	if count == 0 || c.Emergency || partyOf(m).Trunk == "" {
 		return false
 	}

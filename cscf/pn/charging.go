@@ -55,8 +55,8 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 		dialog := dialogID(r.CallID, resp.FromTag(), resp.ToTag())
 		if by != "" {
 			p.recordDiversion(dialog, &r, resp, by, target)
-			if r.Callee == p.identity(target) && !resp.WithholdsIdentity() {
-				h.Answerer = r.Callee
+			if trunkOf(resp) != "" || r.Callee == p.identity(target) && !resp.WithholdsIdentity() {
+				h.Answerer = p.identity(target)
 			}
 		}
 		p.cdrs.add(dialog, r)

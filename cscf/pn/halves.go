@@ -69,7 +69,7 @@ type half struct {
 	// Missed counts the probes in a row that the phone has not answered, without the one that is Pending.
 	Missed  int  `cbor:"14,keyasint,omitzero"`
 	Pending bool `cbor:"15,keyasint,omitzero"`
-	// Answerer is the user who has answered a caller's diverted call.
+	// Answerer is the user or the outside number that has answered a caller's diverted call.
 	Answerer string `cbor:"16,keyasint,omitzero"`
 
 	key    halfKey              // once it is confirmed

@@ -34,7 +34,10 @@ func (c *CSCF) spiral(m *sipmsg.Message, identity string, phones bool) transacti
 }
 
 func (c *CSCF) callOf(m *sipmsg.Message) reach.Call {
-	return reach.CallOf(c.core.State(), c.cfg.Domain, m, time.Now())
+	call := reach.CallOf(c.core.State(), c.cfg.Domain, m, time.Now())
+	_, sealed := c.targets.open(m.RequestURI(), call.Now)
+	call.OnePhone = call.OnePhone || sealed
+	return call
 }
 
 // hunt carries a plan out for m, the copy of r that goes on. half is that of follow.

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua"
 )
@@ -31,6 +32,11 @@ func (c *CSCF) rewriteReferTo(m *sipmsg.Message, sender string, now time.Time) {
 	referral, _ := ua.ParseRefer(m)
 	replaces := ua.ParseReplaces(referral.Replaces)
 	t, ok := c.dialogs.byDialog(user.IMPI, replaces.CallID, replaces.FromTag, replaces.ToTag)
+	if ok && t.Public && c.answersOutsideFor(t.identity, uri) {
+		a.URI = withSchemeOf(uri, c.sipURI(t.identity)) + "?" + headers
+		m.Set(sipmsg.ReferTo, a.String())
+		return
+	}
 	diverted := ok && c.answersFor(t.identity, uri)
 	if !ok {
 		t, ok = c.dialogs.byContact(user.IMPI, uri)
@@ -47,6 +53,12 @@ func (c *CSCF) rewriteReferTo(m *sipmsg.Message, sender string, now time.Time) {
 		a.URI += "?" + headers
 	}
 	m.Set(sipmsg.ReferTo, a.String())
+}
+
+// answersOutsideFor reports whether an identity is an outside number, and a URI names an internal one.
+func (c *CSCF) answersOutsideFor(identity, uri string) bool {
+	named, _ := c.network().Identity(c.core.State(), uri)
+	return dialplan.IsPublic(dialplan.UserOf(identity)) && c.subscriberOf(identity) == "" && dialplan.Exists(c.core.State(), named)
 }
 
 // retarget gives a user's initial request the Request-URI of the identity that it

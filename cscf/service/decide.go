@@ -78,7 +78,7 @@ func Decide(u User, m *sipmsg.Message, e Event) Decision {
 		}
 	case e == Offered && u.Attendant:
 		return Decision{Target: AttendantURI(u.Domain, u.Identity)}
-	case !u.Mailbox() || ForOnePhone(m) || RejectsMailbox(m):
+	case !u.Mailbox() || forOnePhone(m) || RejectsMailbox(m):
 	case e == Offered:
 		return Decision{RingTime: u.RingTime()}
 	case causes[e] != 0: // the mailbox would show the caller to the callee
@@ -87,12 +87,18 @@ func Decide(u User, m *sipmsg.Message, e Event) Decision {
 	return Decision{}
 }
 
-// ForOnePhone reports whether an INVITE is for one dialog or one phone (RFC 5627).
-func ForOnePhone(m *sipmsg.Message) bool {
+// forOnePhone reports whether an INVITE is for one dialog or one phone (RFC 5627).
+func forOnePhone(m *sipmsg.Message) bool {
+	return ReplacesDialog(m) || strings.Contains(m.RequestURI(), ";gr=")
+}
+
+// ReplacesDialog reports whether an INVITE has Replaces. A phone refuses one that names none of its
+// dialogs (RFC 3891 §3).
+func ReplacesDialog(m *sipmsg.Message) bool {
 	for range m.Named("Replaces") {
 		return true
 	}
-	return strings.Contains(m.RequestURI(), ";gr=")
+	return false
 }
 
 // RejectsMailbox reports whether the caller wants no voicemail (RFC 3841 §9.2, RFC 4596 §3.8).

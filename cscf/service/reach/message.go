@@ -3,7 +3,6 @@ package reach
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,22 +13,15 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-const diversionHeader = "Diversion"
-
 // CallOf reads an initial INVITE.
 func CallOf(st *state.State, domain string, m *sipmsg.Message, now time.Time) Call {
-	c := Call{State: st, Domain: domain, Now: now, Anonymous: service.Anonymous(m), Member: service.RejectsMailbox(m), OnePhone: service.ForOnePhone(m)}
+	c := Call{State: st, Domain: domain, Now: now, Anonymous: service.Anonymous(m), Member: service.RejectsMailbox(m), OnePhone: service.ReplacesDialog(m)}
 	for element := range m.Elements(sipmsg.PAssertedIdentity) {
 		c.Caller = cmp.Or(c.Caller, identityIn(element))
 	}
-	for value := range m.Named(diversionHeader) {
-		for element := range sipmsg.SplitElements(value) {
-			a, _ := sipmsg.ParseNameAddr(element)
-			counter, _ := a.Params.Value("counter")
-			n, _ := strconv.Atoi(counter)
-			for range min(max(n, 1), MaxDiversions-len(c.Diverters)) {
-				c.Diverters = append(c.Diverters, identityIn(element))
-			}
+	for a := range service.Diversions(m) {
+		for range min(service.CountDiversions(a), MaxDiversions-len(c.Diverters)) {
+			c.Diverters = append(c.Diverters, identityIn(a.String()))
 		}
 	}
 	return c
@@ -44,14 +36,10 @@ func identityIn(nameAddr string) string {
 	return u.AOR()
 }
 
-// addDiversion puts the served identity on top of those that have diverted a call (RFC 5806 §3.1).
+// addDiversion puts the served identity on top of those that have diverted a call.
 func addDiversion(m *sipmsg.Message, p Plan, reason Reason) {
-	earlier := slices.Collect(m.Named(diversionHeader))
 	by := sipmsg.NameAddr{Display: p.Name, URI: p.Identity, Params: sipmsg.Params(";reason=" + string(reason) + ";counter=1")}
-	m.RemoveNamed(diversionHeader)
-	for _, value := range slices.Insert(earlier, 0, by.String()) {
-		m.AddNamed(diversionHeader, value)
-	}
+	service.AddDiversion(m, by.String())
 }
 
 // showGroup writes a group's name before the caller's, since few phones show a Diversion.
