@@ -22,6 +22,10 @@ var (
 	descRelayLoss     = relayDesc("bellwether_media_loss_ratio", "Mean packet loss of the relayed sessions with sound, 0 to 1; 0 without any.")
 	descRelayJitter   = relayDesc("bellwether_media_jitter_seconds", "Mean interarrival jitter of the relayed sessions with sound; 0 without any.")
 	descRelayMOS      = relayDesc("bellwether_media_mos", "Mean estimated MOS of the relayed sessions with sound in both directions, 1 to 4.5; 0 without any.")
+
+	descTranscoded    = relayDesc("bellwether_media_transcoded_sessions", "Sessions of the media relay that convert between two codecs.")
+	descCodecsUp      = relayDesc("bellwether_media_codec_process_up", "0 while the codec process of the media relay cannot start, else 1.")
+	descNotTranscoded = prometheus.NewDesc("bellwether_media_transcoding_refused_total", "Calls without a common codec that were not admitted for transcoding.", []string{"cause"}, nil)
 )
 
 func collectRelay(ch chan<- prometheus.Metric, relay Relay) {
@@ -47,4 +51,12 @@ func collectRelay(ch chan<- prometheus.Metric, relay Relay) {
 	gauge(descRelayMOS, mos/max(scored, 1))
 	ch <- prometheus.MustNewConstMetric(descRelayPackets, prometheus.CounterValue, float64(totals.Packets))
 	ch <- prometheus.MustNewConstMetric(descRelayDropped, prometheus.CounterValue, float64(totals.Dropped))
+	gauge(descTranscoded, float64(totals.Transcoded))
+	if totals.CodecsDown {
+		gauge(descCodecsUp, 0)
+	} else {
+		gauge(descCodecsUp, 1)
+	}
+	ch <- prometheus.MustNewConstMetric(descNotTranscoded, prometheus.CounterValue, float64(totals.Refused.CPU), "cpu")
+	ch <- prometheus.MustNewConstMetric(descNotTranscoded, prometheus.CounterValue, float64(totals.Refused.CodecProcess), "codec_process")
 }

@@ -46,6 +46,7 @@ type world struct {
 	bound     []netip.AddrPort
 	lose      int // so many replies
 	stopFront func()
+	totals    session.Totals
 }
 
 func newWorld(t testing.TB) *world {
@@ -157,6 +158,18 @@ func (w *world) Report(id string) (r session.Report, ok bool) {
 }
 
 func (*world) KeepAlive(string) {}
+
+func (w *world) CodecsDown() (down bool) {
+	w.locked(func() { down = w.totals.CodecsDown })
+	return down
+}
+
+func (w *world) CountRefusals(more session.Refusals) {
+	w.locked(func() {
+		w.totals.Refused.CPU += more.CPU
+		w.totals.Refused.CodecProcess += more.CodecProcess
+	})
+}
 
 func (w *world) Changes() (changes []session.Report) {
 	w.locked(func() { changes, w.changes = w.changes, nil })

@@ -76,6 +76,7 @@ func (p *PN) runRelay() {
 		<-p.ctx.Done() // the gateway needs real sockets
 		return
 	}
+	p.relay.CheckCodecs()
 	control.Run(p.ctx, control.Config{
 		Node: nodeName, Gateway: p.relay, State: p.state, Query: p.pollALG, Log: p.cfg.Log,
 		Bound: func() []netip.AddrPort { return nil }, // see relaySite.Free

@@ -52,6 +52,39 @@ func (a arrival) repeats(last arrival) bool {
 	return a.ssrc == last.ssrc && last.seq-a.seq < maxMisorder && a.at.Sub(last.at) < maxDelay
 }
 
+// CheckCodecs tries the codec process in the background, so that CodecsDown knows before the first call.
+func (g *Gateway) CheckCodecs() {
+	g.control.Lock()
+	defer g.control.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.closed {
+		g.openTranscoder()
+		g.transcoder.Check()
+	}
+}
+
+// CodecsDown reports whether the codec process cannot start.
+func (g *Gateway) CodecsDown() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.transcoder.Down()
+}
+
+// CountRefusals adds those of an ALG to the Totals.
+func (g *Gateway) CountRefusals(more session.Refusals) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.refused.CPU += more.CPU
+	g.refused.CodecProcess += more.CodecProcess
+}
+
+func (g *Gateway) openTranscoder() {
+	if g.transcoder == nil {
+		g.transcoder, g.converting = transcode.New(g.sendConverted, g.config.Log), map[uint32]*side{}
+	}
+}
+
 // configureConverter follows configure.
 func (s *side) configureConverter(now time.Time) {
 	g := s.call.gateway
@@ -63,9 +96,7 @@ func (s *side) configureConverter(now time.Time) {
 		}
 		return
 	}
-	if g.transcoder == nil {
-		g.transcoder, g.converting = transcode.New(g.sendConverted, g.config.Log), map[uint32]*side{}
-	}
+	g.openTranscoder()
 	if s.converter == nil {
 		s.converter = &converter{id: g.newConverterID(), audio: arrival{at: now}}
 		g.converting[s.converter.id] = s

@@ -5,7 +5,7 @@
 // It knows no SIP and no SDP, chooses no ports, runs no codec (see package transcode),
 // and ends no session by itself.
 // It has a timer only while it sends sounds or DTMF keys of its own, and no
-// goroutine before its first session.
+// goroutine before its first session or CheckCodecs.
 //
 // A side accepts packets from one source, and sends only to that source or to the address
 // in SDP. It never sends to a multicast, broadcast or unspecified address, or to one that
@@ -73,8 +73,9 @@ type Gateway struct {
 	own              [udp.MaxDatagram]byte // for the packet of a player
 	playing          []*side
 	ticking          bool
-	transcoder       *transcode.Client // nil before the first transcoded call; a write also needs control
+	transcoder       *transcode.Client // nil until it is needed; a write also needs control
 	converting       map[uint32]*side  // by converter.id
+	refused          session.Refusals
 
 	changesMu sync.Mutex
 	changes   map[*call]struct{}
@@ -240,5 +241,6 @@ func (g *Gateway) Totals() (t session.Totals) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	t.Packets, t.Dropped = g.packets, g.dropped
+	t.Transcoded, t.CodecsDown, t.Refused = len(g.converting)/2, g.transcoder.Down(), g.refused
 	return t
 }

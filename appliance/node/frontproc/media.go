@@ -39,6 +39,7 @@ func (p *Process) runRelay(ctx context.Context) {
 	if p.os.Virtual != nil {
 		return // the gateway needs real sockets
 	}
+	p.relay.CheckCodecs()
 	control.Run(ctx, control.Config{
 		Node: p.cfg.Node.Name, Gateway: p.relay, State: p.ctl.State, Wait: p.ctl.Wait, Query: p.hub.Query,
 		Bound: control.BoundPorts, Log: p.log,

@@ -44,8 +44,8 @@ func TestShapesOfClusters(t *testing.T) {
 				if len(st.Nodes) != len(c.Nodes) || st.Users != len(users) || !st.Quorum || len(st.Alarms) > 0 {
 					t.Errorf("node %s: %+v", n.Name, st)
 				}
-				if all := n.Processes(""); len(tt.children) == 0 && len(all) > 0 {
-					t.Errorf("node %s has the child processes %v", n.Name, all)
+				if len(tt.children) == 0 { // it tries the codec process at its start
+					eventually.True(t, soak.HangTimeout, "the node has no child process", func() bool { return len(n.Processes("")) == 0 })
 				}
 				for _, name := range tt.children {
 					if len(n.Processes(name)) != 1 {

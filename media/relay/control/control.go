@@ -43,6 +43,8 @@ type Poll struct {
 	Busy      []uint16          `json:",omitempty"` // ports of the range that others have bound
 
 	Keys map[string][]session.Key `json:",omitempty"` // DTMF, of the sessions in Resume
+
+	CodecsDown bool `json:",omitempty"` // the gateway cannot transcode
 }
 
 // Update leads from the position of a Poll to the current one.
@@ -53,6 +55,8 @@ type Update struct {
 	Delete []string          `json:",omitempty"`
 	// Unstored has the sessions whose Resume in the poll is not safe yet.
 	Unstored []string `json:",omitempty"`
+
+	Refused session.Refusals `json:",omitzero"` // since the start of the ALG
 }
 
 // SessionID names a session at the gateway. half is "orig" at the caller's edge and

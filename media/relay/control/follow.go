@@ -36,6 +36,8 @@ type Gateway interface {
 	Changes() []session.Report
 	Keyed() <-chan struct{}
 	Stored(id string, resume []byte)
+	CodecsDown() bool
+	CountRefusals(session.Refusals)
 }
 
 // Config connects Run with its front process.
@@ -125,6 +127,7 @@ type follower struct {
 	group    state.GroupID
 	resume   *resumeStates
 	position Position
+	refused  session.Refusals // at position
 	sessions map[string]*installed
 	unbound  map[string]bool // sessions whose sockets could not be opened
 
@@ -187,13 +190,25 @@ func (f *follower) exchange(ctx context.Context) error {
 		f.sessions[id].acknowledged = f.sessions[id].sent
 		f.Gateway.Stored(id, resume)
 	}
+	f.countRefusals(update)
 	f.apply(update)
 	return nil
 }
 
+// countRefusals leaves out those of the first update, which were another gateway's.
+func (f *follower) countRefusals(u Update) {
+	if u.Instance != f.position.Instance {
+		f.refused = session.Refusals{}
+	}
+	if f.position.Instance != 0 && u.Refused != f.refused {
+		f.Gateway.CountRefusals(session.Refusals{CPU: u.Refused.CPU - f.refused.CPU, CodecProcess: u.Refused.CodecProcess - f.refused.CodecProcess})
+	}
+	f.refused = u.Refused
+}
+
 func (f *follower) nextPoll(now time.Time) Poll {
 	f.polls++
-	p := Poll{Position: f.position, Node: f.Node, Gateway: f.id, Number: f.polls, Wait: idleWait}
+	p := Poll{Position: f.position, Node: f.Node, Gateway: f.id, Number: f.polls, Wait: idleWait, CodecsDown: f.Gateway.CodecsDown()}
 	if now.Sub(f.scanned) >= scanInterval && f.position.Instance != 0 && !f.urgent { // the sound comes first
 		f.scanned, p.Scanned, p.Busy = now, true, f.busyPorts()
 	}

@@ -45,4 +45,11 @@ type Totals struct {
 	OneWay   int    // sessions with one-way sound at present
 	Packets  uint64 // accepted
 	Dropped  uint64 // as in Quality
+
+	Transcoded int  // sessions at present
+	CodecsDown bool // the codec process cannot start
+	Refused    Refusals
 }
+
+// Refusals counts the calls that were not admitted for transcoding, by what was lacking.
+type Refusals struct{ CPU, CodecProcess uint64 }

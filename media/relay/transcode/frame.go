@@ -3,7 +3,7 @@
 //
 // It knows no RTP, has no jitter buffer, and admits no calls; the ALG does that. The child starts
 // with the first frame and ends with its pipes. It keeps only codec state, which it forgets when
-// a stream pauses, so a child that dies or hangs is replaced at the next frame.
+// a stream pauses, so a child that dies or hangs is replaced. One that cannot start is tried until it does.
 //
 // A frame that is damaged, finds the queue full, or comes far faster than real time is lost.
 package transcode

@@ -150,6 +150,34 @@ func TestAHungChildBlocksNobodyAndIsReplaced(t *testing.T) {
 	})
 }
 
+func TestAChildThatCannotStartIsLoggedOnceAndTriedAgain(t *testing.T) {
+	for cause, broken := range map[string]func() (*child, error){
+		"permission denied": func() (*child, error) { return nil, os.ErrPermission },
+		"first answer: EOF": func() (*child, error) { return &child{new(bytes.Buffer), new(bytes.Buffer), func() {}, func() {}}, nil },
+	} {
+		virtualtime.Test(t, func(t *testing.T) {
+			repaired := time.Now().Add(time.Minute)
+			startWith(t, func() (*child, error) {
+				if time.Now().Before(repaired) {
+					return broken()
+				}
+				return startGoroutine()
+			})
+			var log bytes.Buffer
+			c := New(func(Frame) {}, slog.New(slog.NewTextHandler(&log, nil)))
+			c.Check()
+			for _, want := range []bool{true, false} {
+				if time.Sleep(40 * time.Second); c.Down() != want {
+					t.Errorf("%s: down is not %t", cause, want)
+				}
+			}
+			if c.Close(); bytes.Count(log.Bytes(), []byte(cause)) != 1 {
+				t.Errorf("want %q once in:\n%s", cause, &log)
+			}
+		})
+	}
+}
+
 func FuzzBatch(f *testing.F) {
 	f.Add(Frame{From: opus, To: g722, Payload: toneIn(opus)[2]}.appendTo(Frame{From: g722, Payload: []byte{1}}.appendTo(nil)))
 	f.Fuzz(func(t *testing.T, batch []byte) {

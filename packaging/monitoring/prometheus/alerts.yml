@@ -155,6 +155,13 @@ groups:
           summary: "Node {{ $labels.node }} dropped call records."
           remedy: "Free space in the cdr folder of its data directory, or repair the disk."
 
+      - alert: BellwetherTranscodingRefused
+        expr: increase(bellwether_media_transcoding_refused_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refused calls that needed transcoding, for lack of {{ $labels.cause }}."
+          remedy: "For cpu, add cores or give the phones a common codec; for codec_process, the node's log has the cause."
+
       - alert: BellwetherWebCallProxyUnregistered
         expr: max by (job, worker) (bellwether_webcall_registered) == 0
         for: 2m

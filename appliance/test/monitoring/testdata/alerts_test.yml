@@ -400,3 +400,16 @@ tests:
             exp_annotations:
               summary: "One machine of bellwether must not fail."
               remedy: "Add a witness or a third controller; 'bellwether alarm ack' ends this alert."
+
+  - interval: 1m
+    input_series:
+      - {series: 'bellwether_media_transcoding_refused_total{job="bellwether",instance="a",cause="cpu"}', values: 0x15 1x15}
+      - {series: 'bellwether_media_transcoding_refused_total{job="bellwether",instance="a",cause="codec_process"}', values: 3x30}
+    alert_rule_test:
+      - alertname: BellwetherTranscodingRefused
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: bellwether, instance: a, cause: cpu, severity: warning}
+            exp_annotations:
+              summary: "a refused calls that needed transcoding, for lack of cpu."
+              remedy: "For cpu, add cores or give the phones a common codec; for codec_process, the node's log has the cause."
