@@ -34,6 +34,7 @@ import (
 	"bellwether/ha"
 	"bellwether/media/codec"
 	"bellwether/media/relay/control"
+	"bellwether/media/relay/session"
 )
 
 // Direction says from which side a message comes.
@@ -112,6 +113,9 @@ type ALG struct {
 	shown map[trunkCall][]netip.AddrPort // see Shown
 
 	silenceReported time.Time
+
+	codecsDown bool // see control.Poll
+	refused    session.Refusals
 }
 
 // New returns an ALG without sessions; see Load.
@@ -149,6 +153,10 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	g, tag := a.find(m, from, e)
+	if g != nil && g.Retried != 0 && (!initial || !g.ended) {
+		g.raiseCSeq(m, from)
+		defer g.lowerCSeq(m, from)
+	}
 	if from == access && !e.Transit && (wanted || g != nil && method == "INVITE" && m.Status()/100 == 2) {
 		m.AddNamed(QualityHeader, relayed)
 	}

@@ -44,6 +44,7 @@ type leg struct {
 
 	Transcodes bool           `json:",omitempty"` // where the sides have no common codec
 	shares     [2]codec.Share // see charge
+	Retried    uint32         `json:",omitempty"` // the caller's CSeq of the INVITE that the phone got twice
 
 	Ports  session.PortRange
 	Local  [2]netip.Addr
@@ -205,6 +206,7 @@ func (g *leg) session(st *state.State) session.Session {
 func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool) session.Side {
 	s := session.Side{Local: netip.AddrPortFrom(g.Local[side], g.port(side, index)), Mux: mux, Version: m.Version, KeepAlive: g.KeepAlive}
 	s.Splice = g.Trunk != "" && m.Mode == terminated // a transfer changes the phone, and direct media the trunk's source
+	s.Splice = s.Splice || g.Transcodes && m.readable()
 	if s.Public, s.Signalling = g.CorePublic, g.CoreNAT; side == access {
 		s.Public, s.Signalling, s.Pinhole = g.Public, g.Peer.Addr().Unmap(), g.Pinhole
 	}

@@ -77,6 +77,7 @@ func (a *ALG) receive(p control.Poll) <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.wakePolls() // the gateway has given up an earlier one
+	a.codecsDown = p.CodecsDown
 	if p.Scanned {
 		a.ports.busy = map[uint16]bool{}
 		for _, port := range p.Busy {
@@ -118,7 +119,7 @@ func (a *ALG) updateFor(p control.Poll) (control.Update, bool) {
 		return control.Update{}, false
 	}
 	behind := a.position.Revision - p.Revision
-	u := control.Update{Position: a.position, Full: p.Instance != a.position.Instance || behind > uint64(len(a.changes))}
+	u := control.Update{Position: a.position, Refused: a.refused, Full: p.Instance != a.position.Instance || behind > uint64(len(a.changes))}
 	ids := maps.Keys(a.live)
 	if !u.Full {
 		a.changes = a.changes[len(a.changes)-int(behind):]

@@ -57,7 +57,7 @@ func (g *leg) rewrite(d sdp.Description, to Direction, forms []media) []byte {
 		}
 		out = append(out, "m="+strings.Join(fields, " "))
 		lines := g.rewriteLines(s.Lines, to, form.Mode != forwarded)
-		if form.Mode == terminated && (form.Suite != "" || g.Trunk != "") {
+		if form.Mode == terminated && (form.Suite != "" || g.Trunk != "") || g.Transcodes {
 			lines = slices.DeleteFunc(lines, namesSSRC) // the relay may send another
 		}
 		out = append(out, lines...)

@@ -24,15 +24,29 @@ func (a *ALG) Transcode(l *transaction.Layer, callID string, e Edge) (ok, alread
 		already = g != nil && g.Transcodes
 		return already, already
 	}
-	if g.shares[0].Budget = a.cfg.Codecs; !g.shares[0].Take(codecs.Opus) && !g.Emergency {
-		a.cfg.Log.Warn("refuse a call without a common codec: the node has no processor time left to transcode it", "call", callID)
+	if a.beginTranscoding(g) != "" {
 		return false, false
+	}
+	a.save(l, g)
+	return true, false
+}
+
+// beginTranscoding admits a session, or says why not. Without the codec process even an emergency
+// call is refused, so that it can take another way.
+func (a *ALG) beginTranscoding(g *leg) (obstacle string) {
+	if a.codecsDown { // the gateway has logged the cause
+		a.refused.CodecProcess++
+		return "the codec process is down"
+	}
+	if g.shares[0].Budget = a.cfg.Codecs; !g.shares[0].Take(codecs.Opus) && !g.Emergency {
+		a.refused.CPU++
+		a.cfg.Log.Warn("refuse a call without a common codec: the node has no processor time left to transcode it", "call", g.CallID)
+		return "no processor time left to transcode"
 	}
 	if g.Transcodes = true; g.confirmed() == nil {
 		g.Dialogs, g.Active = g.Dialogs[:1], "" // the callee may use the tag of an early dialog again
 	}
-	a.save(l, g)
-	return true, false
+	return ""
 }
 
 // CanTranscode reports whether the relay could convert the audio of the trunk in an answered call.
@@ -40,7 +54,7 @@ func (a *ALG) CanTranscode(callID string, e Edge) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	g := a.atEdge(callID, e)
-	if g == nil || !g.Plays {
+	if g == nil || !g.Plays || a.codecsDown {
 		return false
 	}
 	sides, _, _ := g.dialog(g.Active).voice()
@@ -85,6 +99,7 @@ func (d *dialog) addCodecs(end *session.Side, sides [2]media, side Direction) {
 	if own.Codec.Rate == 0 {
 		return
 	}
+	end.Events = own.events(own.Codec.Rate)
 	if end.Codec, end.Sends = own.Codec, own.Formats; side != d.Offerer {
 		offered := slices.DeleteFunc(slices.Concat(other.Formats, other.Added), func(f session.Format) bool { return !has(own.Formats, f) })
 		end.Sends = append(offered, own.Formats...)

@@ -2,9 +2,11 @@ package alg
 
 import (
 	"testing"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/media/codec"
+	"bellwether/media/relay/session"
 )
 
 const (
@@ -24,6 +26,13 @@ func (w *world) converts(want string) {
 	w.t.Helper()
 	s := w.stream(0)
 	w.equal(s.Access.Codec.Name+","+s.Core.Codec.Name, want)
+}
+
+// hasRefused lets the gateway poll, and checks its counters.
+func (w *world) hasRefused(want session.Refusals) {
+	w.t.Helper()
+	w.Sleep(6 * time.Second)
+	w.locked(func() { w.equal(w.totals.Refused, want) })
 }
 
 func TestASessionTranscodesOnlyWithoutACommonCodec(t *testing.T) {
@@ -69,5 +78,19 @@ func TestASessionTranscodesOnlyWithoutACommonCodec(t *testing.T) {
 		w.equal(w.transcodes("third", onlyOpus), true)
 		w.edge.Emergency = true
 		w.equal(w.transcodes("emergency", onlyOpus), true)
+		w.hasRefused(session.Refusals{CPU: 1})
+	})
+	runPlaying(t, "not while the codec process is down", func(w *world) {
+		w.locked(func() { w.totals.CodecsDown = true })
+		w.hasRefused(session.Refusals{})
+		w.equal(w.transcodes("first", onlyOpus), false)
+		w.hasRefused(session.Refusals{CodecProcess: 1})
+		w.failOver()
+		w.hasRefused(session.Refusals{CodecProcess: 1})
+		w.edge.Emergency = true
+		w.equal(w.transcodes("emergency", onlyOpus), false)
+		w.locked(func() { w.totals.CodecsDown = false })
+		w.hasRefused(session.Refusals{CodecProcess: 2})
+		w.equal(w.transcodes("later", onlyOpus), true)
 	})
 }

@@ -28,7 +28,9 @@ func has(list []session.Format, f session.Format) bool {
 
 func payloadType(f session.Format) string { return strconv.Itoa(int(f.PT)) }
 
-func (m media) convertible() bool { return m.Mode == terminated && commonFormat(m, m).Rate != 0 }
+func (m media) convertible() bool {
+	return m.Mode.relayed() && m.readable() && commonFormat(m, m).Rate != 0
+}
 
 // lacksCodec reports whether the relay has codecs to add to an offer, which has none that its receiver uses.
 func (d *dialog) lacksCodec(offered []media, from Direction) bool {

@@ -24,6 +24,7 @@ type agent struct {
 	dials    string                  // in place of the target of its requests, if set
 	trunk    bool
 	audio    bool     // see useRelay
+	g722     bool     // in place of PCMU
 	deaf     bool     // to a refusal after the first answer to an INVITE, as phones are
 	broken   []string // what no user agent should have seen
 	again    []string // methods of requests that came once more after they were answered and forgotten

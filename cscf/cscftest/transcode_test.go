@@ -2,11 +2,18 @@ package cscftest_test
 
 import (
 	"bytes"
+	"fmt"
+	"regexp"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/relay/control"
 )
 
 func withG722(m *sipmsg.Message, p *cscftest.Phone) *sipmsg.Message {
@@ -46,4 +53,121 @@ func TestARefusedOfferIsRepeatedOnceWithMoreCodecs(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAPhoneThatRefusesARelayedCallGetsMoreCodecs(t *testing.T) {
+	try := func(name string, test func(t *testing.T, c *ims, alice, bob *cscftest.Phone)) {
+		run(t, name, func(t *testing.T, c *ims) {
+			c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+			alice, bob := c.behindNAT(), c.bob()
+			registered(alice, bob)
+			test(t, c, alice, bob)
+		})
+	}
+	call := func(p *cscftest.Phone, cseq, sdp string) *sipmsg.Message {
+		invite := withAudio(p.Request("INVITE", bobAOR), p, sdp)
+		invite.Set(sipmsg.CSeq, cseq+" INVITE")
+		p.Send(invite)
+		return invite
+	}
+	try("once, with a lower CSeq", func(t *testing.T, _ *ims, alice, bob *cscftest.Phone) {
+		call(alice, "7", "")
+		wantText(t, rejects(bob, 606), "AVP 0\r", "CSeq: 7 ")
+		wantText(t, rejects(bob, 488), "AVP 0 8 9 111\r", "CSeq: 6 ", "!Bellwether-")
+		wantText(t, alice.Expect(488, "INVITE"), "CSeq: 7 ")
+		bob.Silent()
+	})
+	for name, offer := range map[string][2]string{"not below CSeq 0": {"0", ""}, "not if it is encrypted from end to end": {"7", "a=zrtp-hash:1.10 ab\r\n"}} {
+		try(name, func(_ *testing.T, _ *ims, alice, bob *cscftest.Phone) {
+			invite := call(alice, offer[0], offer[1])
+			rejects(bob, 488)
+			isRefused(alice, invite, 488)
+		})
+	}
+	try("not without the relay", func(_ *testing.T, c *ims, _, bob *cscftest.Phone) {
+		carol := c.carol()
+		registered(carol)
+		invite := call(carol, "7", "")
+		rejects(bob, 488)
+		isRefused(carol, invite, 488)
+	})
+	try("not without the codec process, as the caller is told", func(t *testing.T, c *ims, alice, bob *cscftest.Phone) {
+		poll, _ := cbor.Marshal(control.Poll{Node: "b", CodecsDown: true})
+		if _, err := c.p[1].Respond(append([]byte(control.QueryPrefix), poll...)); err != nil {
+			t.Fatal(err)
+		}
+		call(alice, "7", "")
+		rejects(bob, 488)
+		wantText(t, alice.Expect(488, "INVITE"), "No common codec, and the codec process is down")
+	})
+}
+
+var hasPCMU, hasG722 = regexp.MustCompile(`AVP( \d+)* 0\s`), regexp.MustCompile(`AVP( \d+)* 9\s`)
+
+// needsCodec has an agent check the SDP and the CSeq in its dialog. The session ends with its BYE,
+// so a response that is repeated after that passes unchanged.
+func (a *agent) needsCodec(own *regexp.Regexp) {
+	a.audio, a.g722 = true, own == hasG722
+	a.Hear(func(m *sipmsg.Message) {
+		defer a.hear(m)
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		for _, q := range a.asked {
+			if q.m.Method() == "BYE" {
+				return
+			}
+		}
+		if m.ToTag() != "" && bytes.HasPrefix(m.Body(), []byte("v=0")) && !own.Match(m.Body()) {
+			a.t.Errorf("%s lacks its codec in:\n%s", a.Addr, m.Bytes())
+		}
+		if q := a.asked[transactionOf(m)]; q != nil {
+			sent, _ := q.m.CSeq()
+			if got, _ := m.CSeq(); got != sent {
+				a.t.Errorf("%s wants CSeq %d in:\n%s", a.Addr, sent, m.Bytes())
+			}
+		}
+	})
+}
+
+// sweepWithoutCommonCodec plays a flow from PCMU to phones with only G.722, with a failover at each message.
+func sweepWithoutCommonCodec(t *testing.T, f flow, v victim, transport sipmsg.Transport) {
+	run(t, fmt.Sprint(f.name, ", ", v.name, ", ", transport), func(t *testing.T, c *ims) {
+		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+		c.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayAlways}})
+		s := c.stage(t, f, transport, "b", "b")
+		s.alice.needsCodec(hasPCMU)
+		for _, bob := range s.bobs {
+			bob.needsCodec(hasG722)
+		}
+		s.flow.run = func(alice *agent, bobs []*agent) {
+			f.run(alice, bobs)
+			for _, bob := range bobs {
+				accept := bob.request
+				bob.request = func(m *sipmsg.Message) {
+					if m.ToTag() == "" && !hasG722.Match(m.Body()) {
+						bob.answer(m, 488)
+					} else {
+						accept(m)
+					}
+				}
+			}
+		}
+		for at, total, want := 0, 0, ""; at <= total; at++ {
+			c.lives("victim", v.alone, v.groups...)
+			k := &killer{c: c, victim: v, at: at, began: time.Now()}
+			c.Watch(k.watch)
+			got := s.play(t, fmt.Sprint("message ", at))
+			if at == 0 {
+				total, want = k.n, got
+			}
+			if got != want && !f.open || strings.Contains(outcome(s.all[:1]), "488") || t.Failed() {
+				t.Fatalf("message %d of %d: it ended with%s, want%s\n%s", at, total, got, want, strings.Join(k.log, "\n"))
+			}
+		}
+		c.Watch(nil)
+	})
+}
+
+func TestATranscodedCallSurvivesAFailoverAtAnyMessage(t *testing.T) {
+	sweepWithoutCommonCodec(t, flows()[0], victims[3], sipmsg.UDP)
 }

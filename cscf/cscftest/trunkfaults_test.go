@@ -22,7 +22,9 @@ func (a *agent) Request(method, uri string, headers ...string) *sipmsg.Message {
 // Post adds an offer or an answer after useRelay.
 func (a *agent) Post(m *sipmsg.Message) {
 	if _, method := m.CSeq(); a.audio && (method == "INVITE" || method == "UPDATE") && m.Status() != 180 && m.Status() < 300 {
-		withAudio(m, a.Phone, "")
+		if withAudio(m, a.Phone, ""); a.g722 {
+			withG722(m, a.Phone)
+		}
 	}
 	a.Phone.Post(m)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -15,7 +16,7 @@ const (
 	opus = "v=0\r\nm=audio 9 RTP/AVP 119 120\r\na=rtpmap:119 opus/48000/2\r\na=rtpmap:120 telephone-event/48000\r\n"
 )
 
-func refusesMedia(status int) bool { return status == 488 || status == 606 || status == 415 }
+func refusesMedia(status int) bool { return alg.RefusesMedia(status) }
 
 // widen reports whether the current attempt is to be sent again with more codecs.
 func (h *hunt) widen(refusal *sipmsg.Message) bool {

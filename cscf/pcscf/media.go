@@ -64,3 +64,15 @@ func (c *CSCF) releaseMedia(r *transaction.Request, b *binding) {
 		c.alg.Release(m.CallID(), b.edge(sipmsg.Flow{}))
 	}
 }
+
+// withMoreCodecs returns transaction.Forward.Again for a request to a phone.
+func (c *CSCF) withMoreCodecs(r *transaction.Request, b *binding, flow sipmsg.Flow) func(*transaction.Target, *sipmsg.Message) *sipmsg.Message {
+	if r.Message.Method() != "INVITE" || r.Message.ToTag() != "" {
+		return nil
+	}
+	return func(t *transaction.Target, refusal *sipmsg.Message) *sipmsg.Message {
+		edge := b.edge(flow)
+		edge.NAT, edge.Emergency = b.behindNAT(), emergency.Marked(r.Message)
+		return c.alg.Retry(r, t.Message, refusal, alg.OfferOf(r.Message), edge)
+	}
+}

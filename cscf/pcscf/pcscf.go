@@ -263,7 +263,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	if tok, ours := token.FromBranch(via.Branch()); ours {
 		if _, ours = c.cfg.Sealer.Open(tok); ours {
 			c.cleanResponseFromPhone(m, c.answerer(m, from.Flow))
-			if to, err := c.core.Route(state.SCSCF, m); err == nil {
+			if to, err := c.core.Route(state.SCSCF, m); err == nil && !c.alg.Superseded(m, alg.Edge{Flow: from.Flow}) {
 				c.alg.Pass(l, m, alg.FromAccess, alg.Edge{Flow: from.Flow})
 				l.RelayResponse(m, to)
 			}

@@ -73,6 +73,7 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 			c.alg.Pass(r.Layer(), m, alg.FromAccess, b.edge(flow))
 			return transaction.Pass
 		},
+		Again:    c.withMoreCodecs(r, b, flow),
 		Patience: func(at transaction.Peer) time.Duration { return c.patience(m, noQueue, b, at.Flow) },
 		Lost:     func(at transaction.Peer) { c.lookFor(m, c.table.latest(b), looked.failed(at.Flow, time.Now())) },
 		Failed: func(_ *transaction.Request, _ *transaction.Target, status int) {

@@ -30,6 +30,7 @@ type jobMedia struct {
 	sender  *alg.Edge  // the phone that has sent the request
 	transit *crossing  // see transit.go
 	invited []crossing // by an initial INVITE
+	offer   alg.Offer  // of that INVITE, for the phones of this PN
 }
 
 func isPhone(at transaction.Peer) bool { return at.Group == 0 && !isMedia(at.Flow) }
@@ -121,7 +122,23 @@ func (p *PN) mediaTarget(j *job, t transaction.Target) (refusal int) {
 		p.lan.note(f.Remote.Addr(), p.cfg.Public)
 		e.Policy = state.RelayAlways
 	}
+	j.media.offer = alg.OfferOf(m)
 	return p.invite(j, m, crossing{e, alg.FromCore})
+}
+
+// withMoreCodecs returns transaction.Forward.Again for the targets that mediaTargets has passed.
+func (p *PN) withMoreCodecs(j *job) func(*transaction.Target, *sipmsg.Message) *sipmsg.Message {
+	if j.media.invited == nil {
+		return nil
+	}
+	return func(t *transaction.Target, refusal *sipmsg.Message) *sipmsg.Message {
+		for _, c := range j.media.invited {
+			if isPhone(t.To) && c.from == alg.FromCore && c.Flow == t.To.Flow {
+				return p.alg.Retry(j.r, t.Message, refusal, j.media.offer, c.Edge)
+			}
+		}
+		return nil
+	}
 }
 
 // mediaOfCaller passes the initial INVITE of a phone. Those that another PN has yet to authenticate

@@ -296,6 +296,7 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 	down, gone := false, false
 	j.r.Forward(transaction.Forward{
 		Groups: groups,
+		Again:  p.withMoreCodecs(j),
 		Failed: func(_ *transaction.Request, t *transaction.Target, status int) {
 			down = down || status == 503 && t.To.Group != 0
 			gone = gone || status == 503 && t.To.Group == 0

@@ -43,7 +43,7 @@ func (r *Request) newBranch(f *Forward, t *Target, index, breadth int) *branch {
 	if t.To.Group == 0 {
 		looseNextHop(m)
 	}
-	via, id := l.branch(r.Message, r.via, index, r.loop, m, t.To)
+	via, id := l.branch(r.Message, r.via, r.branchIndex(f, m, index), r.loop, m, t.To)
 	_, proxied := m.Value(sipmsg.ViaHeader)
 	if !proxied {
 		via += rport

@@ -42,6 +42,9 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 		c.retry.clear()
 		to, _ := m.Value(sipmsg.To)
 		b.final, b.ack = m, b.hopRequest("ACK", to, "")
+		if b.tryAgain() {
+			return
+		}
 		b.req.keep()
 		b.conclude()
 	}

@@ -147,6 +147,7 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 	}
 	alice.dial(uriOf(bob))
 	refuse(488)
+	refuse(488) // with more codecs, since the call is relayed
 	alice.expect(488)
 	alice.dial(uriOf(bob), `Reject-Contact: *;actor="msg-taker"`)
 	refuse(486)

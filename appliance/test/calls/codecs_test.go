@@ -43,3 +43,11 @@ func transferTo(codec string) func(*phone) {
 		newTrunk(p).transfer(p.system.register(p.t, habits{codec: codec, pauses: p.pauses, srtp: p.srtp}))
 	}
 }
+
+func callsColleague(h habits) func(*phone) {
+	return func(p *phone) {
+		far := p.system.registerAt(p.t, h, p.system.otherProxy)
+		far.play(farHz)
+		hold(p, colleague{p, far})
+	}
+}

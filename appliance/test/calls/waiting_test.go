@@ -30,6 +30,8 @@ var relayScenarios = []struct {
 	{"a provider waits for the first packet", habits{}, providerWaits},
 	{"transcoding of G.722", habits{codec: "G722"}, withoutCommonCodec},
 	{"transcoding of Opus", habits{codec: "opus", pauses: true, nat: true, reliable: true}, withoutCommonCodec},
+	{"transcoding to a colleague", habits{codec: "G722", nat: true, reliable: true}, callsColleague(habits{reliable: true})},
+	{"transcoding to a colleague with Opus", habits{pauses: true}, callsColleague(habits{codec: "opus", pauses: true, nat: true})},
 	{"transcoding begins at a transfer", habits{pauses: true}, transferTo("opus")},
 	{"transcoding ends at a transfer", habits{codec: "G722", srtp: true}, transferTo("")},
 }
