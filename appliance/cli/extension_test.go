@@ -34,6 +34,9 @@ func TestGroupsAreTargetsLikeUsers(t *testing.T) {
 	s.expect(OK, "route add 030555010 --user 60")
 	s.expect(OK, "route explain 030555010 --from-trunk acme", "1. sip:60@example.org", "at once: bob (user, for 10 s) then: alice", "then: +491712345678 (trunk acme")
 	s.expect(OK, "user services bob", "Groups 60")
+	s.stdin = "a password\n"
+	s.expect(OK, "subscriber add bob@example.org --password-stdin")
+	s.expect(OK, "subscriber remove bob@example.org --dry-run", "bob stays a target of the route for 60, group 60")
 	s.expect(OK, "group remove 60", "still a target of the route for +4930555010, group 61")
 	s.expect(OK, "groups", "60 (does not exist)")
 	s.expect(OK, "group set 61 --members 60,bob")

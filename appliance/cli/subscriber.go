@@ -12,6 +12,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
+	"bellwether/tui/services"
 	"bellwether/tui/voicemail"
 )
 
@@ -256,6 +257,10 @@ func (a *app) subscriberRemove() *cobra.Command {
 			if mailbox != "" {
 				mailbox = clean(mailbox) + "; see bellwether voicemail list\n"
 			}
+			targets := services.TargetNote(ctx, c, s.IMPI)
+			if targets != "" {
+				targets = clean(targets) + "\n"
+			}
 			// Scripts of a time when nothing was asked go on working.
 			_, asked := a.terminal()
 			asked = asked && !f.yes && !a.json
@@ -267,7 +272,7 @@ func (a *app) subscriberRemove() *cobra.Command {
 				if slices.ContainsFunc(s.Identities, func(id api.Identity) bool { _, err := c.User(ctx, id.URI); return err == nil }) {
 					now = "REGISTERED NOW"
 				}
-				fmt.Fprintf(a.out, "Plan: remove %s, with %s; %s\n%s", clean(s.IMPI), clean(provisioning.Notation(s.Identities)), now, mailbox)
+				fmt.Fprintf(a.out, "Plan: remove %s, with %s; %s\n%s", clean(s.IMPI), clean(provisioning.Notation(s.Identities)), now, mailbox+targets)
 			}
 			if f.dry {
 				return nil
@@ -288,7 +293,7 @@ func (a *app) subscriberRemove() *cobra.Command {
 					SetAside []string `json:"mailboxes_set_aside,omitempty"`
 				}{s.IMPI, s.Mailboxes})
 			}
-			fmt.Fprintf(a.out, "%s is removed, with %s\n%s", clean(s.IMPI), clean(provisioning.Notation(s.Identities)), mailbox)
+			fmt.Fprintf(a.out, "%s is removed, with %s\n%s", clean(s.IMPI), clean(provisioning.Notation(s.Identities)), mailbox+targets)
 			return nil
 		}),
 		ValidArgsFunction: a.completed(impis),

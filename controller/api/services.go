@@ -65,6 +65,7 @@ type UserLine struct {
 	MailboxSeconds int           `json:"mailbox_seconds,omitempty"` // until it answers; 0: there is no mailbox
 	Groups         []string      `json:"groups,omitempty"`          // the numbers of those with the user as a member
 	PublicNumbers  []string      `json:"public_numbers,omitempty"`  // whose routes name the user
+	TargetOf       []string      `json:"target_of,omitempty"`       // the first few routes, groups and users that send calls to the user
 	Hours          *OpeningHours `json:"hours,omitempty"`
 }
 

@@ -6534,6 +6534,10 @@ components:
           items:
             type: string
           type: array
+        target_of:
+          items:
+            type: string
+          type: array
       required:
         - number
         - caller

@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
 	"bellwether/tui/form"
+	"bellwether/tui/services"
 	"bellwether/tui/view"
 	"bellwether/tui/voicemail"
 )
@@ -247,6 +248,9 @@ func losses(ctx context.Context, c *api.Client, name string) (string, error) {
 	}
 	if note := voicemail.SetAsideNote(p.sub); note != "" {
 		text += "; " + note
+	}
+	if note := services.TargetNote(ctx, c, p.sub.IMPI); note != "" {
+		text += "\n" + note + "."
 	}
 	if p.absent != nil {
 		return text + "\nNot registered now.", nil

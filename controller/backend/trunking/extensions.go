@@ -200,11 +200,12 @@ func (a *Admin) references(target state.Target) (names []string) {
 	for _, r := range a.findRoutes(func(r *state.Route) bool { return slices.Contains(r.Users, identity) }) {
 		names = append(names, "the route for "+r.Match)
 	}
+	is := func(t state.Target) bool { return t == target || t == state.MailboxPrefix+target }
 	for e := range a.State.Extensions() {
-		if g := e.Group; g != nil && (g.Overflow == target || slices.Contains(g.Members, target)) {
+		if g := e.Group; g != nil && (is(g.Overflow) && e.Number != string(target) || slices.Contains(g.Members, target)) {
 			names = append(names, "group "+e.Number)
 		}
-		if e.Hours != nil && e.Hours.Closed == target {
+		if e.Hours != nil && is(e.Hours.Closed) && e.Number != string(target) {
 			names = append(names, "the hours of "+e.Number)
 		}
 	}

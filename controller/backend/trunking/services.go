@@ -72,6 +72,7 @@ func (a *Admin) line(impi string) *api.UserLine {
 			line.PublicNumbers = append(line.PublicNumbers, r.Match)
 		}
 	}
+	line.TargetOf = a.references(state.Target(own.Number))
 	slices.Sort(line.PublicNumbers)
 	line.PublicNumbers = slices.Compact(line.PublicNumbers)
 	for e := range a.State.Extensions() {
