@@ -67,6 +67,9 @@ func (c Call) explain(hops []Hop, identity string) []Hop {
 			if hops = append(hops, Hop{depth, when(p, i), t.Name, c.describe(t, s)}); t.Kind == Internal && c.Usable(t) {
 				next := c
 				next.Diverters, next.Member = append(slices.Clone(c.Diverters), identity), c.Member || s.Members
+				if s.Members && p.Name != "" {
+					next.Groups = append([]string{identity}, c.Groups...)
+				}
 				hops = next.explain(hops, t.URI)
 			}
 		}

@@ -23,8 +23,21 @@ func CallOf(st *state.State, domain string, m *sipmsg.Message, now time.Time) Ca
 		for range min(service.CountDiversions(a), MaxDiversions-len(c.Diverters)) {
 			c.Diverters = append(c.Diverters, identityIn(a.String()))
 		}
+		if reason, _ := a.Params.Value("reason"); Reason(reason) == Unconditional && len(c.Groups) < MaxGroupDepth {
+			if e, _ := st.Extension(dialplan.UserOf(a.URI)); e.Group != nil {
+				c.Groups = append(c.Groups, identityIn(a.String()))
+			}
+		}
 	}
 	return c
+}
+
+// GroupOf returns the identity of the ring group that rings a member with an INVITE, or "".
+func GroupOf(st *state.State, m *sipmsg.Message) string {
+	if !st.HasExtensions() || !service.RejectsMailbox(m) || service.ReplacesDialog(m) {
+		return ""
+	}
+	return cmp.Or(CallOf(st, "", m, time.Time{}).Groups...)
 }
 
 func identityIn(nameAddr string) string {

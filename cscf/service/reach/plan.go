@@ -29,7 +29,8 @@ import (
 const (
 	// MaxDiversions is the usual limit of TS 24.604 §4.5.2.6.1.
 	MaxDiversions = 5
-	maxGroupDepth = 2
+	// MaxGroupDepth is how many groups within each other ring.
+	MaxGroupDepth = 2
 	// forwardRingTime is how long the target of a forwarding rings before the user's mailbox answers.
 	forwardRingTime = time.Minute
 )
@@ -78,6 +79,7 @@ type Call struct {
 	Caller    string   // canonical identity
 	Anonymous bool     // the caller withholds it
 	Diverters []string // the identities that have diverted the call, one for each diversion
+	Groups    []string // those of them that are ring groups and ring their members, the last one first
 	Member    bool     // the callee is one of several, and others take the call if it does not
 	OnePhone  bool     // the call is for one dialog or phone
 }
@@ -185,13 +187,7 @@ func (c Call) userPlan(p Plan, u state.MMTel) (Plan, bool) {
 }
 
 func (c Call) groupPlan(p *Plan, e state.Extension) {
-	depth := 0
-	for _, identity := range c.Diverters {
-		if other, _ := c.State.Extension(dialplan.UserOf(identity)); other.Group != nil {
-			depth++
-		}
-	}
-	if c.Member && depth >= maxGroupDepth {
+	if c.Member && len(c.Groups) >= MaxGroupDepth {
 		return
 	}
 	g, together := e.Group, 1

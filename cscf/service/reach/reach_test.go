@@ -39,7 +39,7 @@ func TestTheWayOfACallIsBounded(t *testing.T) {
 	for number, want := range map[string]Hop{
 		"1":  {MaxDiversions, "at once", "7", "skipped: too many diversions"},
 		"3":  {MaxDiversions - 1, "at once", "8", "user"},
-		"60": {maxGroupDepth, "at once", "62", "refused with 480"},
+		"60": {MaxGroupDepth, "at once", "62", "refused with 480"},
 		"61": {1, "at once", "9", "user, for 5 s"},
 	} {
 		if hops := Explain(st, "x", uriOf(number, "x"), "", time.Time{}); hops[len(hops)-1] != want {
