@@ -86,6 +86,24 @@ func TestARoomsPINIsNeverShown(t *testing.T) {
 	s.expect(OK, "room remove 70")
 }
 
+func TestGroupsThatCannotRingAreNamed(t *testing.T) {
+	const deep = "contains group 62, which is nested too deep to ring"
+	s := newDialShell(t)
+	for _, line := range []string{"group set 62 --members bob", "group set 61 --members alice", "group set 60 --members 61"} {
+		s.expect(OK, line)
+	}
+	s.expect(OK, "group set 61 --members alice,62", "in group 60, the member 61 "+deep)
+	s.expect(OK, "group set 63 --members 61", "in group 63, the member 61 "+deep)
+	s.expect(OK, "group list", "61 ("+deep+")")
+	s.expect(OK, "group set 61 --members alice,0305550160")
+	if r := s.expect(OK, "group list --json"); strings.Contains(r.out, "problem") {
+		t.Errorf("two levels have a problem: %s", r.out)
+	}
+	s.expect(OK, "route add 0305550160 --user 60")
+	s.expect(OK, "group list", "61 (leads back to group 60)")
+	s.expect(OK, "group set 60 --ring 5s", "in group 60, the member 61 leads back to group 60")
+}
+
 func TestWrongServicesAreRefusedAndChangeNothing(t *testing.T) {
 	s := newDialShell(t)
 	for _, line := range []string{"group set 60 --members bob", "group set 61 --members 60", "route add +44 --trunk acme", "route add 0305550122 --user bob", "route add 0305550160 --user 60"} {

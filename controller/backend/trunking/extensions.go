@@ -26,7 +26,9 @@ func (a *Admin) apiExtension(e state.Extension) api.Extension {
 		owner := a.identityOf(e.Number)
 		out.Group = &api.RingGroup{Strategy: g.Strategy, RingSeconds: g.RingSeconds, Overflow: a.apiTarget(owner, g.Overflow)}
 		for _, member := range g.Members {
-			out.Group.Members = append(out.Group.Members, a.apiTarget(owner, member))
+			t := a.apiTarget(owner, member)
+			t.Problem = cmp.Or(t.Problem, a.nestingProblem(member, e.Number))
+			out.Group.Members = append(out.Group.Members, t)
 		}
 	}
 	if e.Room != nil {
@@ -126,7 +128,9 @@ func (a *Admin) SetRingGroup(ctx context.Context, c api.RingGroupChange) (result
 		return result, err
 	}
 	e.Group = &g
-	return a.putExtension(ctx, "group set", e, func(e api.Extension) string { return fmt.Sprintf("group %s rings %s", title(e), e.Group) })
+	result, err = a.putExtension(ctx, "group set", e, func(e api.Extension) string { return fmt.Sprintf("group %s rings %s", title(e), e.Group) })
+	result.Warnings = append(a.nestingWarnings(e.Number), result.Warnings...)
+	return result, err
 }
 
 // members reads those of a group, and checks the ones that it did not have before.
