@@ -81,7 +81,7 @@ func TestACallIsOneLineWithItsLegsBelow(t *testing.T) {
   leg +0s                tel:+4940  sip:21@x  0.0      487     cancelled        -         -        -        acme
   leg +9s                tel:+4940  sip:22@x  0.0      200     mailbox          -         -        -        acme
 `,
-		"--by-call --csv":  ",'=1+1,,,,mailbox,false,true,false,2\n",
+		"--by-call --csv":  ",'=1+1,,,,mailbox,false,false,true,false,2,\n",
 		"--by-call --json": `"missed": true`,
 		"--trunk other":    "the node cannot filter",
 	} {

@@ -49,10 +49,10 @@ func writeCallRecords(out io.Writer, page api.CallRecordPage, byCall bool) error
 	w := sheet.NewWriter(out)
 	heads := []string{"id", "call_id", "from", "to", "caller", "callee", "half", "start", "answer", "end",
 		"duration", "status", "outcome", "ended_by", "reason", "workers", "epoch", "codec", "loss_percent", "jitter_ms", "mos", "no_sound_from", "trunk_in", "trunk_out", "emergency",
-		"dialled", "trunk_in_from", "trunk_in_to", "trunk_out_from", "trunk_out_to", "answered_by", "transfer"}
+		"dialled", "trunk_in_from", "trunk_in_to", "trunk_out_from", "trunk_out_to", "answered_by", "transfer", "member"}
 	records := page.Records
 	if byCall {
-		heads = append(heads, "missed", "in_progress", "legs")
+		heads = append(heads, "missed", "in_progress", "legs", "taken_by")
 		for _, c := range page.Calls {
 			records = append(records, c.CallRecord)
 		}
@@ -73,10 +73,10 @@ func writeCallRecords(out io.Writer, page api.CallRecordPage, byCall bool) error
 			row = append(row, text)
 		}
 		row = append(row, r.NoSoundFrom, r.TrunkIn, r.TrunkOut, strconv.FormatBool(r.Emergency))
-		row = append(row, r.Dialled, r.TrunkInFrom, r.TrunkInTo, r.TrunkOutFrom, r.TrunkOutTo, r.AnsweredBy, strconv.FormatBool(r.Transfer))
+		row = append(row, r.Dialled, r.TrunkInFrom, r.TrunkInTo, r.TrunkOutFrom, r.TrunkOutTo, r.AnsweredBy, strconv.FormatBool(r.Transfer), strconv.FormatBool(r.Member))
 		if byCall {
 			c := page.Calls[n]
-			row = append(row, strconv.FormatBool(c.Missed), strconv.FormatBool(c.InProgress), strconv.Itoa(len(c.Legs)))
+			row = append(row, strconv.FormatBool(c.Missed), strconv.FormatBool(c.InProgress), strconv.Itoa(len(c.Legs)), c.TakenBy)
 		}
 		for i, text := range row {
 			row[i] = clean(text) // phones wrote it, and it may reach a terminal

@@ -49,6 +49,7 @@ type CallRecord struct {
 
 	AnsweredBy string `json:"answered_by,omitempty"` // mailbox or attendant
 	Transfer   bool   `json:"transfer,omitempty"`    // the leg to the target of an outside party's transfer
+	Member     bool   `json:"member,omitempty"`      // the leg from a ring group, its caller, to a member who did not answer
 }
 
 // CallRecordQuery asks for call records. Zero values ask for all.

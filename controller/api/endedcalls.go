@@ -12,6 +12,7 @@ type EndedCall struct {
 	CallRecord
 	Missed     bool         `json:"missed"`                // it came from a trunk or went to a user, and no person answered
 	InProgress bool         `json:"in_progress,omitempty"` // a further leg has not ended
+	TakenBy    string       `json:"taken_by,omitempty"`    // the user who answered for another number: after a ring group, a pickup or a forwarding
 	Legs       []CallRecord `json:"legs"`
 }
 
@@ -47,6 +48,8 @@ func (c EndedCall) Result() string {
 		return "in progress"
 	case c.Missed:
 		return strings.TrimSuffix("missed, "+c.AnsweredBy, ", ")
+	case c.TakenBy != "" && c.Outcome == "answered":
+		return "answered by " + c.TakenBy
 	}
 	return c.CallRecord.Result()
 }

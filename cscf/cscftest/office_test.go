@@ -28,6 +28,7 @@ type officeCall struct {
 	does    map[string]string // by party: a status, "rings", "unplugged", or a number to redirect to; else it answers
 	want    string            // who is asked, with the seconds if there were ten, and the caller's final status
 	outside string            // the records of calls to the trunk
+	members string            // the legs of a group's members
 }
 
 func ringGroup(number, strategy string, overflow state.Target, members ...state.Target) state.Command {
@@ -73,10 +74,12 @@ func officeCalls() []officeCall {
 		{name: "the same beyond its class", set: all(internal), dials: mainNumber, does: does{"bob": mobile}, want: "bob mailbox:bob 200"},
 		{name: "it redirects beside forwardings", set: conditional, does: does{"bob": "dave", "dave": "486"}, want: "bob dave mailbox:bob 200"},
 		{name: "it redirects to a feature code", does: does{"bob": "*72" + mobile}, want: "bob mailbox:bob 200"},
-		{name: "a group rings on after a decline", set: all(ringGroup("60", state.RingAll, "", "alice", "bob", "carol", "dave", "erin")), dials: "60", does: does{"bob": "603", "carol": "rings"}, want: "bob carol dave 200"},
-		{name: "a group in turn, with an overflow", set: all(ringGroup("60", state.Linear, "mailbox:bob", "bob", "erin", "carol", "dave")), dials: "60", does: does{"bob": "486", "carol": "rings", "dave": "rings"}, want: "bob carol dave@10 mailbox:bob@20 200"},
-		{name: "a busy group", set: all(ringGroup("60", state.RingAll, "", "bob", "carol")), dials: "60", does: does{"bob": "486", "carol": "486"}, want: "bob carol 486"},
-		{name: "groups within each other", set: all(ringGroup("60", state.RingAll, "", "61", "bob"), ringGroup("61", state.Linear, "dave", "60", "carol")), dials: "60", does: does{"bob": "rings", "carol": "486"}, want: "bob carol 480"},
+		{name: "a group rings on after a decline", set: all(ringGroup("60", state.RingAll, "", "alice", "bob", "carol", "dave", "erin")), dials: "60", does: does{"bob": "603", "carol": "rings"}, want: "bob carol dave 200", members: "60>bob 603"},
+		{name: "a group in turn, with an overflow", set: all(ringGroup("60", state.Linear, "mailbox:bob", "bob", "erin", "carol", "dave")), dials: "60", does: does{"bob": "486", "carol": "rings", "dave": "rings"}, want: "bob carol dave@10 mailbox:bob@20 200", members: "60>bob 486 60>carol 487 60>dave 487"},
+		{name: "a busy group", set: all(ringGroup("60", state.RingAll, "", "bob", "carol")), dials: "60", does: does{"bob": "486", "carol": "486"}, want: "bob carol 486", members: "60>bob 486 60>carol 486"},
+		{name: "groups within each other", set: all(ringGroup("60", state.RingAll, "", "61", "bob"), ringGroup("61", state.Linear, "dave", "60", "carol")), dials: "60", does: does{"bob": "rings", "carol": "486"}, want: "bob carol 480", members: "60>bob 487 61>carol 486"},
+		{name: "an overflow is no level of groups", set: all(ringGroup("60", state.RingAll, "61", "bob"), ringGroup("61", state.RingAll, "", "62"), ringGroup("62", state.RingAll, "", "carol")), dials: "60", does: does{"bob": "486"}, want: "bob carol 200", members: "60>bob 486"},
+		{name: "from outside to a group and its own mailbox", set: append(bob(state.MMTel{ForwardAlways: "60"}), ringGroup("60", state.RingAll, "mailbox:60", "carol", "dave")), dials: mainNumber, does: does{"carol": "rings", "dave": "rings"}, want: "carol dave mailbox:60@10 200", members: "60>carol 487 60>dave 487"},
 		{name: "a group with a mobile", set: all(ringGroup("60", state.RingAll, "", mobile, "carol")), dials: "60", does: does{"carol": "rings"}, want: "carol provider 200", outside: "60 200"},
 		{name: "a room", set: all(state.Extension{Number: "70", Room: &state.Room{}}.Put()), dials: "70", want: "conf=70 200"},
 		// Virtual time begins on a Saturday.
@@ -157,7 +160,7 @@ func (o *office) play(t *testing.T, call officeCall) {
 	if got := strings.Join(append(asked, fmt.Sprint(status)), " "); got != call.want {
 		t.Errorf("the call went %q, want %q", got, call.want)
 	}
-	var outside, callers []string
+	var outside, callers, members []string
 	records := o.takeRecords()
 	if calls := cdr.Group(records); len(calls) != 1 || calls[0].Summary().Status != status {
 		t.Errorf("the records are not one call with the status %d: %+v", status, calls)
@@ -167,7 +170,12 @@ func (o *office) play(t *testing.T, call officeCall) {
 			outside = append(outside, fmt.Sprint(dialplan.UserOf(r.Caller), " ", r.Status))
 		} else if r.Half == "orig" {
 			callers = append(callers, fmt.Sprint(r.Status))
+		} else if r.Member {
+			members = append(members, fmt.Sprint(dialplan.UserOf(r.Caller), ">", dialplan.UserOf(r.To), " ", r.Status))
 		}
+	}
+	if slices.Sort(members); strings.Join(members, " ") != call.members {
+		t.Errorf("the members' legs are %q, want %q", members, call.members)
 	}
 	if got, want := fmt.Sprint(callers, outside), fmt.Sprintf("[%d] [%s]", status, call.outside); got != want {
 		t.Errorf("the records of the caller and of the trunk are %s, want %s", got, want)
@@ -211,13 +219,17 @@ func TestTheWayOfACallInAnOffice(t *testing.T) {
 
 // sweep has a node die at each message of a call.
 func (call officeCall) sweep(t *testing.T, node victim) {
+	call.sweepWith(t, node, func(t *testing.T, o *office) { o.play(t, call) })
+}
+
+func (call officeCall) sweepWith(t *testing.T, node victim, play func(*testing.T, *office)) {
 	runTrunks(t, call.name+", "+node.name, func(t *testing.T, c *ims) {
 		o := c.newOffice(t, call)
 		for at, total := 0, 1; at <= total; at++ {
 			c.lives("victim", false, node.groups...)
 			k := &killer{c: c, victim: node, at: at, began: time.Now()}
 			c.Watch(k.watch)
-			if o.play(t, call); t.Failed() {
+			if play(t, o); t.Failed() {
 				t.Fatalf("message %d of %d:\n%s", at, total, strings.Join(k.log, "\n"))
 			}
 			if at == 0 {

@@ -41,6 +41,7 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 	if resp.RemoveNamed(servedUser); j.r.From.Group != 0 && j.caller != "" {
 		resp.AddNamed(servedUser, "<"+j.caller+">")
 	}
+	p.recordMember(j, resp)
 	by, target := j.lastDiversion(resp)
 	if !j.opensCall() || p.trackCaller(j) == nil {
 		return

@@ -157,6 +157,19 @@ func (p *PN) recordDiversion(dialog string, r *cdr.Record, resp *sipmsg.Message,
 	p.cdrs.add(dialog+divertedLeg, leg)
 }
 
+// recordMember adds the leg of a ring group's member whose phones at this PN have not answered.
+func (p *PN) recordMember(j *job, resp *sipmsg.Message) {
+	h := j.halves[calleeSide]
+	if h == nil || !cdr.MemberMissed(resp.Status(), j.r.CancelReason()) || !j.opensCall() {
+		return
+	}
+	if group := reach.GroupOf(p.state(), j.r.Message); group != "" {
+		r := recordOf(j.r.Message, resp, h, "", string(p.self), time.Now())
+		r.To = clip(h.User)
+		p.cdrs.add("", r.OfMember(clip(group)))
+	}
+}
+
 // referToAnswerer leads an attended transfer to the user who has answered the call that it
 // replaces. Many phones name the number that they have dialled.
 func (p *PN) referToAnswerer(m *sipmsg.Message) {

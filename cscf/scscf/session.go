@@ -362,6 +362,9 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 		if m.Status() >= 300 && release.IsCause(r.CancelReason()) {
 			m.Set(sipmsg.ReasonHeader, r.CancelReason()) // for the call record
 		}
+		if toPhones && t != nil && m.Status() >= 300 && leg != firstLeg {
+			c.dialogs.memberRefused(k, m.Status(), r.CancelReason())
+		}
 		if toPhones && t != nil && m.Status() < 300 {
 			c.dialogs.checkRecordRoute(m, t.To)
 			c.dialogs.through(k, half, t.To.Group, m.Status() >= 200)

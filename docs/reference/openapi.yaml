@@ -3235,6 +3235,9 @@ components:
         loss_percent:
           format: double
           type: number
+        member:
+          description: The leg from a ring group, its caller, to a member who did not answer.
+          type: boolean
         mos:
           format: double
           type: number
@@ -3525,6 +3528,9 @@ components:
         loss_percent:
           format: double
           type: number
+        member:
+          description: The leg from a ring group, its caller, to a member who did not answer.
+          type: boolean
         missed:
           type: boolean
         mos:
@@ -3543,6 +3549,9 @@ components:
         status:
           format: int64
           type: integer
+        taken_by:
+          description: The user who answered for another number.
+          type: string
         to:
           type: string
         transfer:

@@ -67,7 +67,7 @@ func outcome(r endedRow) draw.Cell {
 	}
 	switch r.Outcome {
 	case "answered":
-		return draw.Cell{Text: r.Outcome, Style: draw.Good}
+		return draw.Cell{Text: r.Result(), Style: draw.Good}
 	case "refused", "expired":
 		return draw.Cell{Text: fmt.Sprintf("%s %d", r.Outcome, r.Status), Style: statusStyle(r.Status)}
 	}

@@ -108,6 +108,8 @@ func fieldDescriptions() map[string]string {
 		"Call.state":              "trying, ringing or confirmed.",
 		"Call.p_orig":             "The caller's P-CSCF. s_orig, i, s_term and p_term are the further workers of the call.",
 		"CallRecord.answered_by":  "mailbox or attendant.",
+		"CallRecord.member":       "The leg from a ring group, its caller, to a member who did not answer.",
+		"EndedCall.taken_by":      "The user who answered for another number.",
 		"CallRecordPage.filtered": "The node has applied trunk or missed. Version 0.1.0 ignores both.",
 		"CallRecord.half":         "orig or term: the side whose S-CSCF wrote the record.",
 		"CallRecord.duration":     "Seconds from answer to end.",

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service"
 )
 
 // Records answers a query for call records, in a cluster or a ring.
@@ -52,7 +54,7 @@ func (s Records) Page(ctx context.Context, q api.CallRecordQuery) (api.CallRecor
 	live := liveCalls{list: s.Calls}
 	for i, leg := range legs {
 		missed := leg.Call.Missed()
-		if q.ByCall && !leg.Lead || q.Missed && !missed {
+		if q.ByCall && (!leg.Lead || leg.Call.LacksCaller()) || q.Missed && !missed {
 			continue
 		}
 		if len(out.Records)+len(out.Calls) == limit {
@@ -63,7 +65,7 @@ func (s Records) Page(ctx context.Context, q api.CallRecordQuery) (api.CallRecor
 		switch up := live.has(ctx, summary, missed); {
 		case q.Missed && up:
 		case q.ByCall:
-			call := api.EndedCall{CallRecord: recordOf(summary), Missed: missed && !up, InProgress: up}
+			call := api.EndedCall{CallRecord: recordOf(summary), Missed: missed && !up, InProgress: up, TakenBy: takenBy(leg.Call, summary)}
 			for _, r := range leg.Call {
 				call.Legs = append(call.Legs, recordOf(r))
 			}
@@ -74,6 +76,24 @@ func (s Records) Page(ctx context.Context, q api.CallRecordQuery) (api.CallRecor
 	}
 	out.Next, out.Silent = nextOf(next), max(out.Silent, live.silent)
 	return out, nil
+}
+
+// takenBy returns the user who has answered a leg that was for another number, or "".
+func takenBy(c cdr.Call, summary cdr.Record) string {
+	user := cdr.NumberIn(summary.Callee)
+	diverted := slices.ContainsFunc(c, func(r cdr.Record) bool {
+		return r.Callee == summary.Callee && r.Caller != "" && r.TrunkOut == "" && cdr.NumberIn(r.To) != user
+	})
+	if !diverted || summary.AnsweredBy != "" || isMediaServer(user) {
+		return ""
+	}
+	return user
+}
+
+// isMediaServer reports whether the callee of a record is that of a cluster or of a ring.
+func isMediaServer(user string) bool {
+	return slices.Contains([]string{service.VoicemailUser, service.AttendantUser, service.AnnouncementUser, "media"}, user) ||
+		strings.HasPrefix(user, service.ConferencePrefix)
 }
 
 func recordOf(r cdr.Record) api.CallRecord { return api.CallRecord(r.WithDialled()) }

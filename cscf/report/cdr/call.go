@@ -60,6 +60,10 @@ func (r *Record) continues(other *Record) bool {
 	switch {
 	case r.Start.Sub(other.End) > maxGap || other.Start.Sub(r.Start) > maxGap:
 		return false
+	case other.Member:
+		return false
+	case r.Member:
+		return r.From == other.From
 	case r.diverts(other):
 		return true
 	case r.TrunkIn != "":
@@ -84,7 +88,7 @@ func (r *Record) ofWebCall() bool { return r.Caller == "" && r.Half == "orig" }
 
 // callers returns the legs that say what the caller has met with.
 func (c Call) callers() Call {
-	legs := slices.DeleteFunc(slices.Clone(c), func(r Record) bool { return r.diverts(&c[0]) })
+	legs := slices.DeleteFunc(slices.Clone(c), func(r Record) bool { return r.diverts(&c[0]) || r.Member && !c.LacksCaller() })
 	if len(legs) > 1 && legs[0].ofWebCall() {
 		return legs[1:]
 	}
@@ -100,7 +104,7 @@ func (r Record) answeredByPerson() bool {
 func (c Call) Missed() bool {
 	legs := c.callers()
 	switch first := legs[0]; {
-	case slices.ContainsFunc(legs, Record.answeredByPerson):
+	case c.LacksCaller(), slices.ContainsFunc(legs, Record.answeredByPerson):
 		return false
 	case first.TrunkIn != "":
 		return true

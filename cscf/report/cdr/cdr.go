@@ -4,7 +4,7 @@
 // call, by the S-CSCF of the caller; of a call from outside the cluster, by that
 // of the user who was called. The files of a node are one a day (UTC, of the day
 // of writing), a JSON object a line, for people, scripts and billing.
-// A call with a trunk may have several records; see [Call].
+// A call with a trunk or a ring group may have several records; see [Call].
 // Missed web calls and visitors' messages have such files of their own; see [Missed].
 //
 // It does not decide when a call begins or ends (package scscf does), does not
@@ -100,6 +100,7 @@ type Record struct {
 
 	AnsweredBy string `json:"answered_by,omitempty" cbor:"38,keyasint,omitempty"` // mailbox or attendant
 	Transfer   bool   `json:"transfer,omitempty" cbor:"39,keyasint,omitempty"`    // the leg to the target of an outside party's transfer
+	Member     bool   `json:"member,omitempty" cbor:"40,keyasint,omitempty"`      // see OfMember
 }
 
 // NewID returns the id of a new call: 96 random bits. It depends on nothing that a
@@ -130,7 +131,7 @@ func (r Record) Encode() []byte {
 	b = cborenc.Array(b, 16, r.Workers, func(id *string, b cborenc.Buffer) cborenc.Buffer { return b.String(*id) })
 	b = b.Text(30, r.TrunkIn).Text(31, r.TrunkOut).Bool(32, r.Emergency)
 	b = b.Text(33, r.Dialled).Text(34, r.TrunkInFrom).Text(35, r.TrunkInTo).Text(36, r.TrunkOutFrom).Text(37, r.TrunkOutTo)
-	b = b.Text(38, r.AnsweredBy).Bool(39, r.Transfer)
+	b = b.Text(38, r.AnsweredBy).Bool(39, r.Transfer).Bool(40, r.Member)
 	return b.Uint(17, r.Epoch).Text(18, r.Codec).Float(19, r.LossPercent).Float(20, r.JitterMS).Float(21, r.MOS).Text(22, r.NoSoundFrom).End().End()
 }
 

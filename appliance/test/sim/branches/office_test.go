@@ -4,6 +4,7 @@ package branches
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/media/codec/wav"
+	"bellwether/media/mediaserver/ivr/ivrtest"
 )
 
 // reaches has a phone of a branch dial a number, and wants the call's record to name who answers.
@@ -35,6 +38,61 @@ func (b *branch) lastCallee(number, callee string) {
 		}
 	}
 	b.Errorf("the call to %s has no record", number)
+}
+
+// listsEnded wants the lines of the calls that a query finds.
+func (b *branch) listsEnded(q api.CallRecordQuery, want ...string) {
+	b.Helper()
+	time.Sleep(2 * time.Second)
+	q.ByCall = true
+	page, err := b.CallRecords(b.Context(), q)
+	b.must(err)
+	var got []string
+	for _, c := range page.Calls {
+		got = append(got, fmt.Sprintf("%s %s, %d legs", c.Dialled, c.Result(), len(c.Legs)))
+	}
+	if !slices.Equal(got, want) {
+		b.Errorf("the calls of %q, missed %t, are %q, want %q", q.User, q.Missed, got, want)
+	}
+}
+
+func TestAGroupsMissedCallsInARing(t *testing.T) {
+	simulate(t, 2, 0, 1, func(f *firm) {
+		hq, north := f.branches[0], f.branches[1]
+		caller := hq.desks[0]
+		hq.newPhone("22", phone.NoAnswer, nil)
+		north.newPhone("23", phone.NoAnswer, nil)
+		north.newPhone("24", phone.Answer, nil)
+		group := func(strategy string, members ...state.Target) {
+			g := state.RingGroup{Members: members, Strategy: strategy, RingSeconds: 2, Overflow: "mailbox:60"}
+			f.must(hq.ChangeDialPlan(f.Context(), []state.Command{state.Extension{Number: "60", Group: &g}.Put()}, dialplan.Sites{}))
+			time.Sleep(time.Second)
+		}
+		dial := func(o phone.CallOptions) {
+			_, err := caller.Call(f.Context(), "sip:60@"+domain, o)
+			f.must(err)
+		}
+		missed := func(user string) api.CallRecordQuery { return api.CallRecordQuery{User: user, Missed: true} }
+
+		group(state.RingAll, "22", "23", "24")
+		dial(phone.CallOptions{Hold: time.Second})
+		group(state.Linear, "22", "24")
+		c := f.dial(caller, "sip:60@"+domain)
+		c.Talk = <-c.talk
+		hq.listsEnded(missed("22")) // while the colleague talks
+		c.hangUp()
+		hq.listsEnded(api.CallRecordQuery{}, "60 answered by 24, 2 legs", "60 answered by 24, 1 legs")
+
+		group(state.Linear, "22", "23")
+		_, err := hq.voicemail().SetMailbox(f.Context(), "60", api.MailboxChange{Greeting: wav.Encode(ivrtest.Tone(600, time.Second))})
+		f.must(err)
+		dial(phone.CallOptions{CancelAfter: time.Second})
+		dial(phone.CallOptions{Hold: 4 * time.Second})
+		north.listsEnded(missed("22"), "60 missed, mailbox, 3 legs", "60 missed, 2 legs")
+		hq.listsEnded(missed("23"), "60 missed, mailbox, 3 legs")
+		hq.listsEnded(missed("24"))
+		f.must(north.messages("60", 1))
+	})
 }
 
 func TestAnOfficesServicesInARing(t *testing.T) {
@@ -66,10 +124,13 @@ func TestAnOfficesServicesInARing(t *testing.T) {
 			case r := <-c.ended:
 				f.Fatalf("the call to %s is not picked up: %+v", ringing.user, r)
 			}
+			f.must(c.Hold(f.Context()))
+			f.must(c.Resume(f.Context()))
 			c.hangUp()
 			hq.lastCallee(ringing.user, "23")
 		}
 		f.listsCalls(hq, time.Second)
+		hq.listsEnded(api.CallRecordQuery{User: "24"}, "24 answered by 23, 1 legs", "60 answered by 23, 3 legs")
 
 		f.cutOff(ship)
 		time.Sleep(20 * time.Second)
