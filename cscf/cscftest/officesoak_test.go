@@ -11,3 +11,12 @@ func TestEachServiceSurvivesAFailoverAtAnyMessage(t *testing.T) {
 		}
 	}
 }
+
+func TestAPickupSurvivesAFailoverAtAnyMessage(t *testing.T) {
+	for _, call := range takenCalls() {
+		for _, node := range victims[5:] {
+			call.mayRedial = (call.taker == "carol") == (node.name == "node of the caller")
+			call.office().sweepWith(t, node, call.play)
+		}
+	}
+}

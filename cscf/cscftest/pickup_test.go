@@ -35,6 +35,7 @@ func whileBobRings(t *testing.T, name string, story func(t *testing.T, k ringing
 func (k ringingCall) replaces(t *testing.T, code string) (own, call *sipmsg.Message) {
 	own = k.carol.Call("INVITE", "sip:"+code+"@ims.test", "Supported: replaces")
 	early := k.carol.Expect(180, "INVITE")
+	k.Sleep(100 * time.Millisecond)
 	return own, wantText(t, k.carol.Expect(0, "INVITE"), "Replaces: "+own.CallID()+";to-tag="+own.FromTag()+";from-tag="+early.ToTag(), "Identity: <sip:alice@")
 }
 
@@ -59,6 +60,7 @@ func TestPickup(t *testing.T) {
 			_, call := k.replaces(t, code)
 			late := k.dave.Call("INVITE", "sip:**bob@ims.test", "Supported: replaces")
 			k.dave.Expect(180, "INVITE")
+			k.Sleep(100 * time.Millisecond)
 			isRefused(k.dave, late, 486)
 			k.goesToCarol(t, call)
 		})
@@ -77,6 +79,31 @@ func TestPickup(t *testing.T) {
 		k.Sleep(time.Second)
 		k.alice.Drain()
 		k.goesToCarol(t, call)
+	})
+	whileBobRings(t, "successors get the code again, and find the colleague's phone not yet cancelled", func(t *testing.T, k ringingCall) {
+		_, call := k.replaces(t, "*8")
+		k.carol.Answer(call, 100)
+		k.failOver(3)
+		k.failOver(6)
+		k.Sleep(time.Second)
+		for m, more := k.carol.Take(); more; m, more = k.carol.Take() {
+			if m.Status() >= 300 {
+				t.Errorf("the code has got %d", m.Status())
+			}
+		}
+		ok := k.carol.Answer(call, 200)
+		k.failOver(3)
+		k.failOver(6)
+		k.bob.Answer(k.ringing, 487)
+		k.carol.Send(ok)
+		k.alice.Send(k.alice.InDialog("ACK", k.invite, ok))
+		k.Sleep(time.Minute)
+		for _, p := range []*Phone{k.alice, k.bob, k.carol} {
+			p.Drain()
+		}
+		if sendBye(k.carol, k.alice, call, ok); len(k.calls()) != 0 {
+			t.Errorf("calls are left: %v", k.calls())
+		}
 	})
 	whileBobRings(t, "a pickup that fails leaves the call as it was", func(t *testing.T, k ringingCall) {
 		own, call := k.replaces(t, "*8")

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	pickupPrefix  = "pickup " // of a query, before a pickup.Order
-	pickupTimeout = 2 * time.Second
+	pickupPrefix  = "pickup "       // of a query, before a pickup.Order
+	pickupTimeout = 2 * time.Second // longer than a failover
+	pickupRetry   = 150 * time.Millisecond
 )
 
 // pickUp serves a pickup code, and reports whether m has one.
@@ -39,7 +40,7 @@ func (c *CSCF) askRinging(o pickup.Order) (all []pickup.Ringing) {
 			found := new([]pickup.Ringing)
 			replies[g] = found
 			wg.Go(func() {
-				if reply, err := c.cfg.Query(ctx, g, query); err != nil || json.Unmarshal(reply, found) != nil {
+				if reply, err := c.queryThroughFailover(ctx, g, query); err != nil || json.Unmarshal(reply, found) != nil {
 					*found = nil
 				}
 			})
@@ -50,6 +51,23 @@ func (c *CSCF) askRinging(o pickup.Order) (all []pickup.Ringing) {
 		all = append(all, *found...)
 	}
 	return all
+}
+
+// queryThroughFailover repeats a query until ctx ends. A node that is unplugged refuses nothing, so
+// each attempt has a part of the time.
+func (c *CSCF) queryThroughFailover(ctx context.Context, g state.GroupID, query []byte) ([]byte, error) {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, pickupTimeout/3)
+		reply, err := c.cfg.Query(attempt, g, query)
+		if cancel(); err == nil {
+			return reply, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(pickupRetry):
+		}
+	}
 }
 
 func (c *CSCF) respondPickup(query string) ([]byte, error) {
@@ -78,7 +96,8 @@ func (l *dialogs) ringing(o pickup.Order) map[hash]pickup.Ringing {
 	return found
 }
 
-// forkToPicker adds the picker to the phones that the set k rings. It blocks.
+// forkToPicker adds the picker to the phones that the set k rings. It blocks. After a failover an
+// order can come twice.
 func (c *CSCF) forkToPicker(k hash, o pickup.Order) bool {
 	forked := make(chan bool, 1)
 	c.cfg.Do(o.CallID, func(l *transaction.Layer, err error) {
@@ -90,7 +109,7 @@ func (c *CSCF) forkToPicker(k hash, o pickup.Order) bool {
 					if _, sealed := cutTarget(uri); r.Message.Secure() { // a tel URI cannot ask for TLS
 						uri = withTarget(c.sipURI(o.Picker), sealed)
 					}
-					ok = r.ForkLeg(c.spiral(o.Invite(r.Message, uri), o.Picker, false))
+					ok = c.pickerOf(r.PendingLeg()) == o.Picker || r.ForkLeg(c.spiral(o.Invite(r.Message, uri), o.Picker, false))
 				}
 				return !ok
 			})
@@ -112,6 +131,15 @@ func (c *CSCF) forPicker(sent *sipmsg.Message) bool {
 	}
 	at, ok := c.openODI(sent)
 	return ok && !at.terminating()
+}
+
+// pickerOf returns the identity that a branch of forkToPicker is for; "" for nil.
+func (c *CSCF) pickerOf(sent *sipmsg.Message) string {
+	if sent == nil {
+		return ""
+	}
+	at, _ := c.openODI(sent)
+	return at.User
 }
 
 // ringsPhones reports whether a request is the pass of the set k that goes to a P-CSCF.
@@ -136,4 +164,15 @@ func (c *CSCF) pickedUp(r *transaction.Request, resp *sipmsg.Message, phones res
 		phones(r, nil, r.Message.Response(487, "", ""))
 	}
 	return c.transitResponse(r, nil, resp)
+}
+
+// resumePickedUp reports whether a predecessor has passed a picker's 2xx for a request, and then
+// only cancels the phones: the callee's half has ended, and must not begin again.
+func (c *CSCF) resumePickedUp(r *transaction.Request) bool {
+	if !r.Recovered() || !c.marks[acceptedKey(r.Message)] {
+		return false
+	}
+	r.Answered()
+	r.Forward(transaction.Forward{Response: passResponse})
+	return true
 }

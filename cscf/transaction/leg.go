@@ -30,6 +30,19 @@ func (r *Request) ForkLeg(t Target) bool {
 	return len(r.live) > 0 && !r.live[0].cancelled && !slices.ContainsFunc(r.live, (*branch).isLeg) && r.Fork(t, r.live[0].forward.Response)
 }
 
+// PendingLeg returns the request of the branch of ForkLeg, also a predecessor's; nil if none is pending.
+func (r *Request) PendingLeg() *sipmsg.Message {
+	i := slices.IndexFunc(r.live, (*branch).isLeg)
+	if i < 0 {
+		return nil
+	}
+	if b := r.live[i]; b.raw != nil {
+		m, _ := sipmsg.Parse(b.raw) // we have written it
+		return m
+	}
+	return r.live[i].target.Message
+}
+
 func (b *branch) isLeg() bool { return strings.HasSuffix(b.via, legParam) }
 
 // counts reports whether the refusal of a branch that has ended takes part in the decision.

@@ -30,6 +30,8 @@ const (
 
 	// replaceTimeout is how long a phone has to end the call that it has replaced.
 	replaceTimeout = 2 * time.Second
+	// earlyDelay keeps the INVITE from overtaking the 180 whose dialog it replaces.
+	earlyDelay = 100 * time.Millisecond
 	// idleDelay lets a phone with one line end the code's call.
 	idleDelay = 300 * time.Millisecond
 )
@@ -150,18 +152,26 @@ func (p pickup) replace(o Order) {
 	replacing := o
 	p.r.Reply(180, "", func(resp *sipmsg.Message) {
 		resp.Add(sipmsg.Contact, "<"+p.r.Message.RequestURI()+">")
+		resp.Add(sipmsg.PAssertedIdentity, "<"+p.r.Message.RequestURI()+">")
 		replacing.Replaces = resp.CallID() + ";to-tag=" + resp.FromTag() + ";from-tag=" + resp.ToTag() + ";early-only"
 	})
-	p.order(replacing, func(taken []Ringing) {
-		if len(taken) == 0 {
-			p.r.Reply(486, "Already Picked Up", nil)
-			return
-		}
-		p.r.Layer().Env().After(replaceTimeout, func() {
-			if !p.r.Finished() {
-				p.ring(o)
+	p.after(earlyDelay, func() {
+		p.order(replacing, func(taken []Ringing) {
+			if len(taken) == 0 {
+				p.r.Reply(486, "Already Picked Up", nil)
+				return
 			}
+			p.after(replaceTimeout, func() { p.ring(o) })
 		})
+	})
+}
+
+// after calls fn later, unless the request has ended.
+func (p pickup) after(d time.Duration, fn func()) {
+	p.r.Layer().Env().After(d, func() {
+		if !p.r.Finished() {
+			fn()
+		}
 	})
 }
 
