@@ -35,7 +35,8 @@ type Visitor struct {
 	Local netip.Addr // for media
 	Group string
 	From  string
-	Hz    float64 // of the tone; 0: the call has no media
+	Hz    float64     // of the tone; 0: the call has no media
+	Keys  <-chan byte // pressed during the call; may be nil
 
 	Subject, Page string
 	Fields        []protocol.Field
@@ -179,6 +180,8 @@ func (c *Call) talk(ctx context.Context) (resume bool) {
 				c.err = err
 			}
 			return c.err == nil
+		case key := <-c.Keys:
+			_ = c.page.send(ctx, protocol.Message{Type: protocol.DTMF, Digit: key, MS: 40}) // the reader notices a failure
 		case now := <-tick.C:
 			last := c.ear.lastPacket()
 			if c.Hz != 0 && (last.After(began) && now.Sub(last) > audioTimeout || now.Sub(began) > setupTimeout && last.Before(began)) {
