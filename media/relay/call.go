@@ -127,7 +127,7 @@ func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
 	s.zrtp = s.zrtp || stored.ZRTP
 	if sp.Splice && !old.Splice && stored.Splice == (storedSplice{}) {
 		if sp.Splice = !s.zrtp; sp.Splice {
-			s.beginSplice()
+			s.beginSplice(sp.NewSSRC)
 		}
 	}
 	if s.spec = sp; stored.Splice != (storedSplice{}) {

@@ -8,9 +8,7 @@ import (
 
 	"github.com/pion/rtp"
 
-	"bellwether/media/codec/g711"
 	"bellwether/media/relay/session"
-	"bellwether/media/stream/reception"
 )
 
 const (
@@ -23,9 +21,6 @@ const (
 	maxSilence   = 10 * time.Second
 	maxUnheard   = time.Hour     // of any other sound without a packet of either peer: the BYE was lost
 	maxBacklog   = 5 * frameTime // that is made up for after a stall
-
-	quietLevel = 100 // of a sample: -50 dB
-	quietSize  = 8   // of a payload that only describes silence
 )
 
 // player is the gateway's own source of RTP towards a side's peer. Its packets pass the splice
@@ -40,6 +35,7 @@ type player struct {
 	offUntil time.Time
 	frames   [][]byte // nil until the sound is ready
 	position int
+	holder   *g722Stream // see isAudible
 }
 
 // configurePlayer follows configure, with the description before.
@@ -180,20 +176,10 @@ func (s *side) replaces(packet []byte, now time.Time) bool {
 		return false
 	case !s.Play.Yields:
 		return true
-	case isAudible(packet):
+	case s.isAudible(packet):
 		p.offUntil = now.Add(min(max(p.offUntil.Sub(now), 0)+yieldStep, maxYield))
 	}
 	return !now.Before(p.offUntil)
-}
-
-// isAudible judges without a decoder. Many phones keep sending silence while they hold.
-func isAudible(packet []byte) bool {
-	payload, law := payloadOf(packet), g711.Law(packet[1]&0x7f)
-	if !law.Valid() {
-		return len(payload) > quietSize && packet[1]&0x7f != reception.ComfortNoise
-	}
-	var pcm [160]int16
-	return slices.ContainsFunc(law.Decode(pcm[:0], payload[:min(len(payload), len(pcm))]), func(v int16) bool { return v > quietLevel || v < -quietLevel })
 }
 
 // payloadOf returns nil for a malformed packet.
@@ -205,8 +191,13 @@ func payloadOf(packet []byte) []byte {
 	return p.Payload
 }
 
-// beginSplice makes a splice that begins within a call continue what has passed unchanged.
-func (s *side) beginSplice() {
+// beginSplice makes a splice that begins within a call continue what has passed unchanged,
+// or with newSSRC a stream of its own.
+func (s *side) beginSplice(newSSRC bool) {
+	if newSSRC {
+		s.splice = splice{storedSplice: storedSplice{Stream: rand.Uint32() | 1}}
+		return
+	}
 	r := &s.meter.receiver
 	if ssrc, highest := r.Source(); r.Received() > 0 && s.splice.Packets == 0 {
 		s.splice = splice{run: maxMisorder, storedSplice: storedSplice{

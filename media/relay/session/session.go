@@ -94,6 +94,9 @@ type Side struct {
 	// Splice makes one stream of this peer's Audio, whatever its sources: one SSRC, and
 	// continuous sequence numbers and timestamps. The packets must not be encrypted end to end.
 	Splice bool `json:",omitempty"`
+	// NewSSRC gives that stream an SSRC of its own. The peer will send directly again, with
+	// sequence numbers that the stream has passed.
+	NewSSRC bool `json:",omitempty"`
 
 	// These add to what this peer gets, and need Splice at the other side.
 	Play   Play   `json:",omitzero"`
