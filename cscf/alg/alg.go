@@ -7,7 +7,8 @@
 // sessions; see media/relay/control.
 //
 // Invariants:
-//   - Only an initial INVITE begins a session. The SDP of other calls is not changed.
+//   - Only an initial INVITE begins a session. The SDP of other calls is not changed, except
+//     while they are on hold; see direct.go.
 //   - A rewritten message leaves when the standby has its session, but see Edge.Unauthenticated.
 //   - After the first answer, an offer changes the media only when it is answered.
 //   - Encryption between phones passes unchanged, unless state.MediaSRTPSetting says
@@ -60,6 +61,8 @@ type Edge struct {
 	// Transit says that both sides lead to other proxies, which cannot reach each other. The
 	// access side is the caller's, and Flow has the address of its proxy.
 	Transit bool
+
+	Music bool // a hold in this request of a phone may get music; see MusicAllowed
 
 	// Only an initial INVITE needs these.
 	User   string // whose quota of ports is charged
@@ -147,7 +150,11 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	}
 	initial := method == "INVITE" && m.IsRequest() && m.ToTag() == ""
 	wanted := initial && a.relays(m, from, e)
-	if !wanted && !a.inUse.Load() {
+	if initial && (!wanted || e.Emergency) {
+		markRoute(m, e)
+	}
+	holds := !initial && a.wantsMusic(m, from, e)
+	if !wanted && !holds && !a.inUse.Load() {
 		return 0
 	}
 	a.mu.Lock()
@@ -157,12 +164,17 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 		g.raiseCSeq(m, from)
 		defer g.lowerCSeq(m, from)
 	}
+	if !initial && (g == nil || g.HoldOnly) {
+		a.passDirect(l, g, m, from, e, holds)
+		return 0
+	}
 	if from == access && !e.Transit && (wanted || g != nil && method == "INVITE" && m.Status()/100 == 2) {
 		m.AddNamed(QualityHeader, relayed)
 	}
 	switch {
-	case initial && (g == nil || g.ended):
+	case initial && (g == nil || g.ended || g.HoldOnly):
 		if g != nil {
+			a.end(g)
 			a.forget(g)
 		}
 		if wanted {
@@ -172,7 +184,6 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 			a.cfg.Log.Warn("pass an emergency call without the media relay", "call", m.CallID(), "status", refusal)
 			return 0
 		}
-	case g == nil:
 	case method == "BYE":
 		a.bye(g, tag, m, from)
 	case m.Status() >= 300:

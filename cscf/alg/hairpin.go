@@ -60,6 +60,9 @@ func (a *ALG) describeFrom(g *leg, d *dialog, parsed sdp.Description, m *sipmsg.
 	for i := range described {
 		s := &described[i]
 		s.Source, s.Hairpin = source, from == access && a.hairpins(g, d, s.RTP)
+		if g.HoldOnly && s.Mode.relayed() && s.Kind != session.Audio {
+			s.Mode = bypassed
+		}
 	}
 	return described
 }

@@ -56,7 +56,7 @@ func (g *leg) noteParties(d *dialog, m *sipmsg.Message, from Direction) {
 // hearsMusic reports whether a side gets music when it is held. A call that began one-way, such
 // as a page or a chat, is not on hold. The IBCF hides whether its core side is the media server.
 func (g *leg) hearsMusic(d *dialog, side Direction) bool {
-	return g.Plays && d.Talked && !g.Emergency && (side == access || g.Trunk == "" && !d.MediaServer)
+	return g.Plays && d.Talked && !g.Emergency && (side == access || g.Trunk == "" && !d.MediaServer && !g.HoldOnly)
 }
 
 // withMusic edits the SDP of a holder, so that the other side accepts the music, and the answer
@@ -166,6 +166,7 @@ func (g *leg) addSounds(st *state.State, d *dialog, streams []session.Stream) {
 			end.Play.Sound += session.Sound(country)
 		}
 		source.Splice = source.Splice || d.HadMusic[side]
+		source.NewSSRC = g.HoldOnly
 		g.addKeys(end, sides, side)
 		d.addCodecs(end, sides, side)
 	}

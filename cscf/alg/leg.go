@@ -35,6 +35,7 @@ type leg struct {
 	NAT   bool           `json:",omitempty"`
 
 	Emergency bool `json:",omitempty"`
+	HoldOnly  bool `json:",omitempty"` // see direct.go; Caller is then the holder's side
 
 	Plays     bool          `json:",omitempty"` // the relay may add sounds and keys
 	Ringback  bool          `json:",omitempty"`

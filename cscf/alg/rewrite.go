@@ -57,7 +57,7 @@ func (g *leg) rewrite(d sdp.Description, to Direction, forms []media) []byte {
 		}
 		out = append(out, "m="+strings.Join(fields, " "))
 		lines := g.rewriteLines(s.Lines, to, form.Mode != forwarded)
-		if form.Mode == terminated && (form.Suite != "" || g.Trunk != "") || g.Transcodes {
+		if form.Mode == terminated && (form.Suite != "" || g.Trunk != "") || g.Transcodes || g.HoldOnly {
 			lines = slices.DeleteFunc(lines, namesSSRC) // the relay may send another
 		}
 		out = append(out, lines...)
@@ -86,6 +86,8 @@ func (g *leg) rewriteLines(lines []string, to Direction, withoutKeys bool) []str
 		case slices.Contains(pathAttributes, name), name == "group" && strings.HasPrefix(value, "BUNDLE"):
 		case withoutKeys && slices.Contains(keyAttributes, name):
 		case g.isWebRTC(access) && slices.Contains(webRTCAttributes, name):
+		case g.HoldOnly:
+			out = append(out, line)
 		default:
 			out = append(out, withOrigin(withVersion(line, g.Renewals[to]), g.advertised(to)))
 		}

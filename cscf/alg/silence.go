@@ -49,7 +49,7 @@ func (a *ALG) reportSilence(now time.Time) {
 	var silent []release.Silence
 	for _, g := range a.live {
 		for side, heard := range g.heard {
-			if d := g.confirmed(); d != nil && now.Sub(g.reported) < maxReportAge && g.reported.Sub(heard) >= mediaTimeout {
+			if d := g.confirmed(); d != nil && !g.HoldOnly && now.Sub(g.reported) < maxReportAge && g.reported.Sub(heard) >= mediaTimeout {
 				silent = append(silent, release.Silence{
 					CallID: release.Listed(g.CallID), Callee: Direction(side) != g.Caller, Held: !d.flowing() || g.Ringback, Trunk: g.Trunk != "",
 				})

@@ -99,18 +99,22 @@ func (a *ALG) write(l *transaction.Layer, g *leg) (changed bool) {
 	if g.ended || bytes.Equal(record, g.stored) {
 		return false
 	}
-	var durable func(error)
-	if l != nil {
-		release, env := l.Hold(g.CallID), l.Env()
-		durable = func(err error) {
-			if errors.Is(err, ha.ErrNotServing) {
-				err = transaction.ErrDeposed
-			}
-			env.Post(func() { release(err) })
-		}
-	}
-	a.put(g, record, a.cfg.SyncCalls && g.confirmed() != nil, durable)
+	a.put(g, record, a.cfg.SyncCalls && g.confirmed() != nil, g.await(l))
 	return true
+}
+
+// await holds the call's messages in l until the result is called. It is nil if l is.
+func (g *leg) await(l *transaction.Layer) (durable func(error)) {
+	if l == nil {
+		return nil
+	}
+	release, env := l.Hold(g.CallID), l.Env()
+	return func(err error) {
+		if errors.Is(err, ha.ErrNotServing) {
+			err = transaction.ErrDeposed
+		}
+		env.Post(func() { release(err) })
+	}
 }
 
 func (g *leg) encode() []byte {
@@ -129,7 +133,10 @@ func (a *ALG) put(g *leg, record []byte, sync bool, durable func(error)) {
 }
 
 // end frees the ports and the record of a session.
-func (a *ALG) end(g *leg) {
+func (a *ALG) end(g *leg) { a.endBefore(nil, g) }
+
+// endBefore is end, for which the call's messages in l wait.
+func (a *ALG) endBefore(l *transaction.Layer, g *leg) {
 	if g.ended {
 		return
 	}
@@ -140,7 +147,7 @@ func (a *ALG) end(g *leg) {
 	if g.unauthenticated {
 		a.forget(g)
 	} else {
-		a.cfg.Store.Delete(a.cfg.Group, keyPrefix+g.ID, nil)
+		a.cfg.Store.Delete(a.cfg.Group, keyPrefix+g.ID, g.await(l))
 	}
 	a.publish(g.ID)
 }

@@ -46,7 +46,7 @@ func (a *ALG) summaries(query []byte) ([]byte, error) {
 	a.mu.Lock()
 	for _, id := range callIDs {
 		for _, g := range a.calls[id] {
-			if !g.ended && !g.Transit && time.Since(g.reported) < maxReportAge {
+			if !g.ended && !g.Transit && !g.HoldOnly && time.Since(g.reported) < maxReportAge {
 				found[id] = found[id].Worse(g.report.Summary(g.Caller == access))
 			}
 		}

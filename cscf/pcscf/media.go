@@ -40,8 +40,11 @@ func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Dir
 		edge.Policy = state.RelayNever // the previous worker has decided, and stored the session if there is one
 	} else if m.Method() == "INVITE" {
 		edge.NAT = b.behindNAT()
+	}
+	if m.Method() == "INVITE" {
 		edge.Emergency = from == alg.FromAccess && c.dialsEmergency(m) || from == alg.FromCore && emergency.Marked(r.Message)
 	}
+	edge.Music = from == alg.FromAccess && alg.MusicAllowed(r.Message)
 	switch status := c.alg.Pass(r.Layer(), m, from, edge); {
 	case status == 0 || r.Recovered():
 		return true

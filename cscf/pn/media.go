@@ -76,6 +76,7 @@ func (p *PN) mediaFrom(j *job, m *sipmsg.Message, from transaction.Peer) bool {
 		return true
 	}
 	e := p.dialogEdge(m, alg.FromAccess, from.Flow)
+	e.Music = j.r != nil && alg.MusicAllowed(j.r.Message)
 	j.media.sender = &e
 	status := p.alg.Pass(p.layer, m, alg.FromAccess, e)
 	p.refuseMedia(j, status)

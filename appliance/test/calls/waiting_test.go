@@ -26,6 +26,8 @@ var relayScenarios = []struct {
 }{
 	{"an outside party hears music and ringback", habits{srtp: true}, outsidePartyWaits},
 	{"a colleague hears music", habits{nat: true}, colleagueWaits},
+	{"a colleague with direct media hears music", habits{}, colleagueWaits},
+	{"a page gets no music", habits{}, page},
 	{"keys are converted", habits{info: true}, convertKeys},
 	{"a provider waits for the first packet", habits{}, providerWaits},
 	{"transcoding of G.722", habits{codec: "G722"}, withoutCommonCodec},
@@ -77,6 +79,18 @@ func colleagueWaits(p *phone) {
 	p.wants(p.negotiate(d, "INVITE", "sendrecv"), 200)
 	p.hears(farHz)
 	c.hearsUntilHangup(p, d)
+}
+
+// page refreshes a one-way call. The relay would turn inactive into sendonly.
+func page(p *phone) {
+	far := newColleague(p).(colleague).far
+	d := p.newDialog(far.user)
+	p.wants(p.negotiate(d, "INVITE", "sendonly"), 200)
+	far.answered()
+	p.wants(p.negotiate(d, "INVITE", "inactive"), 200)
+	far.receives("INVITE", "a=inactive")
+	p.hangUp(d)
+	far.receives("BYE")
 }
 
 func convertKeys(p *phone) {
