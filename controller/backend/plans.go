@@ -52,6 +52,12 @@ func (s *Backend) view(ctx context.Context, who string) plan.View {
 		}
 	})
 	v.Calls = slices.Collect(maps.Values(ways))
+	v.MediaCalls = map[state.GroupID]int{}
+	for g := range v.State.Groups() {
+		if g.Kind == state.Voicemail {
+			v.MediaCalls[g.ID] = seen.Loads[g.ID].Calls
+		}
+	}
 	return v
 }
 

@@ -8,6 +8,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/ifc"
+	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/reach"
@@ -126,10 +127,14 @@ func (c *CSCF) toMedia(r *transaction.Request, m *sipmsg.Message, u sipmsg.URI) 
 		r.Reply(480, "", nil)
 		return true
 	}
-	if g, _ := c.core.State().RoomGroup(room); isRoom {
-		call.MediaGroup = g.ID
+	if nexthop.FromRing(m, c.core.State(), c.cfg.Sealer) { // no other pass is in its route set
+		c.recordRoute(m, transitLeg)
 	}
-	call.send(c.transitResponse, func(int) {})
+	if isRoom {
+		c.toRoom(call, room)
+	} else {
+		call.send(c.transitResponse, func(int) {})
+	}
 	return true
 }
 

@@ -94,6 +94,17 @@ func (t *calls) with(callID string) []*ivr.Session {
 	return slices.Clone(t.sessions[callID])
 }
 
+func (t *calls) contains(match func(*ivr.Session) bool) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, sessions := range t.sessions {
+		if slices.ContainsFunc(sessions, match) {
+			return true
+		}
+	}
+	return false
+}
+
 func (t *calls) count() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()

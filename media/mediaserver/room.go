@@ -8,6 +8,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver/conference"
 	"bellwether/media/mediaserver/ivr"
+	"bellwether/media/mediaserver/ivr/prompt"
 )
 
 func roomNumber(asked ivr.Service) (string, bool) {
@@ -18,6 +19,14 @@ func roomNumber(asked ivr.Service) (string, bool) {
 func isRoom(asked ivr.Service) bool {
 	_, is := roomNumber(asked)
 	return is
+}
+
+// Mixes reports whether a room has callers here, also ones who are yet to enter its PIN.
+func (s *Server) Mixes(number string) bool {
+	return s.calls.contains(func(session *ivr.Session) bool {
+		room, ok := roomNumber(session.Service())
+		return ok && room == number && !(ivr.Call{Line: session}).Ended()
+	})
 }
 
 // confer returns the dialogue that enters a room, or the status that refuses it.
@@ -35,5 +44,10 @@ func (s *Server) confer(asked ivr.Service) (func(ivr.Call), int) {
 	if impi, ok := st.PrivateIdentity(asked.Asserted); ok {
 		caller = conference.Caller{Identity: impi, Subscriber: true}
 	}
-	return func(c ivr.Call) { s.rooms.Enter(c, conference.Room{Number: number, PIN: extension.Room.PIN}, caller) }, 0
+	return func(c ivr.Call) {
+		if s.cfg.RoomLanguage != nil {
+			c.Voice = prompt.Installed().Voice(s.cfg.RoomLanguage())
+		}
+		s.rooms.Enter(c, conference.Room{Number: number, PIN: extension.Room.PIN}, caller)
+	}, 0
 }

@@ -51,6 +51,8 @@ type Config struct {
 	Store    kv.Store
 	Log      *slog.Logger
 	Options  func() options.Options // nil: the defaults
+	// RoomLanguage, if not nil, replaces the language of Options in a room. It may block briefly.
+	RoomLanguage func() string
 
 	// Admit reports whether a request comes from a proxy, and may edit it; nil: all do.
 	Admit func(m *sipmsg.Message, from transaction.Peer) bool

@@ -5,6 +5,7 @@ package sim
 import (
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,6 +62,50 @@ func TestRoomsAreSpreadOverTheVoicemailWorkersAndOutliveTheirNode(t *testing.T) 
 		}
 		if c.t.Log("gaps:", gaps); slices.Min(gaps) > 100*ms || slices.Max(gaps) < 100*ms || slices.Max(gaps) > 1500*ms {
 			c.t.Error("want some rooms without a gap, and the others with one of at most 1.5 s")
+		}
+	})
+}
+
+func TestAConferenceGetsItsCallersWhileAWorkerIsAddedAndDrained(t *testing.T) {
+	simulate(t, "rooms", setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
+		n, o := c.all[0], office{c: c}
+		c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		low, high := c.member("low", 600), c.member("high", 900)
+		defer low.Close()
+		defer high.Close()
+		first := map[string]*officeCall{}
+		for _, room := range []string{"83", "84"} { // which the hash gives to a third worker
+			_, err := n.admin.SetRoom(c.t.Context(), api.RoomChange{Number: room})
+			c.must(err)
+			first[room] = o.call(low, "sip:"+room+"@"+domain, 0)
+		}
+		meet := func() {
+			time.Sleep(3 * time.Second)
+			var second []*officeCall
+			for room := range first {
+				second = append(second, o.call(high, "sip:"+room+"@"+domain, 2*time.Second))
+			}
+			for _, k := range second {
+				if err := <-k.ended; err != nil || k.result.ToneHz != 600 {
+					c.t.Errorf("the second caller does not hear the first: %+v, %v", k.result, err)
+				}
+			}
+		}
+		c.addWorker("v9", state.Voicemail, c.all[2].name)
+		meet()
+		for room, k := range first { // so that they begin anew at v9
+			k.HangUp()
+			c.must(<-k.ended)
+			first[room] = o.call(low, "sip:"+room+"@"+domain, 0)
+		}
+		c.must(n.carryOut(api.WorkerDrain, "v9"))
+		meet()
+		if err := n.carryOut(api.WorkerRemove, "v9"); err == nil || !strings.Contains(err.Error(), "still has") {
+			c.t.Errorf("the removal of a worker with conferences gets %v", err)
+		}
+		for _, k := range first {
+			k.HangUp()
+			c.must(<-k.ended)
 		}
 	})
 }

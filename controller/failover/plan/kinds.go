@@ -26,7 +26,7 @@ func (m *maker) checkRecords(w state.Worker, g state.Group, force bool) error {
 	if !g.Kind.RecordsOnly() {
 		return nil
 	}
-	calls := m.calls(g.ID)
+	calls := m.calls(g.ID) + m.v.MediaCalls[g.ID]
 	switch {
 	case g.Serving != "" && w.Mode != state.Drained:
 		return api.Errorf(api.Conflict, "worker %s is in service and may have records", w.ID).

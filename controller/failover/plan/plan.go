@@ -54,6 +54,8 @@ type View struct {
 
 	WebhookPending map[string]bool // web-call proxies that may have undelivered events; only for a removal
 
+	MediaCalls map[state.GroupID]int // of each voicemail group, which Calls does not name
+
 	AudioStored   bool // there is voicemail audio, if only of mailboxes that are set aside
 	AudioUncopied bool // it may not have reached both workers of the pair yet
 	AudioMissing  bool // some of it is only on a node that is down

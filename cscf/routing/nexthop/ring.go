@@ -29,7 +29,7 @@ func ToRing(r *transaction.Request, m *sipmsg.Message, st *state.State, sealer *
 	switch {
 	case len(groups) == 0 || st.Schema() < RingVersion || m.Method() != "INVITE" && m.Method() != "MESSAGE":
 		groups = nil
-	case fromRing(m, st, sealer):
+	case FromRing(m, st, sealer):
 		if groups = nil; status == 604 { // as a ring answers by itself
 			status = 404
 		}
@@ -37,7 +37,8 @@ func ToRing(r *transaction.Request, m *sipmsg.Message, st *state.State, sealer *
 	toGroups(r, m, groups, status)
 }
 
-func fromRing(m *sipmsg.Message, st *state.State, sealer *token.Sealer) bool {
+// FromRing reports whether a request has come from the ring beside the cluster.
+func FromRing(m *sipmsg.Message, st *state.State, sealer *token.Sealer) bool {
 	for element := range m.Elements(sipmsg.ViaHeader) {
 		via, _ := sipmsg.ParseVia(element)
 		text, _ := token.FromBranch(via.Branch())

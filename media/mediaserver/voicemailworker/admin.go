@@ -1,6 +1,7 @@
 package voicemailworker
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,6 +29,12 @@ func (g *group) Respond(query []byte) ([]byte, error) {
 	}
 	if string(query) == verifyQuery {
 		return json.Marshal(g.store.files == nil || g.store.files.Verified(g.ctx))
+	}
+	if string(query) == languageQuery {
+		return []byte(g.store.options().Language), nil
+	}
+	if number, ok := bytes.CutPrefix(query, []byte(service.RoomQuery)); ok {
+		return json.Marshal(g.server.Mixes(string(number)))
 	}
 	var q api.MediaQuery
 	if err := json.Unmarshal(query, &q); err != nil {
