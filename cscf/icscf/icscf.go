@@ -36,6 +36,7 @@ import (
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -115,6 +116,10 @@ func (c *CSCF) Request(r *transaction.Request) {
 	u, err := sipmsg.ParseURI(c.target(m, r.From))
 	if err != nil {
 		r.Reply(400, "Malformed Request-URI", nil)
+		return
+	}
+	if g.Kind == state.PN && service.IsDeposit(u) { // the ring diverts to a mailbox that it lacks
+		c.send(r, c.serverFor(u.AOR(), 0))
 		return
 	}
 	c.locate(r, u)

@@ -53,7 +53,7 @@ func sharedRecord[T any](p *PN, key string) (value T) {
 // gateways returns the flows to those that are up, this PN's own first. A request that has come
 // from the cluster has none.
 func (p *PN) gateways(m *sipmsg.Message) (flows []flowToken) {
-	if readToken(top(m, sipmsg.RecordRoute)).isCluster() || m.Method() != "INVITE" && m.Method() != "MESSAGE" {
+	if cameFromCluster(m) || m.Method() != "INVITE" && m.Method() != "MESSAGE" {
 		return nil
 	}
 	for _, pn := range sharedRecord[[]chord.Peer](p, gatewaysKey) {
@@ -119,7 +119,7 @@ func (p *PN) fromCluster(j *job, m *sipmsg.Message) bool {
 	case sharedRecord[[]chord.Peer](p, gatewaysKey) == nil:
 		p.refuse(j, 404)
 	default:
-		p.setStage(m, terminating)
+		p.setStage(m, afterCluster)
 		p.route(j, m)
 	}
 	return true

@@ -42,7 +42,7 @@ func (p *PN) localAccount(j *job, m *sipmsg.Message, s stage, aor string) (accou
 		event := notifier.EventOf(m)
 		ownersEvent := m.Method() == "SUBSCRIBE" && (event == notifier.RegEvent || event == notifier.SummaryEvent)
 		return a, j.r != nil && j.r.From.Group == 0 && a.password != nil && !ownersEvent && !p.contradicts(m, sipmsg.ProxyAuthorization, a)
-	case terminating, toPhones:
+	case terminating, afterCluster, toPhones:
 		return a, slices.ContainsFunc(a.contacts, p.holdsFlow) || servicesIn(a.records).Attendant
 	case inDialog:
 		return a, true

@@ -52,6 +52,10 @@ func shardOf(prefix, name string, shards uint32) string {
 	return fmt.Sprintf("%s%02x", prefix, crc32.ChecksumIEEE([]byte(name))%shards)
 }
 
+func isPlanKey(key string) bool {
+	return strings.HasPrefix(strings.TrimPrefix(key, copiedPrefix), dialPrefix)
+}
+
 func routeKey(r *state.Route) (key, name string) {
 	name = recordName("", r.ID())
 	return shardOf(routesPrefix, name, routeShards), name
@@ -66,11 +70,11 @@ func (p *PN) DialPlan() (*state.State, dialplan.Sites) {
 // loadPlan applies this PN's copies, and has their changes followed.
 func (p *PN) loadPlan() {
 	p.WatchShared(func(key string) {
-		if strings.HasPrefix(key, dialPrefix) || strings.HasPrefix(key, directoryPrefix) {
+		if isPlanKey(key) || strings.HasPrefix(key, directoryPrefix) {
 			p.refreshPlan(key)
 		}
 	})
-	p.refreshPlan(slices.Concat(p.SharedKeys(trunkPrefix), p.SharedKeys(directoryPrefix), p.SharedKeys(dialPrefix))...)
+	p.refreshPlan(slices.Concat(p.SharedKeys(trunkPrefix), p.SharedKeys(directoryPrefix), p.SharedKeys(dialPrefix), p.SharedKeys(copiedPrefix))...)
 }
 
 // applyCommands changes the state, and returns the first refusal. plan.mu is held.
@@ -115,9 +119,9 @@ func (p *PN) refreshPlan(keys ...string) {
 			err = p.applyRoutes(before, changed)
 		case strings.HasPrefix(key, callersPrefix):
 			err = p.applyCallers(changed)
-		case strings.HasPrefix(key, mmtelPrefix):
+		case strings.HasPrefix(key, mmtelPrefix), strings.HasPrefix(key, copiedPrefix+mmtelPrefix):
 			err = p.applyMMTel(changed)
-		case strings.HasPrefix(key, extensionsPrefix):
+		case strings.HasPrefix(key, extensionsPrefix), strings.HasPrefix(key, copiedPrefix+extensionsPrefix):
 			err = p.applyExtensions(changed)
 		case strings.HasPrefix(key, directoryPrefix):
 			err = p.applyDirectory(changed)
@@ -134,7 +138,7 @@ func (p *PN) refreshPlan(keys ...string) {
 // hasPlan reports whether the ring has any part of a dial plan. plan.mu is held.
 func (p *PN) hasPlan() bool {
 	for key, records := range p.plan.applied {
-		if len(records) > 0 && strings.HasPrefix(key, dialPrefix) {
+		if len(records) > 0 && isPlanKey(key) {
 			return true
 		}
 	}
@@ -304,7 +308,9 @@ func (p *PN) ChangeDialPlan(ctx context.Context, cmds []state.Command, sites dia
 		if removals.remove(d.RemoveRoutes); d.RemoveTrunk != "" {
 			trunkRemovals.add(trunkPrefix+d.RemoveTrunk, trunkName, nil)
 		}
-		puts.addServices(d)
+		if err := p.storeServices(ctx, d); err != nil {
+			return err
+		}
 		if c := d.PutCaller; c != nil && *c == (state.Caller{IMPI: c.IMPI}) {
 			puts.add(shardOf(callersPrefix, c.IMPI, userShards), c.IMPI, nil)
 		} else if c != nil {

@@ -97,9 +97,7 @@ func (p *PN) applyDirectory(changed map[string][]byte) error {
 		if caller := p.plan.applied[shardOf(callersPrefix, impi, userShards)][impi]; caller != nil && l.Subscriber {
 			cmds = append(cmds, putCaller(impi, caller))
 		}
-		if services := p.plan.applied[mmtelKey(impi)][impi]; services != nil && l.Subscriber {
-			cmds = append(cmds, putMMTel(impi, services))
-		}
+		cmds = append(cmds, p.serviceCommands(impi, l)...)
 	}
 	return p.applyCommands(cmds...)
 }
@@ -130,9 +128,9 @@ func (p *PN) ListUser(st *state.State, name string, fresh bool) (string, *state.
 	if l := listingOf(aor, records); err == nil && l != (listing{}) && l != listingIn(st, aor) {
 		impi := strings.TrimPrefix(aor, "sip:")
 		p.plan.mu.Lock()
-		services := p.plan.applied[mmtelKey(impi)][impi]
+		services := p.serviceCommands(impi, l)
 		p.plan.mu.Unlock()
-		st, _ = st.Apply(st.Index(), append(listingCommands(st, impi, l), putMMTel(impi, services)))
+		st, _ = st.Apply(st.Index(), append(listingCommands(st, impi, l), services...))
 	}
 	return aor, st, nil
 }
@@ -198,11 +196,8 @@ func (p *PN) directoryChanges(changed map[string]bool, audit bool) changeSet {
 			}
 		}
 		p.list(changes, aor, want)
-		if impi := aor[len("sip:"):]; (removed || !want.Subscriber) && p.state().Caller(impi) != (state.Caller{IMPI: impi}) {
-			changes.add(shardOf(callersPrefix, impi, userShards), impi, nil)
-		}
-		if u, ok := p.state().MMTel(aor[len("sip:"):]); ok && (removed || !want.Subscriber) {
-			changes.add(mmtelKey(u.IMPI), u.IMPI, nil)
+		if removed || !want.Subscriber {
+			p.dropServices(changes, aor, (removed || have.Subscriber) && !want.Attendant)
 		}
 	}
 	return changes

@@ -49,12 +49,14 @@ func (p *PN) startHunt(j *job, m *sipmsg.Message, plan reach.Plan) {
 }
 
 // followPlan carries the plan of a request's callee out, and reports whether there is one.
-func (p *PN) followPlan(j *job, m *sipmsg.Message, callee string) bool {
-	if !j.opensCall() || !reach.Applies(p.state(), callee) {
+func (p *PN) followPlan(j *job, m *sipmsg.Message, callee account, s stage) bool {
+	if !j.opensCall() || !reach.Applies(p.state(), callee.aor) {
 		return false
 	}
-	plan, ok := p.callOf(m).PlanFor(callee)
-	if ok {
+	plan, cluster, ok := p.planFor(m, callee, s)
+	if cluster != nil {
+		p.toFlows(j, m, cluster)
+	} else if ok {
 		p.startHunt(j, m, plan)
 	}
 	return ok
@@ -109,9 +111,9 @@ func (p *PN) routeDiverted(j *job, m *sipmsg.Message) {
 	switch u, _ := sipmsg.ParseURI(m.RequestURI()); {
 	case !j.opensCall():
 	case service.IsDeposit(u):
-		p.toMediaServer(j, m, m.RequestURI())
+		p.deposit(j, m, u)
 	case strings.HasPrefix(u.User, service.ConferencePrefix):
-		p.toFlow(j, m, flowToken{PN: p.self, Transport: sipmsg.UDP})
+		p.toRoom(j, m, u.User[len(service.ConferencePrefix):])
 	default:
 		site := p.callerOf(m)
 		if contacts := p.knownAccount(user).contacts; len(contacts) > 0 {

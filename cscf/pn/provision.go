@@ -212,6 +212,11 @@ func (p *PN) copyPassword(ctx context.Context, user string, password []byte, own
 	if err != nil || a.ofCluster && bytes.Equal(a.password, password) && clusterOwner(records) == owner {
 		return err
 	}
+	if last := clusterOwner(records); password != nil && (a.password == nil || last != state.Owner{} && !last.Keeps(owner)) {
+		if err := p.Vacate(ctx, user); err != nil {
+			return err
+		}
+	}
 	ownerRecord, err := p.changeOwner(ctx, a, owner)
 	if err != nil {
 		return err

@@ -39,6 +39,7 @@ const (
 	audioOp     // Audio is a request of package filestore
 	serviceOp   // Body is a request for the service Name; see Handle
 	sharedOp    // putOp at an owner that knows keepers
+	mergeOp     // sharedOp, and Body is a state.DialPlanChange of a record of Key
 )
 
 // query is what one PN asks of another. Its CBOR keys are on the wire.
@@ -223,6 +224,8 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 		r.Records, err = p.get(q.Key)
 	case putOp, sharedOp:
 		err = p.put(ctx, q.Key, q.Records)
+	case mergeOp:
+		err = p.merge(ctx, q)
 	case mailboxOp:
 		p.edge.changed(ctx, q)
 	case totalOp:

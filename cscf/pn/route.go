@@ -25,6 +25,8 @@ const (
 	inDialog    stage = "dialog" // the owner of To: pass on a request of a dialog
 	toPhones    stage = "phones" // as terminating, behind the user's services
 	diverted    stage = "cdiv"   // this PN: apply the dial plan for the user of P-Served-User
+
+	afterCluster stage = "own" // as terminating, behind the services of the cluster
 )
 
 const (
@@ -102,7 +104,7 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 		return
 	}
 	name := p.userOf(s, m)
-	if s == terminating && p.needsNoOwner(name) && p.followPlan(j, m, name) {
+	if (s == terminating || s == afterCluster) && p.needsNoOwner(name) && p.followPlan(j, m, account{aor: name}, s) {
 		return
 	}
 	if name == "" {
@@ -132,7 +134,7 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	case inDialog:
 		p.continueDialog(j, m, a)
 	default:
-		if s == toPhones || !p.followPlan(j, m, name) {
+		if s == toPhones || !p.followPlan(j, m, a, s) {
 			p.locate(j, m, a, s)
 		}
 	}
@@ -150,7 +152,7 @@ func (p *PN) userOf(s stage, m *sipmsg.Message) string {
 		return p.identity(to.URI)
 	case originating:
 		return p.sender(m)
-	case terminating, toPhones:
+	case terminating, afterCluster, toPhones:
 		return p.identity(m.RequestURI())
 	}
 	return ""
@@ -165,7 +167,7 @@ func (p *PN) refuseStranger(j *job, s stage) {
 	case s == originating && sipmsg.Emergency(j.r.Message.RequestURI()):
 		j.r.ReplyStateless(380, "", emergency.SetAlternative)
 	default:
-		j.r.ReplyStateless(cmp.Or(map[stage]int{terminating: 404, inDialog: 481}[s], 403), "", nil)
+		j.r.ReplyStateless(cmp.Or(map[stage]int{terminating: 404, afterCluster: 404, inDialog: 481}[s], 403), "", nil)
 	}
 }
 

@@ -28,6 +28,7 @@ const (
 type copies struct {
 	wake, listed chan struct{} // each of capacity 1
 	listing      chan struct{} // capacity 1; held by listSelf
+	merging      chan struct{} // capacity 1; held by merge
 	leaving      atomic.Bool
 
 	mu       sync.Mutex
@@ -37,7 +38,7 @@ type copies struct {
 
 func (c *copies) init() {
 	c.wake, c.listed, c.changed = make(chan struct{}, 1), make(chan struct{}, 1), map[string]bool{}
-	c.listing = make(chan struct{}, 1)
+	c.listing, c.merging = make(chan struct{}, 1), make(chan struct{}, 1)
 }
 
 func (c *copies) add(keys []string) {
@@ -127,12 +128,17 @@ func (p *PN) share(ctx context.Context, key string) error {
 
 // putKept is Put that leaves this PN a keeper of the key. The owner sends the copy before its reply.
 func (p *PN) putKept(ctx context.Context, key string, records ...kv.Record) error {
-	if c := p.ring.Copy(key); !c.Kept && c.CutOff && p.serving.Load() && len(records) > 0 { // so that it stands in for the owner
-		p.ring.PutCopy(key, []chord.Record{chord.Keeper(p.self, 0)}, func(error) {}) // the put fails alike
+	return p.askAsKeeper(ctx, query{Op: sharedOp, Key: key, Records: records})
+}
+
+// askAsKeeper is putKept for any query that stores its Records.
+func (p *PN) askAsKeeper(ctx context.Context, q query) error {
+	if c := p.ring.Copy(q.Key); !c.Kept && c.CutOff && p.serving.Load() && len(q.Records)+len(q.Body) > 0 { // so that it stands in for the owner
+		p.ring.PutCopy(q.Key, []chord.Record{chord.Keeper(p.self, 0)}, func(error) {}) // the put fails alike
 	} else if !c.Kept {
-		records = append(slices.Clip(records), plain([]chord.Record{chord.Keeper(p.self, 0)})...)
+		q.Records = append(slices.Clip(q.Records), plain([]chord.Record{chord.Keeper(p.self, 0)})...)
 	}
-	_, _, err := p.askOwner(ctx, query{Op: sharedOp, Key: key, Records: records})
+	_, _, err := p.askOwner(ctx, q)
 	if errors.Is(err, ErrUnsupported) {
 		return fmt.Errorf("%w; upgrade every PN first", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver/kv"
@@ -51,8 +50,11 @@ func (p *PN) teamChanged(key string) {
 // IsGroup reports whether an identity is a ring group, by the records of a PN or its client.
 func IsGroup(ctx context.Context, ring kv.Records, aor string) (bool, error) {
 	number, _, _ := strings.Cut(strings.TrimPrefix(aor, "sip:"), "@")
-	records, err := ring.Get(ctx, shardOf(extensionsPrefix, number, userShards))
-	r, _ := kv.Find(records, number)
-	var e state.Extension
-	return decoding.Unmarshal(r.Value, &e) == nil && e.Group != nil, err
+	for _, key := range []string{extensionKey(number), copiedPrefix + extensionKey(number)} {
+		records, err := ring.Get(ctx, key)
+		if r, found := kv.Find(records, number); found || err != nil {
+			return decodeExtension(number, r.Value).Group != nil, err
+		}
+	}
+	return false, nil
 }

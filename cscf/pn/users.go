@@ -101,12 +101,15 @@ func (p *PN) SetPassword(ctx context.Context, name, password string) (api.RingUs
 }
 
 // PutPassword stores the password of a user who is not the cluster's. With setAside it first sets
-// aside the mailbox that a former subscriber may have left.
+// aside the mailbox, and deletes the services, that a former subscriber may have left.
 func (p *PN) PutPassword(ctx context.Context, aor string, password Password, setAside bool) error {
 	if p.servesAlone(aor) {
 		return errAlone
 	}
 	if setAside {
+		if err := p.Vacate(ctx, aor); err != nil {
+			return err
+		}
 		if err := p.setMailboxAside(ctx, aor); err != nil {
 			return err
 		}

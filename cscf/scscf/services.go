@@ -5,6 +5,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -63,6 +64,9 @@ func (c *CSCF) offered(r *transaction.Request, m *sipmsg.Message) *serviceCall {
 		return nil
 	}
 	called, _ := sipmsg.ParseURI(m.RequestURI())
+	if service.IsDeposit(called) && nexthop.FromRing(m, st, c.cfg.Sealer) {
+		return c.addressedToMailbox(r, m)
+	}
 	for _, identity := range hss.Identities(called) {
 		u := service.User{Identity: identity, Domain: c.cfg.Domain, UserServices: st.UserServices(identity)}
 		if !u.Attendant {
@@ -75,7 +79,7 @@ func (c *CSCF) offered(r *transaction.Request, m *sipmsg.Message) *serviceCall {
 	return nil
 }
 
-// addressedToMailbox is for a call that the IBCF has routed there.
+// addressedToMailbox is for a call that the IBCF or a ring has routed there.
 func (c *CSCF) addressedToMailbox(r *transaction.Request, m *sipmsg.Message) *serviceCall {
 	if u, _ := sipmsg.ParseURI(m.RequestURI()); m.Method() != "INVITE" || !service.IsDeposit(u) {
 		return nil

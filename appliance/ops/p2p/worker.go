@@ -154,6 +154,7 @@ func (w *worker) run(ctx context.Context, p *pn.PN) {
 	}
 	var wg sync.WaitGroup
 	wg.Go(func() { p.OfferCluster(ctx, current, workerPeers) })
+	wg.Go(func() { p.CopyServices(ctx, current) })
 	p.Provision(ctx, current)
 	wg.Wait()
 }

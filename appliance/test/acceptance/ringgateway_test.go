@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -106,6 +107,45 @@ func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
 	atCluster("route add any --trunk acme")
 	ends(desk, "0891234567", 404)
 	ends(desk, "112", 380)
+
+	// The cluster's services apply to the ring's calls.
+	atCluster("group set 60 --members " + users[3] + "," + users[1])
+	atCluster("group set 61 --members " + users[3] + "," + users[0])
+	atCluster("group set 62 --members " + users[3] + " --overflow mailbox:" + users[2])
+	atCluster("room set 70")
+	atCluster("user services " + users[3] + " --forward-busy " + users[1] + " --dnd on")
+	atCluster("user services " + users[2] + " --forward 0891234567")
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
+		got := atBranch("group list") + atBranch("room list") + atBranch("user services")
+		for _, want := range []string{"\n60 ", "\n61 ", "\n62 ", "\n70 ", "disturb", "891234567"} {
+			if !strings.Contains(got, want) {
+				return "the branch has " + got
+			}
+		}
+		return ""
+	})
+	for _, number := range []string{"60", "61", users[3], users[2]} { // the last by the cluster's trunk
+		talk(t, guest, number)
+	}
+	if r, err := guest.Call(within(t, upWithin), "sip:62@"+domain, phone.CallOptions{}); err != nil || r.Status != 200 {
+		t.Errorf("the overflow to the cluster's mailbox: %+v, %v", r, err)
+	}
+	var calls sync.WaitGroup
+	entered := make(chan *phone.Talk, 1)
+	calls.Go(func() {
+		defer close(entered)
+		_, _ = office.Call(within(t, upWithin), "sip:70@"+domain, phone.CallOptions{OnTalk: func(k *phone.Talk) { entered <- k }}) // the guest would hear nobody
+	})
+	member := <-entered
+	eventually.Empty(t, soak.Timeout(upWithin), func() string { // until the member has heard the prompt
+		if r, err := guest.Call(within(t, upWithin), "sip:70@"+domain, phone.CallOptions{Hold: time.Second}); err != nil || r.ToneHz != 700 {
+			return fmt.Sprintf("the ring's caller does not hear the cluster's in its room: %+v, %v", r, err)
+		}
+		return ""
+	})
+	member.HangUp()
+	calls.Wait()
+
 	atCluster("settings set pn.outside_calls on")
 	explains("0891234567", "goes to the cluster")
 	talk(t, desk, "0891234567")

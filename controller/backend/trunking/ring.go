@@ -21,6 +21,8 @@ type Ring struct {
 	Check func(ctx context.Context, pn string) error
 	// Decide decides a call from a phone of the PN, as dialplan.Sites.Outgoing does.
 	Decide func(st *state.State, caller, requestURI string) (dialplan.Decision, []dialplan.Step)
+	// Warnings, if not nil, adds to those of the dial plan.
+	Warnings func() []string
 }
 
 func (a *Admin) network() string {
@@ -66,6 +68,9 @@ func (a *Admin) warnings() []string {
 		if d, _ := a.Ring.Decide(a.State, "", sos); d.Status != 0 {
 			all = append(all, "no trunk carries the emergency calls of this PN; give it a trunk, or see --share-emergency of 'bellwether trunk set'")
 		}
+	}
+	if a.Ring != nil && a.Ring.Warnings != nil {
+		all = append(all, a.Ring.Warnings()...)
 	}
 	return all
 }

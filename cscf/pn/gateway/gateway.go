@@ -22,6 +22,7 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
@@ -248,6 +249,7 @@ func (g fromRing) decide(env *role.Env, m *sipmsg.Message) (next state.Kind, ref
 	if err == nil && m.Method() == "INVITE" {
 		d = dialplan.Outgoing(st, g.Home.Domain, caller.URI, uri, m.CallID())
 	}
+	target, _ := sipmsg.ParseURI(uri)
 	trunks, _ := st.TrunkGroup()
 	switch calls, sos := dialplan.RingUse(st); {
 	case d.Emergency && sos, !d.Emergency && len(d.Steps) > 0 && calls:
@@ -256,6 +258,8 @@ func (g fromRing) decide(env *role.Env, m *sipmsg.Message) (next state.Kind, ref
 		return state.PCSCF, refusal
 	case d.Emergency, m.Method() == "INVITE" && dialplan.IsEmergency(st, g.Home.Domain, uri):
 		refusal.Status = 380
+	case err == nil && service.IsDeposit(target): // a phone has dialled it
+		refusal.Status = 404
 	case d.Local != "":
 		m.SetRequestURI(d.Local)
 		m.Remove(sipmsg.PServedUser)

@@ -22,7 +22,7 @@ func (s *Source) DialPlan() api.DialPlanSource {
 	a := &trunking.Admin{
 		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.pn.RingTrunkReport, Record: s.Record,
 		Ring: &trunking.Ring{
-			Sites: sites, Decide: s.pn.Decide,
+			Sites: sites, Decide: s.pn.Decide, Warnings: s.pn.Overrides,
 			Check: func(ctx context.Context, pn string) error {
 				if err := s.pn.CheckTrunkPN(ctx, pn); err != nil {
 					return api.Errorf(api.Conflict, "%v", err)

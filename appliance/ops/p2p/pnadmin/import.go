@@ -100,6 +100,11 @@ func (s *Source) store(ctx context.Context, have stored, all []api.NewSubscriber
 	count := 0
 	done, err := inParallel(ctx, all, func(n api.NewSubscriber) error {
 		old := have.users[n.IMPI]
+		if old.Password == nil {
+			if err := s.pn.Vacate(ctx, "sip:"+n.IMPI); err != nil {
+				return err
+			}
+		}
 		if err := s.pn.PutPassword(ctx, "sip:"+n.IMPI, pn.PasswordOf(n), old.Password == nil && old.Mailbox); err != nil {
 			return err
 		}

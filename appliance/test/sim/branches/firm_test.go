@@ -77,12 +77,7 @@ func simulate(t *testing.T, supers, ordinary, desks int, run func(*firm)) {
 		f.ca = f.certify(&x509.Certificate{IsCA: true, BasicConstraintsValid: true})
 		defer f.close()
 		for i := range supers + ordinary {
-			b := &branch{firm: f, number: i + 1, ordinary: i >= supers}
-			b.host = f.net.AddHost(b.address())
-			b.lan = machine.Machine{Virtual: b.host.Start("phones")}
-			f.branches = append(f.branches, b)
-			b.start()
-			<-b.joined
+			f.addBranch(i >= supers)
 		}
 		for _, b := range f.branches {
 			for i := range desks {
@@ -94,6 +89,16 @@ func simulate(t *testing.T, supers, ordinary, desks int, run func(*firm)) {
 		f.must(f.register())
 		run(f)
 	})
+}
+
+func (f *firm) addBranch(ordinary bool) *branch {
+	b := &branch{firm: f, number: len(f.branches) + 1, ordinary: ordinary}
+	b.host = f.net.AddHost(b.address())
+	b.lan = machine.Machine{Virtual: b.host.Start("phones")}
+	f.branches = append(f.branches, b)
+	b.start()
+	<-b.joined
+	return b
 }
 
 func (f *firm) must(err error) {
