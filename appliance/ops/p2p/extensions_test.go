@@ -7,6 +7,8 @@ import (
 
 	"bellwether/appliance/ops/backup"
 	"bellwether/controller/api"
+	"bellwether/media/mediaserver/email"
+	"bellwether/media/mediaserver/email/emailtest"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
@@ -41,6 +43,11 @@ func TestServicesAndGroupsAreOnEveryPNAndInABackup(t *testing.T) {
 	here.hasServices(all)
 	there.hasServices(all)
 
+	server := emailtest.Start(t, email.StartTLS)
+	done(here.SetVoicemailSettings(ctx, server.Settings()))
+	done(here.SetMailbox(ctx, "60", api.MailboxChange{Members: []string{"bob"}}))
+	done(here.SetRoom(ctx, api.RoomChange{Number: "70", PIN: new("4711")}))
+	done(here.SetHours(ctx, api.HoursChange{Number: "alice", Hours: new("mon 09:00-17:00"), Timezone: new("UTC"), Closed: new("bob")}))
 	var made api.Backup
 	eventually.NoError(t, soak.HangTimeout, func() (err error) {
 		if made, err = here.Backup(ctx, ""); err == nil && len(made.Contents.Lacks) > 0 {
@@ -55,7 +62,17 @@ func TestServicesAndGroupsAreOnEveryPNAndInABackup(t *testing.T) {
 	defer b.Close()
 	fresh := newRing(t, 1)[0]
 	eventually.NoError(t, soak.HangTimeout, func() error { return fresh.Restore(ctx, b, nil) })
-	operate(t, fresh).hasServices(all)
+	restored := operate(t, fresh)
+	restored.hasServices(all + " 70  [<nil>] alice  [<nil>]")
+	if e, err := restored.Extensions(ctx); err != nil || !e[1].Room.HasPIN || e[2].Hours.Hours != "mon 09:00-17:00" {
+		t.Errorf("the restored room and hours are %+v, %v", e, err)
+	}
+	if box, err := restored.Mailbox(ctx, "60"); err != nil || len(box.Members) != 1 {
+		t.Errorf("the team's restored mailbox is %+v, %v", box, err)
+	}
+	must(t, restored.SendTestEmail(ctx, "bob@example.org")) // which takes the CA and the password
+	done(here.RemoveExtension(ctx, api.ExtensionRemoval{Number: "70", Part: api.ExtensionRoom}))
+	there.hasServices(all + " alice  [<nil>]")
 
 	must(t, here.RemoveSubscriber(ctx, "alice@"+domain))
 	there.hasServices("[] 60  [alice (does not exist), bob together for 20s]")

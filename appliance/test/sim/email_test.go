@@ -5,11 +5,13 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/email/emailtest"
@@ -54,4 +56,37 @@ func TestAMessageIsMailedAfterItsNodeHasDied(t *testing.T) {
 		c.restart(time.Second, c.all[0])
 		c.giveBack()
 	}, withOffice)
+}
+
+func TestAClusterHasAnAlarmWhileItCannotSendEmail(t *testing.T) {
+	simulate(t, "e-mail", setup{1, 1, methods[0]}, func(c *cluster) {
+		ctx, admin, o := c.t.Context(), c.all[0].admin, office{c: c}
+		c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		caller, away := c.member("caller", 600), c.member("absent", 900)
+		defer caller.Close()
+		defer away.Close()
+		c.must(away.Unregister(ctx))
+		server := emailtest.New(c.t, address(100).String()+":587", email.StartTLS)
+		_, err := admin.SetVoicemailSettings(ctx, server.Settings())
+		c.must(err)
+		_, err = admin.SetMailbox(ctx, "sip:absent@"+domain, api.MailboxChange{Email: []string{"a@example.org"}, Greeting: wav.Encode(ivrtest.Tone(600, time.Second))})
+		c.must(err)
+		c.must(<-o.call(caller, "sip:absent@"+domain, 4*time.Second).ended)
+		raised := func(want bool) func() error {
+			return func() error {
+				st, err := c.all[0].status()
+				if slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return strings.HasPrefix(a.Code, "voicemail_email_failing") }) != want {
+					return fmt.Errorf("the alarms are %+v", st.Alarms)
+				}
+				return err
+			}
+		}
+		time.Sleep(time.Minute)
+		c.await("the alarm is raised", raised(true))
+		l, err := c.phones.Start("smtp").Listen("tcp", server.Address)
+		c.must(err)
+		server.Serve(l)
+		server.Next()
+		c.await("the alarm is cleared", raised(false))
+	})
 }

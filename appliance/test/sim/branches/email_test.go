@@ -3,7 +3,10 @@
 package branches
 
 import (
+	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,5 +51,40 @@ func TestTheNextOwnerMailsAMessageOnce(t *testing.T) {
 		if time.Sleep(time.Minute); len(server.Mails) > 0 {
 			f.Error("the mail is sent again")
 		}
+	})
+}
+
+func TestAPNHasAnAlarmWhileItCannotSendEmail(t *testing.T) {
+	simulate(t, 1, 0, 1, func(f *firm) {
+		b := f.branches[0]
+		b.setPassword("away", password)
+		server := emailtest.New(f.T, b.address().String()+":465", email.ImplicitTLS)
+		_, err := b.voicemail().SetVoicemailSettings(f.Context(), server.Settings())
+		f.must(err)
+		_, err = b.voicemail().SetMailbox(f.Context(), "away", api.MailboxChange{Email: []string{"a@example.org"}, Greeting: wav.Encode(ivrtest.Tone(600, time.Second))})
+		f.must(err)
+		_, err = b.desks[0].Call(f.Context(), "sip:away@"+domain, phone.CallOptions{Hold: 4 * time.Second})
+		f.must(err)
+		source := b.admin()
+		ctx, cancel := context.WithCancel(f.Context())
+		ended := make(chan struct{})
+		go func() { source.Run(ctx); close(ended) }()
+		defer func() { cancel(); <-ended }()
+		raised := func(want bool) {
+			f.Helper()
+			f.within(5*time.Minute, func() error {
+				status, err := source.Status(ctx)
+				if slices.ContainsFunc(status.Alarms, func(a api.Alarm) bool { return strings.HasPrefix(a.Code, "voicemail_email_failing") }) != want {
+					return fmt.Errorf("the alarms are %+v", status.Alarms)
+				}
+				return err
+			})
+		}
+		raised(true)
+		l, err := b.host.Start("smtp").Listen("tcp", server.Address)
+		f.must(err)
+		server.Serve(l)
+		raised(false)
+		server.Next()
 	})
 }
