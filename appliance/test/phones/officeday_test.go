@@ -14,16 +14,17 @@ import (
 	"bellwether/packaging/eventually"
 )
 
-const customerNumber = "+49401234567"
+const customerNumber, receptionNumber = "+49401234567", "+493055501077"
 
 // officeDay is a customer's calls to an office, whose desk has a mobile phone.
 type officeDay struct {
 	*office
 	customer, mobile, desk, colleague speaker
-	assistant                         *phone // linphonec, which plays a file and records nothing
+	assistant, reception              *phone // linphonec, and a baresip with a loudspeaker
+	assistantHeard, receptionHeard    func() []int16
 }
 
-const assistantHz = 820
+const assistantHz, receptionHz = 820, 1600
 
 // TestAsteriskOfficeDay has the cluster behind an office's NAT router, and its phones behind further ones.
 func TestAsteriskOfficeDay(t *testing.T) {
@@ -42,6 +43,9 @@ func TestAsteriskOfficeDay(t *testing.T) {
 	a, ns := d.subscribe(t, "udp", d.nats[0])
 	d.assistant = startLinphone(t, ns, a, "", "")
 	d.assistant.await(t, registered, "")
+	d.assistantHeard = d.assistant.driver.(*linphoneDriver).record(t)
+	reception, ns := d.subscribe(t, "udp", d.nats[1])
+	d.reception, d.receptionHeard = startWithLoudspeaker(t, ns, reception, receptionHz)
 
 	dir := t.TempDir()
 	d.assistant.driver.(*linphoneDriver).Send(t, "play", writeFile(t, dir, "assistant.wav", toneFile(assistantHz, 60*g711.Rate)))
@@ -51,7 +55,8 @@ func TestAsteriskOfficeDay(t *testing.T) {
 		"trunk add acme --server "+providerAt+" --user plain --password-stdin --register --number "+accountNumber, "trunk test acme", "route add any --trunk acme",
 		"group set 60 --name Sales --members "+d.desk.user+","+d.colleague.user, "group set 61 --members "+d.desk.user+","+a.user, "room set 70")
 	d.awaitStandbys(t)
-	operate(t, d.server(), "attendant set 100 "+menu, "route add "+accountNumber+" --user "+d.desk.user, "route add "+staticNumber+" --user 100")
+	operate(t, d.server(), "attendant set 100 "+menu, "route add "+accountNumber+" --user "+d.desk.user, "route add "+staticNumber+" --user 100",
+		"route add "+receptionNumber+" --user "+reception.user)
 
 	for round := range 10 {
 		for _, s := range []struct {
@@ -62,7 +67,7 @@ func TestAsteriskOfficeDay(t *testing.T) {
 			{"on hold", d.hold}, {"picked up by baresip", d.pickUp}, {"picked up by linphonec", d.pickUpByLamp}, {"2 for the room", d.confer},
 		} {
 			step(t, fmt.Sprint("round ", round+1, ", ", s.name), func(t *testing.T) {
-				for _, p := range []*phone{d.desk.phone, d.colleague.phone, d.assistant} {
+				for _, p := range []*phone{d.desk.phone, d.colleague.phone, d.assistant, d.reception} {
 					p.forget(customerNumber)
 				}
 				d.mobile.forget(d.mobile.peer)
@@ -154,17 +159,20 @@ func (d officeDay) transfer(t *testing.T) {
 	d.answersForDesk(t, d.customer, d.mobile)
 }
 
-// hold judges only what the customer hears afterwards: baresip 1.0 stops recording at its own hold.
 func (d officeDay) hold(t *testing.T) {
-	d.customer.calls(t, d.desk)
-	d.desk.hold(t, customerNumber)
-	d.desk.await(t, holding, customerNumber)
-	d.customer.hearsOtherThan(t, d.desk.hz)
-	d.desk.resume(t, customerNumber)
-	echo := d.customer
-	echo.hz = d.desk.hz
-	echo.talksTo(t, echo)
-	d.desk.hangsUpOn(t, d.customer)
+	d.customer.place(t, receptionNumber)
+	d.reception.await(t, incoming, customerNumber)
+	d.reception.answer(t, customerNumber)
+	d.customer.hears(t, receptionHz, 0)
+	hearsNext(t, d.receptionHeard, callerHz, true)
+	d.reception.hold(t, customerNumber)
+	d.reception.await(t, holding, customerNumber)
+	d.customer.hearsOtherThan(t, receptionHz)
+	d.reception.resume(t, customerNumber)
+	hearsNext(t, d.customer.heard, receptionHz, true)
+	hearsNext(t, d.receptionHeard, callerHz, true)
+	d.reception.hangUp(t, customerNumber)
+	d.customer.await(t, ended, receptionNumber)
 }
 
 func (d officeDay) pickUp(t *testing.T) {
@@ -184,6 +192,7 @@ func (d officeDay) pickUpByLamp(t *testing.T) {
 	d.assistant.await(t, established, customerNumber)
 	d.desk.await(t, ended, customerNumber)
 	d.customer.hears(t, assistantHz, 0)
+	hearsNext(t, d.assistantHeard, callerHz, true)
 	d.assistant.hangUp(t, customerNumber)
 	d.customer.await(t, ended, accountNumber)
 }

@@ -79,10 +79,15 @@ func (l listener) place(t *testing.T, number string) {
 func (l listener) heard() (pcm []int16) {
 	dumps, _ := filepath.Glob(filepath.Join(l.recordings, "dump-*-dec.wav"))
 	for _, dump := range dumps {
-		file, _ := os.ReadFile(dump)
-		for i := 44; i+1 < len(file); i += 2 { // the header has no length before the call ends
-			pcm = append(pcm, int16(binary.LittleEndian.Uint16(file[i:])))
-		}
+		pcm = appendRecording(pcm, dump)
+	}
+	return pcm
+}
+
+func appendRecording(pcm []int16, path string) []int16 {
+	file, _ := os.ReadFile(path)
+	for i := 44; i+1 < len(file); i += 2 { // the header has no length before the call ends
+		pcm = append(pcm, int16(binary.LittleEndian.Uint16(file[i:])))
 	}
 	return pcm
 }
