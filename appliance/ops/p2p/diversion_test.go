@@ -60,6 +60,7 @@ func TestAnAttendedTransferReachesTheMobileThatHasAnswered(t *testing.T) {
 	o.awaitTrunk("acme", "up")
 	_, err := o.SetUserServices(t.Context(), api.ServicesChange{User: "1003", Forward: new(mobile)})
 	must(t, err)
+	o.explains(api.RouteQuery{Number: "1003"}, "acme carries a forwarded call only for the phones of PN")
 	desk.register(200)
 	colleague.register(200)
 	connect := func(dialled string, answerer *phone) (got, ok *sipmsg.Message) {

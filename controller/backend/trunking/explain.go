@@ -75,6 +75,7 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 			e.Warnings = append(e.Warnings, err.Error())
 		}
 	}
+	e.Warnings = append(e.Warnings, a.divertsUnshared(e)...)
 	if d.Cluster {
 		e.Steps = append(e.Steps, api.RouteStep{Text: "the dial plan of the cluster; explain the call there"})
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
@@ -95,6 +96,24 @@ func (a *Admin) notShared(withheld []dialplan.Step, emergency bool) (warnings []
 		text := fmt.Sprintf("trunk %s%s is not shared%s; see %s of 'bellwether trunk set'", s.Trunk, a.at(s.Trunk), kind, flag)
 		if !slices.Contains(warnings, text) && len(warnings) < maxWarnings {
 			warnings = append(warnings, text)
+		}
+	}
+	return warnings
+}
+
+// divertsUnshared names the trunks among the hops of a call that only one PN may use.
+func (a *Admin) divertsUnshared(e api.Explanation) (warnings []string) {
+	if a.Ring == nil {
+		return nil
+	}
+	hops := slices.Clone(e.Hops)
+	for _, s := range e.Steps {
+		hops = append(hops, s.Hops...)
+	}
+	for _, t := range a.State.Trunks() {
+		takes := func(h api.RouteHop) bool { return strings.HasPrefix(h.What, "trunk "+t.Name+",") }
+		if site := a.Ring.Sites.Trunks[t.Name]; !site.Share && slices.ContainsFunc(hops, takes) {
+			warnings = append(warnings, fmt.Sprintf("trunk %s carries a forwarded call only for the phones of PN %s; see --share of 'bellwether trunk set'", t.Name, site.PN))
 		}
 	}
 	return warnings
