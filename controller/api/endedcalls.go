@@ -57,7 +57,7 @@ func (c EndedCall) Result() string {
 // Details returns the legs, unless the call's own line says all.
 func (c EndedCall) Details() []CallRecord {
 	direct := c.Target() == c.Called() || c.TrunkIn == "" && (c.TrunkOut != "" || strings.Contains(c.Target(), ":"+c.Dialled+"@"))
-	if len(c.Legs) == 1 && !c.InProgress && direct {
+	if code := c.TrunkIn == "" && strings.HasPrefix(c.Dialled, "*") && c.TakenBy == ""; len(c.Legs) == 1 && !c.InProgress && (direct || code) {
 		return nil
 	}
 	return c.Legs
