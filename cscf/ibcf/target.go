@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/cscf/alg"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -92,7 +93,7 @@ func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int)
 		}
 	case (status == 488 || status == 606) && !t.To.G711 && !slices.Equal(outside.fullOffer(true), outside.fullOffer(false)):
 		t.To.G711 = true
-	case refusesMedia(status) && b.mayOfferWideband(c, t):
+	case alg.RefusesMedia(status) && b.mayOfferWideband(c, t):
 		t.To.G711, t.To.Wideband = true, true
 	default:
 		return false

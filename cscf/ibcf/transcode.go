@@ -16,12 +16,10 @@ const (
 	opus = "v=0\r\nm=audio 9 RTP/AVP 119 120\r\na=rtpmap:119 opus/48000/2\r\na=rtpmap:120 telephone-event/48000\r\n"
 )
 
-func refusesMedia(status int) bool { return alg.RefusesMedia(status) }
-
 // widen reports whether the current attempt is to be sent again with more codecs.
 func (h *hunt) widen(refusal *sipmsg.Message) bool {
 	c := h.c
-	if !refusesMedia(refusal.Status()) {
+	if !alg.RefusesMedia(refusal.Status()) {
 		return false
 	}
 	if h.outgoing() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
@@ -164,7 +165,7 @@ func (b *IBCF) ownInviteFailed(l *transaction.Layer, c *call, out *leg, refusal 
 	switch t := c.Transfer; {
 	case out.Trunk != "" && (refusal.Status() == 491 || refusal.Status() == 408 && c.Emergency):
 		b.repeatLater(c, out)
-	case out.Offer != nil && out.State == confirmed && refusesMedia(refusal.Status()) && b.beginTranscoding(l, c):
+	case out.Offer != nil && out.State == confirmed && alg.RefusesMedia(refusal.Status()) && b.beginTranscoding(l, c):
 		b.reinvite(l, out)
 	case out.Trunk != "" && (out.Offer != nil || c.Reinviting != nil): // else a predecessor has taken the refusal
 		b.reinviteRefused(l, c, out, refusal.Status())

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
@@ -76,7 +77,7 @@ func (p *PN) runRelay() {
 		<-p.ctx.Done() // the gateway needs real sockets
 		return
 	}
-	p.relay.CheckCodecs()
+	defer time.AfterFunc(relay.CodecCheckDelay, p.relay.CheckCodecs).Stop()
 	control.Run(p.ctx, control.Config{
 		Node: nodeName, Gateway: p.relay, State: p.state, Query: p.pollALG, Log: p.cfg.Log,
 		Bound: func() []netip.AddrPort { return nil }, // see relaySite.Free

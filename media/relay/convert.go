@@ -52,6 +52,9 @@ func (a arrival) repeats(last arrival) bool {
 	return a.ssrc == last.ssrc && last.seq-a.seq < maxMisorder && a.at.Sub(last.at) < maxDelay
 }
 
+// CodecCheckDelay keeps CheckCodecs out of a node's start: a fork holds every socket and lock for a moment.
+const CodecCheckDelay = 30 * time.Second
+
 // CheckCodecs tries the codec process in the background, so that CodecsDown knows before the first call.
 func (g *Gateway) CheckCodecs() {
 	g.control.Lock()

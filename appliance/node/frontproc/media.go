@@ -3,6 +3,7 @@ package frontproc
 import (
 	"context"
 	"net/netip"
+	"time"
 
 	"bellwether/appliance/config"
 	"bellwether/controller/state"
@@ -39,7 +40,7 @@ func (p *Process) runRelay(ctx context.Context) {
 	if p.os.Virtual != nil {
 		return // the gateway needs real sockets
 	}
-	p.relay.CheckCodecs()
+	defer time.AfterFunc(relay.CodecCheckDelay, p.relay.CheckCodecs).Stop()
 	control.Run(ctx, control.Config{
 		Node: p.cfg.Node.Name, Gateway: p.relay, State: p.ctl.State, Wait: p.ctl.Wait, Query: p.hub.Query,
 		Bound: control.BoundPorts, Log: p.log,

@@ -44,7 +44,7 @@ func TestShapesOfClusters(t *testing.T) {
 				if len(st.Nodes) != len(c.Nodes) || st.Users != len(users) || !st.Quorum || len(st.Alarms) > 0 {
 					t.Errorf("node %s: %+v", n.Name, st)
 				}
-				if len(tt.children) == 0 { // it tries the codec process at its start
+				if len(tt.children) == 0 { // it tries the codec process once
 					eventually.True(t, soak.HangTimeout, "the node has no child process", func() bool { return len(n.Processes("")) == 0 })
 				}
 				for _, name := range tt.children {
