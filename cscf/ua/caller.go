@@ -17,7 +17,7 @@ type outgoing struct {
 	pending    bool // it was sent, and has no final response
 	proceeding bool // a CANCEL may be sent (RFC 3261 §9.1)
 	answered   bool // State.Dialog is confirmed
-	fellBack   bool // see Config.Fallback
+	refusals   int  // see Config.Fallback
 
 	challenges, redirects int
 
@@ -149,8 +149,9 @@ func (s *Session) nextInvite(r dialog.Response) *sipmsg.Message {
 		s.cfg.Account.Retarget(&s.state.Dialog, contact)
 	case status == 422 && o.redirects < maxRedirects && s.state.Timer.raise(r.Message):
 		o.redirects++
-	case (status == 488 || status == 606) && s.cfg.Fallback != nil && !o.fellBack:
-		if o.fellBack, offer = true, s.cfg.Fallback(); offer == nil {
+	case (status == 488 || status == 606) && s.cfg.Fallback != nil:
+		o.refusals++
+		if offer = s.cfg.Fallback(o.refusals); offer == nil {
 			return nil
 		}
 	case o.challenges < dialog.MaxChallenges:

@@ -65,8 +65,8 @@ type Config struct {
 	Save func(saved func())
 	// Edit completes each request but ACK and CANCEL, and each 1xx and 2xx that has a Contact.
 	Edit func(m *sipmsg.Message)
-	// Fallback returns another offer for a callee that has refused the first one, or nil.
-	Fallback func() []byte
+	// Fallback returns another offer for a callee that has refused so many, or nil to give up.
+	Fallback func(refusals int) []byte
 
 	// Progress gets a caller's provisional responses. Whether early media is heard is the owner's choice.
 	Progress func(r dialog.Response)

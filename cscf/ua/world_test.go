@@ -59,7 +59,7 @@ func (w *world) start() {
 				below{w}.Post(saved)
 			}
 		},
-		Fallback:    func() []byte { return []byte("other offer") },
+		Fallback:    func(refusals int) []byte { return map[int][]byte{1: []byte("other offer")}[refusals] },
 		Established: func() { w.see("established") },
 		Refer:       func(ua.Referral) int { return 202 },
 		Referred:    func(err error) { w.see("referred: ", err) },

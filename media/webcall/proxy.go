@@ -24,9 +24,11 @@ import (
 	"bellwether/cscf/sipmsg"
 	sipua "bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
+	"bellwether/media/codec"
 	"bellwether/media/stream"
 	"bellwether/media/stream/udp"
 	"bellwether/media/ua"
+	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/protocol"
 	"bellwether/media/webrtc"
@@ -41,6 +43,7 @@ type sockets struct {
 	webrtc       *webrtc.Listener
 	ports        *stream.Ports
 	destinations stream.Destinations
+	transcoder   *bridge.Transcoder
 	trace        func(m *trace.Message, sent bool)
 	probe        serverProbe
 	registration atomic.Value              // string, as api.WebProxy.Registration
@@ -60,6 +63,8 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	defer func() { err = errors.Join(err, loop.Close()) }()
 	s := &sockets{ports: stream.NewPorts(loop, cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
 	s.destinations = stream.NewDestinations(cfg.Address, cfg.PublicAddress, p.State, p.Log)
+	s.transcoder = bridge.NewTranscoder(codec.ProcessBudget, p.Log)
+	defer s.transcoder.Close()
 	s.registration.Store("")
 	s.trace = func(m *trace.Message, sent bool) {
 		if worker := n.worker(p.State()); sent {

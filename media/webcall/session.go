@@ -176,7 +176,7 @@ func (s *session) bridgeConfig() bridge.Config {
 	cfg := s.group.node.cfg
 	return bridge.Config{
 		Listener: s.sockets.webrtc, Ports: s.sockets.ports, Advertise: cfg.Address, Codecs: cfg.Codecs, Log: s.group.env.Log,
-		Destinations: s.sockets.destinations,
+		Destinations: s.sockets.destinations, Transcoder: s.sockets.transcoder,
 		OnDTMF: func(digit byte, d time.Duration) {
 			s.Page(protocol.Message{Type: protocol.DTMF, Digit: digit, MS: uint16(d.Milliseconds())})
 		},
@@ -443,8 +443,7 @@ func (s *session) Failed(agent string, status int, reason string) {
 	}
 	switch reason = dialog.Text(reason, 200); status {
 	case 488, 606:
-		reason += "; the SIP system must accept RTP or SRTP with SDES, and one of " + strings.Join(s.group.node.cfg.Codecs, ", ") +
-			" (G.711 for audio over the WebSocket)"
+		reason += "; the SIP system must accept RTP or SRTP with SDES, and one of " + strings.Join(s.group.node.cfg.Codecs, ", ")
 	case 401, 407:
 		reason += "; check the proxy's user and password"
 	}

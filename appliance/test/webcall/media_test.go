@@ -13,6 +13,8 @@ import (
 	"bellwether/packaging/testport"
 )
 
+const overWebRTC = `peers.at(-1).connectionState === "connected"`
+
 // direct is a browser, and a proxy that calls phones at their addresses.
 type direct struct {
 	proxy
@@ -61,6 +63,7 @@ func (d direct) codec(t *testing.T, name, codec, module string) {
 	visitor.press(t, "call")
 	agent.answer(t)
 	talk(t, visitor, agent)
+	visitor.until(t, "WebRTC carries the call", overWebRTC)
 	evaluate[bool](t, visitor, `addEventListener("bellwether-dtmf", (e) => window.digit = e.detail.digit), true`)
 	visitor.press(t, "keypad")
 	visitor.click(t, `[data-digit="7"]`)
@@ -134,10 +137,11 @@ func (d direct) attendedTransfer(t *testing.T) {
 func (d direct) ipv6(t *testing.T) {
 	addr := netip.IPv6Loopback()
 	d.proxy = startProxy(t, addr, "--port", fmt.Sprint(testport.Reserve(t)), "--sip-port", fmt.Sprint(testport.Reserve(t)))
-	agent := startPhone(t, "alice", addr, 1000, "", "audio_codecs=G722/16000/1", "module g722.so") // which only WebRTC carries
+	agent := startPhone(t, "alice", addr, 1000, "", "audio_codecs=G722/16000/1", "module g722.so")
 	visitor := d.visit(t, "ipv6", agent.uri)
 	visitor.press(t, "call")
 	agent.answer(t)
 	talk(t, visitor, agent)
+	visitor.until(t, "WebRTC carries the call", overWebRTC)
 	d.hangUp(t, visitor, agent)
 }

@@ -3,7 +3,8 @@
 //
 // It negotiates with both sides (RFC 3264) and forwards packets without
 // decoding them. It knows no signalling, has no jitter buffer, retransmits
-// only video, and transcodes only between the two laws of G.711 for frames.
+// only video, and transcodes only frames: between the two laws of G.711, and
+// through a Transcoder for a peer that has neither.
 //
 // Each side sees one SSRC for each kind of media, whose sequence numbers and
 // timestamps continue when the source changes; the gaps of a source are
@@ -28,6 +29,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/media/codec"
 	"bellwether/media/offer"
 	"bellwether/media/stream"
 	"bellwether/media/stream/secure"
@@ -51,12 +53,13 @@ type Config struct {
 	Codecs    []string   // the allowed names of offer.Codecs, in order of preference; empty: all
 
 	Destinations stream.Destinations // Own defaults to Advertise
+	Transcoder   *Transcoder         // nil: frames need a peer with G.711
 
 	// OnDTMF is called once for each RFC 4733 event of the SIP peer, at its end.
 	OnDTMF func(digit byte, d time.Duration)
 	// OnFrame is called in frame mode with the SIP peer's audio, which is valid
-	// until OnFrame returns. Both callbacks run on the goroutine of the udp.Loop,
-	// without a lock, and must not block. One may still run after Close.
+	// until OnFrame returns. Both callbacks run on the goroutine of the udp.Loop or
+	// the Transcoder, without a lock, and must not block. One may still run after Close.
 	OnFrame func(ts uint32, pcmu []byte)
 	// OnKeyFrameNeeded is called, on a goroutine of its own, to ask a SIP peer that has agreed
 	// to neither PLI nor FIR for a key frame.
@@ -96,6 +99,8 @@ type Bridge struct {
 	backlog     backlog
 	videoTimer  *time.Timer // nil unless video packets wait
 	pageStrays  uint64
+	transcoding transcoding
+	share       codec.Share
 }
 
 // track is the forwarding state of one kind of media.
@@ -122,6 +127,9 @@ func New(c Config) *Bridge {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	b := &Bridge{config: c, cname: rand.Text()[:16]}
+	if c.Transcoder != nil {
+		b.share.Budget = c.Transcoder.budget
+	}
 	b.sip.local = offer.Session{ID: newSessionID()}
 	b.page.answer = offer.Session{ID: newSessionID()}
 	for k := range b.streams {
@@ -141,6 +149,9 @@ func (b *Bridge) Offer() ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	next, err := b.sip.offer()
+	if b.charge(); next.lacksG711() { // a refused re-INVITE would end the call
+		next = next.widen(b.reserve())
+	}
 	if err == nil {
 		err = b.describe(next)
 	}
@@ -168,6 +179,7 @@ func (b *Bridge) SetAnswer(sdp []byte, from Source) error {
 	}
 	b.sip = next
 	b.route()
+	b.charge()
 	return nil
 }
 
@@ -180,7 +192,12 @@ func (b *Bridge) Answer(sdp []byte, from Source) ([]byte, error) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	next, err := b.sip.answer(remote, from.signalling(b.config.Destinations), b.config.Advertise)
+	defer b.charge()
+	signalling := from.signalling(b.config.Destinations)
+	next, err := b.sip.answer(remote, signalling, b.config.Advertise)
+	if err != nil && b.sip.frames {
+		next, err = b.sip.answerWith(b.reserve(), remote, signalling, b.config.Advertise)
+	}
 	if err == nil {
 		err = b.describe(next)
 	}
@@ -290,6 +307,8 @@ func (b *Bridge) Close() {
 		return
 	}
 	b.closed = true
+	b.routeTranscoding()
+	b.share.Close()
 	b.sending.clear()
 	if b.reports != nil {
 		b.reports.Stop()

@@ -2,7 +2,7 @@ package bridge
 
 import "testing"
 
-// A browser has all four codecs, so a web call needs no transcoding.
+// A browser has all four codecs, so a call with WebRTC needs no transcoding.
 func TestThePageFollowsAPeerFromAnyCodecToAnyOther(t *testing.T) {
 	type only struct {
 		sdp        string

@@ -38,6 +38,7 @@ type flow struct {
 // route says what becomes of a payload type.
 type route struct {
 	from, to uint8
+	name     string // of from
 	rate     uint32
 	forward  bool       // the other side takes the codec
 	event    bool       // telephone-event
@@ -68,7 +69,7 @@ func isG711(c offer.Codec) bool { return c.Name == offer.PCMU || c.Name == offer
 // newRoute routes c to the matching codec of targets. In frame mode a law of
 // G.711 goes to the first law of targets.
 func newRoute(c offer.Codec, targets []offer.Codec, frames bool) route {
-	r := route{from: c.PT, rate: c.Rate, event: c.Name == offer.TelephoneEvent}
+	r := route{from: c.PT, name: c.Name, rate: c.Rate, event: c.Name == offer.TelephoneEvent}
 	match := c.Matches
 	if frames && isG711(c) {
 		match = isG711
@@ -121,6 +122,7 @@ func (b *Bridge) route() {
 			}
 		}
 	}
+	b.routeTranscoding()
 	b.expectAudio(time.Now())
 }
 
@@ -188,7 +190,9 @@ func (b *Bridge) forwardToSIP(k int, p packet, r route, now time.Time) {
 		return
 	}
 	b.silence.page.Heard(p.pt, now)
-	if s.up.pass(k, &p, r, b.sendsToSIP(k) && !b.sending.active, now) {
+	if open := b.sendsToSIP(k) && !b.sending.active; b.transcoding.active() {
+		b.transcode(&s.up, &b.transcoding.up, p, r, open, now)
+	} else if s.up.pass(k, &p, r, open, now) {
 		b.writeRTP(s, p, now)
 	}
 }

@@ -18,6 +18,10 @@ type negotiation struct {
 	restored bool // no description was sent since Restore
 
 	eitherProfile bool // see Bridge.OtherProfile
+
+	frames   bool // page.frames, also between Restore and SetPage
+	widened  bool // the last offer has codecs to which frames would be transcoded
+	admitted bool // the agreement was made with such codecs to choose from
 }
 
 // media is the negotiation of one kind of media.
@@ -169,7 +173,7 @@ func (n negotiation) offer() (negotiation, error) {
 			lines = append(lines, line)
 		}
 	}
-	n.local.Media, n.eitherProfile = lines, false
+	n.local.Media, n.eitherProfile, n.widened = lines, false, false
 	return n, nil
 }
 
@@ -201,6 +205,7 @@ func (n negotiation) accept(remote *offer.Session, signalling, own netip.Addr) (
 		}
 		n.local.Media[i], m.peer = line, newPeer(remote.Media[j], line, codecs, signalling, remote.Version, before)
 	}
+	n.admitted = n.widened
 	n.settle()
 	return n, nil
 }
@@ -248,7 +253,7 @@ func (n negotiation) answer(remote *offer.Session, signalling, own netip.Addr) (
 		}
 		lines[i], m.peer = line, newPeer(theirs, line, []offer.Codec{chosen}, signalling, remote.Version, before)
 	}
-	n.local.Media = lines
+	n.local.Media, n.admitted = lines, false
 	n.settle()
 	return n, nil
 }
@@ -307,6 +312,9 @@ func newPeer(theirs, ours offer.Media, codecs []offer.Codec, signalling netip.Ad
 
 // stale reports whether the agreement does not fit the page.
 func (n negotiation) stale() bool {
+	if n.transcodes() {
+		n.media[audio].page.codecs = n.media[audio].peer.codecs
+	}
 	return n.attached && slices.ContainsFunc(n.media[:], func(m media) bool {
 		return m.described != m.page.direction || len(offer.Common(m.peer.codecs, m.page.codecs)) < len(m.peer.codecs)
 	})

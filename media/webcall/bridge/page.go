@@ -71,7 +71,10 @@ func (b *Bridge) SetPage(p Page) (reoffer bool, err error) {
 		b.silence.pageLost = time.Time{}
 	}
 	next.answer = b.page.answer
-	b.page = next
+	b.page, b.sip.frames = next, next.frames
+	if !next.frames { // a return to frames is admitted anew
+		b.sip.widened, b.sip.admitted = false, false
+	}
 	for k, c := range capabilities {
 		b.sip.media[k].page = c
 	}

@@ -101,6 +101,8 @@ func (b *Bridge) receive(k int, control bool, data []byte, from netip.AddrPort, 
 	switch {
 	case k == video:
 		b.receiveVideo(&s.down, p, r, now)
+	case b.transcoding.active():
+		b.transcode(&s.down, &b.transcoding.down, p, r, b.sendsToPage(k), now)
 	case !s.down.pass(k, &p, r, b.sendsToPage(k), now):
 	case b.page.frames:
 		d.ts, d.frame = p.ts, p.payload

@@ -24,6 +24,8 @@ type stored struct {
 	Attached bool                    `cbor:"4,keyasint,omitempty"`
 	Held     bool                    `cbor:"5,keyasint,omitempty"`
 	Talking  bool                    `cbor:"6,keyasint,omitempty"`
+	Frames   bool                    `cbor:"7,keyasint,omitempty"`
+	Admitted bool                    `cbor:"8,keyasint,omitempty"`
 }
 
 type storedMedia struct {
@@ -67,6 +69,7 @@ func (b *Bridge) State() []byte {
 	defer b.mu.Unlock()
 	s := stored{
 		Version: stateVersion, Local: b.sip.local.Marshal(), Attached: b.sip.attached, Held: b.sip.held, Talking: b.talking,
+		Frames: b.sip.frames, Admitted: b.sip.admitted,
 	}
 	for k, m := range b.sip.media {
 		s.Media[k] = storedMedia{
@@ -125,7 +128,7 @@ func decodeState(state []byte) (n negotiation, talking bool, err error) {
 		}
 		return codecs
 	}
-	n = negotiation{local: *local, attached: s.Attached, held: s.Held, restored: true}
+	n = negotiation{local: *local, attached: s.Attached, held: s.Held, restored: true, frames: s.Frames, admitted: s.Admitted}
 	for k, m := range s.Media {
 		n.media[k] = media{
 			page: capability{load(m.PageCodecs), m.PageDirection}, described: m.Described, bound: load(m.Bound),

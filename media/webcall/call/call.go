@@ -87,6 +87,7 @@ type Media interface {
 	NeedsOffer() bool
 	Offer() ([]byte, error)
 	OtherProfile(refused []byte) []byte
+	Widen(refused []byte) []byte
 	SetAnswer(sdp []byte, from bridge.Source) error
 	Answer(offer []byte, from bridge.Source) ([]byte, error)
 	Detach()

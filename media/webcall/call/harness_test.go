@@ -64,6 +64,7 @@ func (m *media) Answer(sdp []byte, from bridge.Source) ([]byte, error) {
 func (m *media) PageAnswer() string                { return "answer for " + m.peer }
 func (m *media) NeedsOffer() bool                  { return m.stale }
 func (m *media) OtherProfile([]byte) []byte        { return []byte("other offer") }
+func (m *media) Widen([]byte) []byte               { return nil }
 func (m *media) Detach()                           { m.peer = "" }
 func (m *media) TalkEarly()                        { m.early = true }
 func (m *media) PeerSSRC() uint32                  { return m.ssrc }

@@ -24,7 +24,7 @@ func (c *Call) addLeg(l *leg) {
 		Account: c.account, Transport: c.env, Media: legMedia{c, l}, Allow: "INFO, MESSAGE", Supported: supported,
 		Save:       c.save,
 		Edit:       func(m *sipmsg.Message) { c.completeInvite(l, m) },
-		Fallback:   func() []byte { return c.media.OtherProfile(l.session.Invite().Body()) },
+		Fallback:   func(refusals int) []byte { return c.nextOffer(l, refusals) },
 		Progress:   func(r dialog.Response) { c.provisionalResponse(l, r) },
 		Retried:    c.retried,
 		Answered:   func(r dialog.Response) { c.answered(l, r) },
@@ -35,6 +35,19 @@ func (c *Call) addLeg(l *leg) {
 		Ended:      func(e ua.End) { c.legEnded(l, e) },
 		Closed:     func() { c.legs = slices.DeleteFunc(c.legs, func(other *leg) bool { return other == l }) },
 	})
+}
+
+// nextOffer follows a refused one. Both profiles are tried before any codec that must be transcoded.
+func (c *Call) nextOffer(l *leg, refusals int) []byte {
+	switch refused := l.session.Invite().Body(); refusals {
+	case 1, 3:
+		return c.media.OtherProfile(refused)
+	case 2:
+		if wider := c.media.Widen(refused); wider != nil {
+			return c.media.OtherProfile(wider)
+		}
+	}
+	return nil
 }
 
 // Request handles a SIP request with one of the call's Call-IDs.
