@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"bytes"
 	"encoding/hex"
 	"testing"
 	"time"
@@ -82,4 +83,21 @@ func TestSilenceOfARunningG722EncoderIsNotAudible(t *testing.T) {
 func FuzzOpusActivity(f *testing.F) {
 	f.Add([]byte{0x4b, 0xc3, 255, 1, 252, 1, 3, 0x80, 0})
 	f.Fuzz(func(_ *testing.T, payload []byte) { isActiveOpus(payload) })
+}
+
+func FuzzAudible(f *testing.F) {
+	for _, pt := range []byte{0, g722PT, firstDynamicPT} {
+		for _, size := range []int{0, 1, maxJudged, maxJudged + 1} {
+			f.Add(byte(0x80), pt, bytes.Repeat([]byte{0x84}, size))
+		}
+	}
+	f.Fuzz(func(_ *testing.T, flags, pt byte, payload []byte) {
+		var s side
+		s.Play.Format.Name = "opus"
+		packet := append(audio(1, 0)[:headerSize], payload...)
+		packet[0], packet[1] = flags, pt
+		for end := len(packet); end >= max(headerSize, len(packet)-8); end-- { // the decoder keeps its state
+			s.isAudible(packet[:end])
+		}
+	})
 }
