@@ -153,6 +153,8 @@ func (a *ALG) continueHold(l *transaction.Layer, g *leg, d *dialog, m *sipmsg.Me
 	switch _, method := m.CSeq(); {
 	case method == "BYE", m.Status() == 408, m.Status() == 481:
 		return false
+	case from == core && m.Method() == "INVITE" && len(sdp.Body(m)) == 0:
+		return false // a resume would show only in the ACK, when the holder has the relay's address
 	case m.Status() >= 300: // a later offer has failed, and not the hold or the call
 		return d.Confirmed && d.Offers[from.other()].isAnsweredBy(m)
 	case len(sdp.Body(m)) > 0 && !g.staysHeld(m, from), a.negotiate(g, d.Tag, m, from) != 0:

@@ -20,6 +20,7 @@ const (
 	ringingTimeout = 5 * time.Minute // longer than Timer C
 	silenceTimeout = 15 * time.Minute
 	holdTimeout    = 12 * time.Hour // also while no gateway reports
+	musicTimeout   = time.Hour      // of a direct call's hold, whose parties are not probed; the relay plays no longer
 )
 
 const (
@@ -193,6 +194,9 @@ func (g *leg) timedOut(now time.Time) bool {
 	d := g.confirmed()
 	if d == nil {
 		return now.Sub(g.seen) > ringingTimeout
+	}
+	if g.HoldOnly {
+		return now.Sub(g.seen) > musicTimeout
 	}
 	if g.Emergency {
 		return false

@@ -77,16 +77,16 @@ func (k *directCall) exchange(from *Phone, method, offer string, status int, ans
 		from.Send(ack)
 		to.Expect(0, "ACK")
 	}
-	if got := fmt.Sprint(way(m, offered), " ", way(resp, answered), " ", k.sessions()); got != want {
+	if got := fmt.Sprint(way(m, offered), " ", way(resp, answered), " ", k.mediaSessions()); got != want {
 		k.test.Fatalf("got %s, want %s:\n%s\n%s", got, want, offered.Bytes(), answered.Bytes())
 	}
 	return offered, answered
 }
 
-func (k *directCall) sessions() int {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.p[0].ALG().Stats().Sessions + k.p[1].ALG().Stats().Sessions
+func (c *ims) mediaSessions() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.p[0].ALG().Stats().Sessions + c.p[1].ALG().Stats().Sessions
 }
 
 func TestADirectCallIsRelayedOnlyWhileOnHold(t *testing.T) {
@@ -138,6 +138,31 @@ func TestADirectCallIsRelayedOnlyWhileOnHold(t *testing.T) {
 		"a resume has no offer": func(k *directCall) {
 			k.exchange(k.caller, "INVITE", sendOnly, 200, recvOnly, held)
 			k.exchange(k.caller, "INVITE", "none", 200, "", direct)
+			k.exchange(k.caller, "INVITE", sendOnly, 200, recvOnly, held)
+			k.exchange(k.caller, "INVITE", "none", 200, recvOnly, direct) // the phone repeats its last SDP
+		},
+		"two holds cross": func(k *directCall) {
+			for _, offer := range []string{sendOnly, inactive} {
+				phones := [2]*Phone{k.caller, k.callee}
+				var sent, got [2]*sipmsg.Message
+				for i, p := range phones {
+					sent[i], _ = k.request(p, "UPDATE")
+					p.Send(withAudio(sent[i], p, offer))
+					got[i] = phones[1-i].Expect(0, "UPDATE")
+				}
+				for i, p := range phones {
+					phones[1-i].Answer(got[i], 491)
+					p.Expect(491, "UPDATE")
+				}
+				k.exchange(k.callee, "INVITE", offer, 200, recvOnly, held)
+				k.exchange(k.callee, "INVITE", "", 200, "", direct)
+			}
+		},
+		"the held phone moves": func(k *directCall) {
+			k.exchange(k.caller, "INVITE", sendOnly, 200, recvOnly, held)
+			k.callee.Rebind("192.0.2.2:5070")
+			k.callee.Register()
+			k.exchange(k.caller, "INVITE", "", 200, "", direct)
 		},
 		"an answer ignores the hold": func(k *directCall) {
 			k.exchange(k.caller, "INVITE", sendOnly, 200, "", "relay direct 0")
@@ -155,11 +180,51 @@ func TestADirectCallIsRelayedOnlyWhileOnHold(t *testing.T) {
 		runDirect(t, name, func(k *directCall) {
 			k.dial(bobsNumber, "")
 			test(k)
-			if k.end(k.caller, k.callee); k.sessions() != 0 {
+			if k.end(k.caller, k.callee); k.mediaSessions() != 0 {
 				k.test.Error("a session is left")
 			}
 		})
 	}
+	for _, away := range []time.Duration{0, 3 * time.Hour} {
+		runDirect(t, fmt.Sprint("until the BYE to a phone that is gone for ", away), func(k *directCall) {
+			k.caller.Register("Expires: 600000")
+			k.dial(bobsNumber, "")
+			k.exchange(k.caller, "INVITE", sendOnly, 200, recvOnly, held)
+			k.Sleep(away)
+			k.caller.Send(k.caller.InDialog("BYE", k.sent, k.ok))
+			if k.Sleep(time.Minute); k.mediaSessions() != 0 {
+				k.test.Error("a session is left")
+			}
+		})
+	}
+	runDirect(t, "no second session if one phone is relayed", func(k *directCall) {
+		k.callee = k.NewPhone("b", "10.0.0.8:5060", "carol", "sip:carol@ims.test")
+		k.callee.Rebind("192.0.2.3:30001")
+		registered(k.callee)
+		k.dial(k.callee.AOR, "")
+		const want = "relay relay 1"
+		for _, p := range []*Phone{k.caller, k.callee} {
+			k.exchange(p, "INVITE", sendOnly, 200, recvOnly, want)
+			k.exchange(p, "INVITE", "", 200, "", want)
+		}
+	})
+	runDirect(t, "not at the wish of a page or a trunk", func(k *directCall) {
+		asks := func(from *Phone) {
+			m, to := k.request(from, "UPDATE")
+			m.AddNamed("bellwether-hold", "music")
+			m.AddNamed("Bellwether-Hold", "")
+			from.Send(withAudio(m, from, sendOnly))
+			got := wantText(k.test, to.Expect(0, "UPDATE"), "!ellwether-", fmt.Sprint("c=IN IP4 ", from.Addr.Addr()))
+			to.Send(withAudio(to.Response(got, 200), to, recvOnly))
+			from.Expect(200, "UPDATE")
+		}
+		k.dial(bobsNumber, sendOnly)
+		asks(k.caller)
+		k.callee = k.trunk(1, state.Trunk{Relay: state.RelayNever})
+		k.dial(cellPhone, "")
+		asks(k.caller)
+		asks(k.callee)
+	})
 	staysDirect := func(k *directCall) {
 		k.failOverAll()
 		k.exchange(k.caller, "INVITE", sendOnly, 200, recvOnly, direct)
@@ -182,45 +247,53 @@ func TestADirectCallIsRelayedOnlyWhileOnHold(t *testing.T) {
 	})
 }
 
+const heldAndResumed = "[relay relay] 1, [direct direct] 0"
+
+// withAgents dials with phones that retransmit. The result holds and resumes; see heldAndResumed.
+func (k *directCall) withAgents(method string) func() string {
+	k.dial(bobsNumber, "")
+	var mu sync.Mutex
+	holder, held := newAgent(k.test, k.caller, &mu), newAgent(k.test, k.callee, &mu)
+	exchange := func(offer, answer string) string {
+		var ways []string
+		mu.Lock()
+		m := withAudio(holder.InDialog(method, k.sent, k.ok, "Contact: "+holder.Contact), k.caller, offer)
+		var resp *sipmsg.Message
+		held.request = func(got *sipmsg.Message) {
+			ways, resp = append(ways, way(m, got)), withAudio(held.Response(got, 200), k.callee, answer)
+			held.answered[transactionOf(got)].last = resp
+			for _, d := range []time.Duration{0, t1, 3 * t1, 7 * t1, 15 * t1} {
+				held.after(d, func() {
+					if d == 0 || method == "INVITE" && !held.answered[transactionOf(got)].acked {
+						held.Post(resp)
+					}
+				})
+			}
+		}
+		q := holder.ask(m, func(got *sipmsg.Message) {
+			if got != nil && got.Status() == 200 {
+				ways = append(ways, way(resp, got))
+			}
+		})
+		q.ack = holder.InDialog("ACK", m, k.ok)
+		mu.Unlock()
+		k.Sleep(15 * time.Second)
+		mu.Lock()
+		defer mu.Unlock()
+		return fmt.Sprint(ways, k.mediaSessions())
+	}
+	return func() string { return exchange(sendOnly, recvOnly) + ", " + exchange("", "") }
+}
+
 // sweepHold has a node die at each message of a hold and its resume.
 func sweepHold(t *testing.T, method string, node victim) {
 	runDirect(t, method+", "+node.name, func(k *directCall) {
-		k.dial(bobsNumber, "")
-		var mu sync.Mutex
-		holder, held := newAgent(k.test, k.caller, &mu), newAgent(k.test, k.callee, &mu)
-		exchange := func(offer, answer string) string {
-			var ways []string
-			mu.Lock()
-			m := withAudio(holder.InDialog(method, k.sent, k.ok, "Contact: "+holder.Contact), k.caller, offer)
-			var resp *sipmsg.Message
-			held.request = func(got *sipmsg.Message) {
-				ways, resp = append(ways, way(m, got)), withAudio(held.Response(got, 200), k.callee, answer)
-				held.answered[transactionOf(got)].last = resp
-				for _, d := range []time.Duration{0, t1, 3 * t1, 7 * t1, 15 * t1} {
-					held.after(d, func() {
-						if d == 0 || method == "INVITE" && !held.answered[transactionOf(got)].acked {
-							held.Post(resp)
-						}
-					})
-				}
-			}
-			q := holder.ask(m, func(got *sipmsg.Message) {
-				if got != nil && got.Status() == 200 {
-					ways = append(ways, way(resp, got))
-				}
-			})
-			q.ack = holder.InDialog("ACK", m, k.ok)
-			mu.Unlock()
-			k.Sleep(15 * time.Second)
-			mu.Lock()
-			defer mu.Unlock()
-			return fmt.Sprint(ways, k.sessions())
-		}
+		holdAndResume := k.withAgents(method)
 		for at, total := 0, 1; at <= total; at++ {
 			k.lives("victim", node.alone, node.groups...)
 			kill := &killer{c: k.ims, victim: node, at: at, began: time.Now()}
 			k.Watch(kill.watch)
-			if got := exchange(sendOnly, recvOnly) + ", " + exchange("", ""); got != "[relay relay] 1, [direct direct] 0" {
+			if got := holdAndResume(); got != heldAndResumed {
 				k.test.Fatalf("message %d of %d: %s\n%s", at, total, got, strings.Join(kill.log, "\n"))
 			}
 			if at == 0 {
@@ -233,4 +306,27 @@ func sweepHold(t *testing.T, method string, node victim) {
 
 func TestADirectHoldSurvivesAFailoverAtAnyMessage(t *testing.T) {
 	sweepHold(t, "INVITE", victims[6])
+}
+
+func TestOneMessageOfADirectHoldIsHarmed(t *testing.T) {
+	for _, method := range []string{"INVITE", "UPDATE"} {
+		runDirect(t, method, func(k *directCall) {
+			k.caller.Register("Expires: 600000")
+			k.callee.Register("Expires: 600000")
+			holdAndResume := k.withAgents(method)
+			for _, h := range harms {
+				for at, total := 0, 0; at <= total; at++ {
+					n := &network{at: at, harm: h}
+					k.Network(n.carry)
+					if got := holdAndResume(); got != heldAndResumed {
+						k.test.Fatalf("message %d of %d %s: %s", at, total, h.name, got)
+					}
+					if at == 0 {
+						total = n.n
+					}
+				}
+			}
+			k.Network(nil)
+		})
+	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/relay/control"
 )
@@ -57,7 +58,7 @@ func TestARefusedOfferIsRepeatedOnceWithMoreCodecs(t *testing.T) {
 
 func TestAPhoneThatRefusesARelayedCallGetsMoreCodecs(t *testing.T) {
 	try := func(name string, test func(t *testing.T, c *ims, alice, bob *cscftest.Phone)) {
-		run(t, name, func(t *testing.T, c *ims) {
+		runTrunks(t, name, func(t *testing.T, c *ims) {
 			c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 			alice, bob := c.behindNAT(), c.bob()
 			registered(alice, bob)
@@ -77,6 +78,82 @@ func TestAPhoneThatRefusesARelayedCallGetsMoreCodecs(t *testing.T) {
 		wantText(t, alice.Expect(488, "INVITE"), "CSeq: 7 ")
 		bob.Silent()
 	})
+	// A caller may have another offer for a 488, as one without encryption or video.
+	for second, want := range map[int]int{400: 488, 481: 488, 482: 488, 491: 488, 500: 488, 503: 488, 486: 486, 603: 603} {
+		try(fmt.Sprint("and answers that with ", second), func(t *testing.T, c *ims, alice, bob *cscftest.Phone) {
+			call(alice, "7", "")
+			rejects(bob, 488)
+			rejects(bob, second)
+			if wantText(t, alice.Expect(want, "INVITE"), "CSeq: 7 "); c.mediaSessions() != 0 {
+				t.Error("a session is left")
+			}
+		})
+	}
+	try("and ignores that", func(t *testing.T, c *ims, alice, bob *cscftest.Phone) {
+		call(alice, "7", "")
+		rejects(bob, 488)
+		c.Sleep(31 * time.Second)
+		alice.Drain() // keep-alives
+		c.Sleep(time.Second)
+		alice.ResponsesFirst()
+		if wantText(t, alice.Expect(408, "INVITE"), "CSeq: 7 "); c.mediaSessions() != 0 {
+			t.Error("a session is left")
+		}
+	})
+	for winner, name := range []string{"in a group, and answers with Opus", "in a group, where another answers"} {
+		try(name, func(t *testing.T, c *ims, alice, bob *cscftest.Phone) {
+			members := []*cscftest.Phone{bob, c.carol()}
+			registered(members[1])
+			c.Apply(ringGroup("60", state.RingAll, "", "bob", "carol"))
+			k := trunkCall{sent: offers(alice, "sip:60@ims.test")}
+			rejects(bob, 606)
+			var got [2]*sipmsg.Message
+			for i, p := range members {
+				got[i] = p.Expect(0, "INVITE")
+				p.Answer(got[i], 180)
+			}
+			alice.Expect(180, "INVITE")
+			won, lost := members[winner], members[1-winner]
+			answer := withAudio(won.Response(got[winner], 200), won, "")
+			if won == bob {
+				answer.SetBody("application/sdp", bytes.Replace(answer.Body(), []byte("AVP 0"), []byte("AVP 111\r\na=rtpmap:111 opus/48000/2"), 1))
+			}
+			won.Send(answer)
+			k.ok = wantText(t, alice.Expect(200, "INVITE"), "AVP 0\r", fmt.Sprint("CSeq: ", cseqOf(k.sent), " "))
+			lost.Answer(wantText(t, lost.Expect(0, "CANCEL"), fmt.Sprint("CSeq: ", cseqOf(got[1-winner]), " ")), 200)
+			lost.Answer(got[1-winner], 487)
+			alice.Send(alice.InDialog("ACK", k.sent, k.ok))
+			wantText(t, won.Expect(0, "ACK"), fmt.Sprint("CSeq: ", cseqOf(got[winner]), " "))
+			if k.end(alice, won); c.mediaSessions() != 0 {
+				t.Error("a session is left")
+			}
+		})
+	}
+	for _, cseq := range []uint32{1, 1<<31 - 1} {
+		try(fmt.Sprint("at CSeq ", cseq, ", and holds with the same number"), func(t *testing.T, c *ims, alice, bob *cscftest.Phone) {
+			own, lower := fmt.Sprint("CSeq: ", cseq, " "), fmt.Sprint("CSeq: ", cseq-1, " ")
+			k := trunkCall{sent: call(alice, fmt.Sprint(cseq), "")}
+			rejects(bob, 488)
+			k.got = wantText(t, bob.Expect(0, "INVITE"), lower)
+			k.answer = withG722(bob.Response(k.got, 200), bob)
+			bob.Send(k.answer)
+			k.ok = wantText(t, alice.Expect(200, "INVITE"), own, "AVP 0\r")
+			alice.Send(alice.InDialog("ACK", k.sent, k.ok))
+			wantText(t, bob.Expect(0, "ACK"), lower)
+
+			hold := withG722(bob.InDialog("INVITE", k.got, k.answer), bob)
+			hold.SetBody("application/sdp", []byte(string(hold.Body())+inactive))
+			hold.Set(sipmsg.CSeq, fmt.Sprint(cseq, " INVITE"))
+			bob.Send(hold)
+			alice.Send(withAudio(alice.Response(wantText(t, alice.Expect(0, "INVITE"), own, "AVP 9 0 ", sendOnly), 200), alice, recvOnly))
+			wantText(t, bob.Expect(200, "INVITE"), own, "AVP 9\r", inactive)
+
+			c.order(t, release.Order{CallID: k.sent.CallID()}, 1, 0)
+			if k.released(t, alice, bob, release.Operator); c.mediaSessions() != 0 {
+				t.Error("a session is left")
+			}
+		})
+	}
 	for name, offer := range map[string][2]string{"not below CSeq 0": {"0", ""}, "not if it is encrypted from end to end": {"7", "a=zrtp-hash:1.10 ab\r\n"}} {
 		try(name, func(_ *testing.T, _ *ims, alice, bob *cscftest.Phone) {
 			invite := call(alice, offer[0], offer[1])
@@ -129,29 +206,35 @@ func (a *agent) needsCodec(own *regexp.Regexp) {
 	})
 }
 
-// sweepWithoutCommonCodec plays a flow from PCMU to phones with only G.722, with a failover at each message.
-func sweepWithoutCommonCodec(t *testing.T, f flow, v victim, transport sipmsg.Transport) {
-	run(t, fmt.Sprint(f.name, ", ", v.name, ", ", transport), func(t *testing.T, c *ims) {
-		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
-		c.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayAlways}})
-		s := c.stage(t, f, transport, "b", "b")
-		s.alice.needsCodec(hasPCMU)
-		for _, bob := range s.bobs {
-			bob.needsCodec(hasG722)
-		}
-		s.flow.run = func(alice *agent, bobs []*agent) {
-			f.run(alice, bobs)
-			for _, bob := range bobs {
-				accept := bob.request
-				bob.request = func(m *sipmsg.Message) {
-					if m.ToTag() == "" && !hasG722.Match(m.Body()) {
-						bob.answer(m, 488)
-					} else {
-						accept(m)
-					}
+// stageWithoutCommonCodec sets a flow from PCMU to phones with only G.722.
+func (c *ims) stageWithoutCommonCodec(t *testing.T, f flow, transport sipmsg.Transport) *stage {
+	c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+	c.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayAlways}})
+	s := c.stage(t, f, transport, "b", "b")
+	s.alice.needsCodec(hasPCMU)
+	for _, bob := range s.bobs {
+		bob.needsCodec(hasG722)
+	}
+	s.flow.run = func(alice *agent, bobs []*agent) {
+		f.run(alice, bobs)
+		for _, bob := range bobs {
+			accept := bob.request
+			bob.request = func(m *sipmsg.Message) {
+				if m.ToTag() == "" && !hasG722.Match(m.Body()) {
+					bob.answer(m, 488)
+				} else {
+					accept(m)
 				}
 			}
 		}
+	}
+	return s
+}
+
+// sweepWithoutCommonCodec plays that with a failover at each message.
+func sweepWithoutCommonCodec(t *testing.T, f flow, v victim, transport sipmsg.Transport) {
+	run(t, fmt.Sprint(f.name, ", ", v.name, ", ", transport), func(t *testing.T, c *ims) {
+		s := c.stageWithoutCommonCodec(t, f, transport)
 		for at, total, want := 0, 0, ""; at <= total; at++ {
 			c.lives("victim", v.alone, v.groups...)
 			k := &killer{c: c, victim: v, at: at, began: time.Now()}

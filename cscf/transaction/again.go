@@ -25,6 +25,12 @@ func (r *Request) branchIndex(f *Forward, m *sipmsg.Message, index int) int {
 	return index
 }
 
+// objectsToRepetition recognises what a phone may say to a second try as such. The caller then gets
+// 488, for which it may have another offer.
+func objectsToRepetition(status int) bool {
+	return status == 400 || status == 481 || status == 482 || status == 491 || status/100 == 5
+}
+
 // tryAgain reports whether a second try has replaced a refused branch.
 func (b *branch) tryAgain() bool {
 	r, f, t, l := b.req, b.forward, b.target, b.layer
@@ -32,6 +38,9 @@ func (b *branch) tryAgain() bool {
 		return false
 	}
 	if r.isSecondTry(f, t.Message) {
+		if objectsToRepetition(b.final.Status()) {
+			b.final = b.final.Response(488, "", "")
+		}
 		cseq, _ := r.Message.Value(sipmsg.CSeq)
 		b.final.Set(sipmsg.CSeq, cseq)
 		return false

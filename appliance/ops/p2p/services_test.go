@@ -145,10 +145,12 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 		refuse(status)
 		alice.answeredByMedia()
 	}
-	alice.dial(uriOf(bob))
-	refuse(488)
-	refuse(488) // with more codecs, since the call is relayed
-	alice.expect(488)
+	for _, second := range []int{488, 482, 503} {
+		alice.dial(uriOf(bob))
+		refuse(488)
+		refuse(second) // with more codecs, since the call is relayed
+		alice.expect(488)
+	}
 	alice.dial(uriOf(bob), `Reject-Contact: *;actor="msg-taker"`)
 	refuse(486)
 	alice.expect(486)
