@@ -81,7 +81,7 @@ conformance: have-go ## test with the messages of RFC 4475, in the folder CORPUS
 lint: have-go ## run gofmt, go vet, golangci-lint, and check the widget
 	@unformatted=$$(gofmt -l $(FOLDERS)) || exit 1; \
 	if [ -n "$$unformatted" ]; then echo "not formatted; run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet -tags integration,deb,soak,conformance,interop ./...
+	GOGC=400 $(GO) vet -tags integration,deb,soak,conformance,interop ./...
 	@packaging/lint.sh
 	@packaging/widget.sh lint
 

@@ -53,4 +53,4 @@ linters:
     paths:
 CONFIG
 # shellcheck disable=SC2086
-"$tools/golangci-lint" run --config "$work/golangci.yml" $packages
+GOGC=400 GOMEMLIMIT=6GiB "$tools/golangci-lint" run --config "$work/golangci.yml" $packages

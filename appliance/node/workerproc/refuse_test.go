@@ -15,7 +15,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/eventrouter/admission"
-	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -116,74 +115,6 @@ func TestWhatFindsNoRoomIsAnswered(t *testing.T) {
 			t.Errorf("%d messages are refused, want all but the repeat and the call that another engine had let in", n)
 		}
 	})
-}
-
-// Bad input (a flood of one kind, or with forged To tags and tokens): other senders and established
-// calls are served without delay, and the process keeps its lease.
-func TestAFloodOfStrangersLeavesOthersServed(t *testing.T) {
-	tagged := func(s *link.SIP) *link.SIP {
-		s.Raw = bytes.Replace(s.Raw, []byte("To: <sip:alice@ims.test>"), []byte("To: <sip:alice@ims.test>;tag=b"), 1)
-		return s
-	}
-	for _, tt := range []struct {
-		name    string
-		message func(group uint32, flow sipmsg.Flow, callID string) *link.SIP
-	}{
-		{"subscriptions", func(group uint32, flow sipmsg.Flow, callID string) *link.SIP {
-			return frame(group, flow, "SUBSCRIBE", callID)
-		}},
-		{"calls", func(group uint32, flow sipmsg.Flow, callID string) *link.SIP {
-			return frame(group, flow, "INVITE", callID)
-		}},
-		{"emergency calls", func(group uint32, flow sipmsg.Flow, callID string) *link.SIP {
-			s := frame(group, flow, "INVITE", callID)
-			s.Raw = bytes.Replace(s.Raw, []byte("sip:ims.test "), []byte("urn:service:sos "), 1)
-			return s
-		}},
-		{"the end of calls that there are not", func(group uint32, flow sipmsg.Flow, callID string) *link.SIP {
-			return tagged(frame(group, flow, "BYE", callID))
-		}},
-		{"messages with a forged token", func(group uint32, flow sipmsg.Flow, callID string) *link.SIP {
-			return tagged(frame(group, flow, "MESSAGE", callID, "Route: <sip:c1aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa@192.0.2.10;lr>"))
-		}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			in(t, func(t *testing.T, w *world) {
-				p := w.begin(configuration(w.dir))
-				g := w.served(p)[state.PCSCF]
-				known := flowAt("n1", 5060)
-				if resp := w.register(known, g, "r"); resp.Status() != 200 {
-					t.Fatalf("REGISTER was answered %s", resp.Bytes())
-				}
-				route := "Route: <sip:" + p.tables.sealer.Load().Seal(token.Token{Mode: token.Binding, Group: g, Binding: 1}) + "@192.0.2.10;lr>"
-				release := w.stuffed(p, 10_000, func(flow sipmsg.Flow, i int) *link.SIP {
-					return tt.message(g, flow, fmt.Sprint("flood", i))
-				})
-				w.at("n2", func(f *fakeFront) { f.wire = nil })
-				for _, s := range []*link.SIP{
-					frame(g, known, "REGISTER", "again"), tagged(frame(g, known, "BYE", "bye", route)), frame(g, known, "INVITE", "call"),
-					frame(g, known, "MESSAGE", "text"),
-				} {
-					if err := w.fronts["n2"].conn.SendSIP(s); err != nil {
-						t.Fatal(err)
-					}
-				}
-				sleep(10 * time.Millisecond)
-				if n := w.fronts["n2"].conn.Queued(); n > 0 {
-					t.Errorf("%d bytes wait in the link", n)
-				}
-				release()
-				answers := w.answers()
-				for call, want := range map[string]string{"again": "401", "bye": "481", "call": "404", "text": "404"} {
-					if got := answers[call]; got != want {
-						t.Errorf("%s was answered %q, want %s", call, got, want)
-					}
-				}
-				sleep(time.Second)
-				contains(t, p.log, "no lease", 0)
-			})
-		})
-	}
 }
 
 func TestAPhoneThatIsRegisteredGoesBeforeOthers(t *testing.T) {

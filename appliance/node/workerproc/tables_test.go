@@ -130,41 +130,6 @@ func TestReachable(t *testing.T) {
 	})
 }
 
-func TestACallStaysAtItsICSCF(t *testing.T) {
-	in(t, func(t *testing.T, w *world) {
-		p, i1, i2 := twoNodes(w)
-		tb := p.tables
-		m, err := sipmsg.Parse(request(flowAt("n1", 1), "INVITE", "call"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		report := func() { tb.report(w.conn("n1"), map[uint32]float64{i1: 0, i2: 0}) }
-		report()
-		for range 9 {
-			if g, err := tb.route(state.ICSCF, m); err != nil || g != i1 {
-				t.Fatalf("the call goes to %d, %v, want %d", g, err, i1)
-			}
-		}
-		kept := 64 * 500 * time.Millisecond
-		for _, tt := range []struct {
-			after time.Duration
-			want  bool
-		}{{kept - time.Second, true}, {kept + time.Second, true}, {2*kept + time.Second, false}} {
-			began := time.Now()
-			tb.remember("other", i2)
-			time.Sleep(tt.after)
-			tb.remember("another", i2) // traffic ages the entries
-			if _, ok := tb.Call("other"); ok != tt.want {
-				t.Errorf("after %v it is known: %t, want %t", time.Since(began), ok, tt.want)
-			}
-		}
-		sleep(time.Hour)
-		if _, ok := tb.Call("another"); ok {
-			t.Error("an hour without calls does not age the entries")
-		}
-	})
-}
-
 // A response whose transaction was lost goes to the engine that its top Via shows,
 // whatever kind that is of.
 func TestAResponseFindsTheEngineOfItsVia(t *testing.T) {

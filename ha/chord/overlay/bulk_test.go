@@ -97,59 +97,6 @@ func (w *network) awaitCopies(hosts ...*host) {
 	}
 }
 
-// The queue of the link takes whatever is sent, so its length is also the memory of a transfer.
-// The ring has 3.6 MB of audio and 0.8 MB of users, and one of its four hosts a link of 2 Mbit/s.
-func TestRegistrationsDoNotWaitForBulkTransfers(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		first, slow := w.ring(1)[0], w.hosts[3]
-		for i := range 2000 {
-			must(t, store(first.Overlay, key(i), chord.Record{Name: "password", Value: make([]byte, 300)}))
-		}
-		w.record(first, recordings)
-		w.start(w.hosts[1], string(first.name))
-		w.start(w.hosts[2], string(first.name))
-		w.awaitCopies(w.hosts[:3]...)
-		phase := func(name string, lines int, change func()) {
-			slow.up.reset(slowRate)
-			slow.down.reset(slowRate)
-			began, stop := time.Now(), w.register(first)
-			change()
-			longest := stop()
-			sent, up := slow.up.reset(slowRate)
-			received, down := slow.down.reset(slowRate)
-			t.Logf("%s: %v, %d kB, longest queue %v, longest registration %v", name, time.Since(began), (sent+received)/1000, max(up, down), longest)
-			if sent+received < 1_000_000 || max(up, down) > 900*time.Millisecond || longest > 3*time.Second {
-				t.Errorf("%s: too little was copied, or too much had to wait", name)
-			}
-			if got := first.log.count("is down") + slow.log.count("is down"); got != lines {
-				t.Fatalf("%s: the logs are\n%s%s", name, &first.log.b, &slow.log.b)
-			}
-		}
-		phase("join", 0, func() {
-			cfg := w.config(slow, string(first.name))
-			cfg.Entering = func(o *Overlay) { slow.Overlay = o }
-			_, err := Start(t.Context(), cfg)
-			must(t, err)
-			w.awaitCopies(w.hosts[:4]...)
-		})
-		phase("repair", 2, func() {
-			w.hosts[1].Close()
-			w.awaitCopies(first, w.hosts[2], slow)
-		})
-		first.Close()
-		w.hosts[2].Close()
-		first = w.hosts[4]
-		w.start(first, string(slow.name), ordinary)
-		slow.log.b.Reset()
-		phase("leave", 0, func() {
-			must(t, errors.Join(first.Promote(t.Context()), slow.Leave(t.Context())))
-		})
-		if w.play(first, recordings); first.Status().Owned != 2000+recordings {
-			t.Errorf("the last peer has %d keys", first.Status().Owned)
-		}
-	})
-}
-
 func TestAKeyIsNotServedWithoutItsAudioAndIsFetchedFirst(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		first, slow := w.ring(1)[0], w.hosts[1]

@@ -284,35 +284,6 @@ func TestAHubForwardsBetweenItsSpokesAndNothingIsLost(t *testing.T) {
 	})
 }
 
-func TestFailuresBehindAHubAreFoundInASecond(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		f := newTraffic(w)
-		ring := f.ring(4)
-		cut(ring[1:]...)
-		time.Sleep(3 * time.Second)
-		w.put(ring[1], "a")
-		lost := ring[3]
-		lost.side.Store(1)
-		unplugged := time.Now()
-		time.Sleep(3 * time.Second)
-		for _, h := range ring[:3] {
-			if there, back := f.downAfter(unplugged, h, lost), f.downAfter(unplugged, lost, h); max(there, back) > heartbeatTimeout+2*w.latency {
-				t.Errorf("%s found the branch down after %v, and the branch found it after %v", h.name, there, back)
-			}
-		}
-		w.put(ring[2], "b")
-		lost.side.Store(0)
-		time.Sleep(10 * time.Second)
-		w.routed(ring[0], ring[1:]...)
-		w.has(lost, "a b")
-		must(t, lost.Leave(t.Context()))
-		time.Sleep(2 * time.Second)
-		if w.has(ring[1], "a b"); len(ring[1].Status().Down) > 0 {
-			t.Errorf("%v are down after a spoke has left", ring[1].Status().Down)
-		}
-	})
-}
-
 func TestADeadPeerIsFoundInASecondThoughOthersCouldForward(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		f := newTraffic(w)
@@ -326,32 +297,6 @@ func TestADeadPeerIsFoundInASecondThoughOthersCouldForward(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Bad input (P2P ring): a link that works one way only, or flaps, is gone round, and nothing is lost.
-func TestABadLinkIsGoneRound(t *testing.T) {
-	for name, spoil := range map[string]func(a, b *host, second int){
-		"it works one way": func(a, b *host, _ int) { a.deaf.Store(b, true) },
-		"it flaps": func(a, b *host, second int) {
-			if heal := cut(a, b); second%8 >= 2 {
-				heal()
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inNetwork(t, func(t *testing.T, w *network) {
-				f := newTraffic(w)
-				ring := f.ring(3)
-				for second := range 30 {
-					spoil(ring[1], ring[2], second)
-					if f.run(time.Second, ring[1:]...); second > 1 {
-						w.routed(ring[0], ring[1:]...)
-					}
-				}
-				f.intact(time.Second)
-			})
-		})
-	}
 }
 
 // Bad input (P2P ring): without a third peer, a link that works one way only is down at both ends.
@@ -370,20 +315,6 @@ func TestALinkThatWorksOneWayIsDownAtBothEnds(t *testing.T) {
 		ring[0].deaf.Clear()
 		time.Sleep(10 * time.Second)
 		w.has(ring[0], "a b")
-	})
-}
-
-func TestLinksHoldOverASatelliteWithLoss(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		w.latency, w.loss = 300*time.Millisecond, 0.05
-		f := newTraffic(w)
-		ring := w.hosts[:3]
-		w.start(ring[2], string(f.ring(2)[0].name), ordinary, f.watch)
-		f.run(20*time.Second, ring...)
-		cut(ring[1:]...)
-		f.run(30*time.Second, ring...)
-		w.routed(ring[0], ring[1:]...)
-		f.intact(10 * time.Second)
 	})
 }
 

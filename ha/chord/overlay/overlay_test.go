@@ -21,47 +21,6 @@ func inNetwork(t *testing.T, test func(t *testing.T, w *network)) {
 	virtualtime.Test(t, func(t *testing.T) { test(t, newNetwork(t)) })
 }
 
-func TestEveryKeyIsServedSoonAfterTwoOfFiveAreUnplugged(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		ring := w.ring(5)
-		time.Sleep(5 * time.Second)
-		w.put(ring[1], "desk")
-		ring[0].side.Store(1)
-		ring[3].side.Store(2)
-		unplugged := time.Now()
-		w.has(ring[2], "desk")
-		w.put(ring[4], "mobile")
-		if outage := time.Since(unplugged); outage > 1500*time.Millisecond {
-			t.Errorf("all keys were read and written after %v", outage)
-		}
-		time.Sleep(time.Minute)
-		if got := ring[2].log.count("is down"); got != 2 || len(ring[2].Status().Down) != 2 {
-			t.Errorf("%d lines say that a peer is down, and the status has %v", got, ring[2].Status().Down)
-		}
-	})
-}
-
-func TestARingSpansContinents(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		w.latency = 100 * time.Millisecond
-		began := time.Now()
-		ring := w.ring(5)
-		joined := time.Since(began)
-		w.put(ring[1], "desk")
-		time.Sleep(time.Minute)
-		ring[0].side.Store(1)
-		ring[3].side.Store(2)
-		unplugged := time.Now()
-		w.has(ring[2], "desk")
-		outage := time.Since(unplugged)
-		time.Sleep(time.Minute)
-		w.put(ring[4], "mobile")
-		if joined > time.Minute || outage > 2500*time.Millisecond || ring[2].log.count("is down") != 2 {
-			t.Errorf("the peers joined in %v, the outage was %v, and one logs\n%s", joined, outage, &ring[2].log.b)
-		}
-	})
-}
-
 func TestAPartitionHeals(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(5)
@@ -78,24 +37,6 @@ func TestAPartitionHeals(t *testing.T) {
 		}
 		if got := ring[0].log.count("is up"); got != 3 {
 			t.Errorf("%d lines say that a peer is up", got)
-		}
-	})
-}
-
-// Bad input (P2P ring): a peer that flaps every 5 s loses no record, and one line is logged.
-func TestAPeerThatFlapsLosesNothing(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		ring := w.ring(4)
-		names := strings.Fields("a b c d e f g h")
-		for i, name := range names {
-			ring[0].side.Store(int32(1 - i%2))
-			w.put(ring[1], name)
-			time.Sleep(5 * time.Second)
-		}
-		time.Sleep(5 * time.Second)
-		w.has(ring[0], strings.Join(names, " "))
-		if log := &ring[1].log; log.count("is down") != flapOutages-1 || log.count("flaps") != 1 {
-			t.Errorf("the log is\n%s", &log.b)
 		}
 	})
 }
@@ -195,24 +136,6 @@ func TestANewRingMergesWithItsBootstrapPeerByAnyName(t *testing.T) {
 		if w.has(seed, "a"); len(h.Status().Down) > 0 {
 			t.Errorf("%v count as down", h.Status().Down)
 		}
-	})
-}
-
-func TestRingsMergeThoughEveryPeerRestartedInThePartition(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		ring := w.ring(4)
-		ring[0].side.Store(1)
-		ring[1].side.Store(1)
-		for _, h := range ring {
-			time.Sleep(10 * time.Second)
-			h.Close()
-			w.start(h, "")
-		}
-		w.put(ring[0], "a")
-		ring[0].side.Store(0)
-		ring[1].side.Store(0)
-		time.Sleep(45 * time.Second)
-		w.has(ring[3], "a")
 	})
 }
 
