@@ -81,9 +81,10 @@ func markRoute(m *sipmsg.Message, e Edge) {
 	}
 }
 
-// wantsMusic removes holdHeader, and reports whether a message is a hold that can have music.
+// wantsMusic removes holdHeader, and reports whether a message is a hold that can have music. A
+// ring's hub relays the whole call, and plays the music itself.
 func (a *ALG) wantsMusic(m *sipmsg.Message, from Direction, e Edge) bool {
-	if e.Transit || !mayOffer(m) {
+	if !mayOffer(m) {
 		return false
 	}
 	asked := from == access && e.Music
