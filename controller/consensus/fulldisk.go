@@ -158,7 +158,7 @@ func dispensable(st *state.State, cmd *state.Command) bool {
 		return !assigned
 	}
 	return cmd.Unassign != nil || cmd.PutSubscribers != nil || cmd.RemoveSubscriber != nil || cmd.PutProfile != nil ||
-		cmd.DialPlan != nil && cmd.DialPlan.Addresses == nil
+		cmd.DialPlan != nil && cmd.DialPlan.Addresses == nil || cmd.SMS != nil && len(cmd.SMS.Submit) > 0
 }
 
 // checkSpace returns the refusal of a command for which the log has no room.

@@ -159,6 +159,7 @@ func (c *change) run(cmd *Command) Result {
 		sub, _ := c.subscriber(cmd.RemoveSubscriber.IMPI)
 		if r = c.removeSubscriber(cmd.RemoveSubscriber.IMPI); r.Err == nil {
 			c.s.dial.removeUser(cmd.RemoveSubscriber.IMPI, sub.Identities)
+			c.s.sms.removeUser(cmd.RemoveSubscriber.IMPI)
 		}
 	case cmd.ResyncAKA != nil:
 		r = c.resyncAKA(cmd.ResyncAKA)
@@ -204,6 +205,8 @@ func (c *change) run(cmd *Command) Result {
 		r = c.putRemoteServer(*cmd.PutRemoteServer)
 	case cmd.PutServices != nil:
 		r = c.putServices(cmd.PutServices)
+	case cmd.SMS != nil:
+		r = c.s.sms.change(cmd.SMS)
 	}
 	c.checkOwners(cmd)
 	c.endSpreads()

@@ -71,6 +71,8 @@ func (b *builder) add(r record) (err error) {
 		err = b.audit(*r.Audit)
 	case r.Incident != nil:
 		err = b.incident(*r.Incident)
+	case r.SMS != nil:
+		err = b.sms(r.SMS)
 	case r.Ack != nil:
 		if err = r.Ack.validate(); err == nil {
 			b.c.acks.put(r.Ack.Key, *r.Ack)

@@ -19,7 +19,7 @@ import (
 //   - 2: pairs, addresses that move, modes, the audit log, acknowledged alarms.
 //     Assign and min-user take them into account.
 //   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, membership, and the dial plan.
-//   - 4: a trunk's client certificate and mandatory SRTP, incidents, a caller's limits, and users' services.
+//   - 4: a trunk's client certificate and mandatory SRTP, incidents, a caller's limits, users' services, and short messages.
 const Version = 4
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
@@ -86,6 +86,7 @@ type Command struct {
 
 	PutIncident *Incident    `cbor:"incident,omitempty"`
 	PutServices *PutServices `cbor:"services,omitempty"`
+	SMS         *SMSChange   `cbor:"sms,omitempty"`
 }
 
 // Init gives the cluster its identity, once.
@@ -222,7 +223,7 @@ func (c *Command) op() string {
 		{"put external subscriber", c.PutExternal != nil}, {"remove external subscriber", c.RemoveExternal != nil},
 		{"put remote server", c.PutRemoteServer != nil}, {"put membership", c.PutMembership != nil},
 		{"change dial plan", c.DialPlan != nil}, {"put incident", c.PutIncident != nil},
-		{"renumber", c.Renumber != nil}, {"put services", c.PutServices != nil},
+		{"renumber", c.Renumber != nil}, {"put services", c.PutServices != nil}, {"change short messages", c.SMS != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -303,6 +304,8 @@ func (c *Command) Validate() error {
 		return c.PutIncident.validate()
 	case c.PutServices != nil:
 		return c.PutServices.validate()
+	case c.SMS != nil:
+		return c.SMS.validate()
 	case c.AckAlarm != nil:
 		return c.AckAlarm.validate()
 	case c.Renumber != nil:

@@ -87,6 +87,9 @@ func (c *change) removeExternal(r *RemoveExternal) Result {
 	if revision, ok := c.externals.get(r.IMPI); !ok || revision != r.Revision {
 		return Result{}
 	}
+	if r.Permanent {
+		c.s.sms.removeUser(r.IMPI)
+	}
 	return c.removeSubscriber(r.IMPI)
 }
 

@@ -41,6 +41,7 @@ type record struct {
 	Audit       *AuditEntry     `cbor:"audit,omitempty"`
 	Ack         *AckAlarm       `cbor:"ack,omitempty"`
 	Incident    *Incident       `cbor:"incident,omitempty"`
+	SMS         *SMS            `cbor:"sms,omitempty"`
 	Assignments *assignments    `cbor:"asg,omitempty"`
 	Requests    *requestTable   `cbor:"req,omitempty"`
 	End         *end            `cbor:"end,omitempty"`
@@ -145,6 +146,12 @@ func (s *State) records() iter.Seq[record] {
 		}
 		for _, v := range s.incidents {
 			ok = ok && emit(record{Incident: &v})
+		}
+		for v := range s.EndedSMS() {
+			ok = ok && emit(record{SMS: v})
+		}
+		for v := range s.WaitingSMS(0) {
+			ok = ok && emit(record{SMS: v})
 		}
 		for v := range s.Acks() {
 			ok = ok && emit(record{Ack: &v})

@@ -24,6 +24,7 @@ type State struct {
 	membership Membership
 	dial       dialPlan
 	incidents  []Incident
+	sms        smsStore
 
 	settings    tree[string]
 	nodes       tree[Node]

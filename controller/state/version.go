@@ -30,6 +30,8 @@ func (c *Command) Since() int {
 		return RehomeVersion
 	case c.PutIncident != nil:
 		return IncidentVersion
+	case c.SMS != nil:
+		return SMSVersion
 	case c.PutServices != nil, c.RemoveExternal != nil && c.RemoveExternal.Permanent:
 		return ServicesVersion
 	case c.Set != nil && c.Set.hasHours():

@@ -254,6 +254,12 @@ type Responder interface {
 	Respond(query []byte) ([]byte, error)
 }
 
+// StateWatcher is a role that acts on changes of the cluster state.
+type StateWatcher interface {
+	// StateChanged is called after [Host.State] has changed. It must not block.
+	StateChanged()
+}
+
 // Refuser is a role that remembers why it refused a subscriber's request; see
 // [Refusals].
 type Refuser interface {
