@@ -22,7 +22,7 @@ const (
 	writePeer        = "write {host: hss.example.org, role: hss, connect: 10.0.0.9:3868}"
 )
 
-// Diameter is about Cx, which is off without Peers. docs/reference/configuration.md explains the keys.
+// Diameter is about Cx and Rx, which are off without Peers. docs/reference/configuration.md explains the keys.
 type Diameter struct {
 	Host, Realm, HSSRealm, ServerName string
 	Listen                            netip.AddrPort
@@ -86,7 +86,7 @@ func (r *reader) diameterPeers(n *yaml.Node, d *Diameter) {
 		var p diameter.Peer
 		r.mapping(item, path, fields{
 			"host":    parsed(r, path+".host", &p.Host, "write the peer's Origin-Host, such as hss.example.org", domain),
-			"role":    parsed(r, path+".role", &p.Role, "write hss or cscf", oneOf("hss", "cscf")),
+			"role":    parsed(r, path+".role", &p.Role, "write hss, pcrf or cscf", oneOf("hss", "pcrf", "cscf")),
 			"connect": wordList(parsed(r, path+".connect", &p.Connect, "write a host and a port, such as 10.0.0.9:3868", diameterAddresses)),
 			"accept":  wordList(parsed(r, path+".accept", &p.Accept, "write addresses or networks, such as [10.0.0.9, 10.0.1.0/24]", addressesOrNetworks)),
 			"tls":     parsed(r, path+".tls", &p.TLS, "write true or false", boolean),
@@ -101,6 +101,8 @@ func (r *reader) diameterPeers(n *yaml.Node, d *Diameter) {
 			r.problem(item.Line, path+" has both connect and accept", "write one of them")
 		case len(p.Connect) == 0 && p.Role == "hss":
 			r.problem(item.Line, path+" is an HSS and needs connect", writePeer)
+		case len(p.Connect) == 0 && p.Role == "pcrf":
+			r.problem(item.Line, path+" is a PCRF and needs connect", "write {host: pcrf.example.org, role: pcrf, connect: 10.0.0.9:3868}")
 		case len(p.Connect)+len(p.Accept) == 0 && !p.TLS:
 			r.problem(item.Line, path+" would admit anybody who claims its name", "write accept with its address, or tls: true")
 		}

@@ -15,6 +15,8 @@ func TestTheDiameterSection(t *testing.T) {
 		{"a name alone admits nobody", listens + "peers: [{host: s, role: cscf, accept: []}]", "would admit anybody"},
 		{"TLS needs its files", listens + "peers: [{host: s, role: cscf, tls: true}]", "requires diameter.certificate"},
 		{"an HSS is dialled", listens + "peers: [{host: h, role: hss, accept: 10.0.0.9}]", "needs connect"},
+		{"a PCRF needs no HSS", "host: a.test, peers: [{host: p, role: pcrf, connect: p}]", "p pcrf [p:3868]"},
+		{"a PCRF is dialled", listens + "peers: [{host: p, role: pcrf, accept: 10.0.0.9}]", "is a PCRF and needs connect"},
 		{"a peer has one direction", listens + "peers: [{host: s, role: cscf, accept: 10.0.0.9, connect: s}]", "both connect and accept"},
 		{"a peer has a role", "host: a, peers: [{host: h, connect: h}]", "needs a host and a role"},
 		{"a peer is listed once", "host: a, peers: [{host: h, role: hss, connect: h}, {host: H, role: hss, connect: i}]", "listed twice"},

@@ -44,6 +44,14 @@ func (a Attribute) Address(ip netip.Addr) AVP {
 	return a.Bytes(append([]byte{0, family}, ip.AsSlice()...))
 }
 
+// FramedAddress returns the Framed-IP-Address or the Framed-IPv6-Prefix of one host.
+func FramedAddress(ip netip.Addr) AVP {
+	if ip.Is4() {
+		return FramedIPAddress.Bytes(ip.AsSlice())
+	}
+	return FramedIPv6Prefix.Bytes(append([]byte{0, 128}, ip.AsSlice()...))
+}
+
 // Uint32 returns the value of an Unsigned32, 0 if the AVP is none.
 func (a AVP) Uint32() uint32 {
 	if len(a.Data) != 4 {
@@ -94,6 +102,16 @@ func (l AVPs) Uint32(attr Attribute) uint32 { return l.first(attr).Uint32() }
 
 // Group returns the members of a Grouped.
 func (l AVPs) Group(attr Attribute) AVPs { return l.first(attr).Group() }
+
+// FramedAddress is the reverse of the function of that name.
+func (l AVPs) FramedAddress() netip.Addr {
+	b := l.Bytes(FramedIPAddress)
+	if prefix := l.Bytes(FramedIPv6Prefix); len(prefix) == 18 {
+		b = prefix[2:]
+	}
+	ip, _ := netip.AddrFromSlice(b)
+	return ip
+}
 
 func padding(n int) int { return -n & 3 }
 

@@ -34,6 +34,7 @@ type conn struct {
 	w      *bufio.Writer
 	out    chan []byte
 	opened time.Time
+	realm  string // of the peer's CEA
 
 	ctx      context.Context // ends with the connection
 	close    context.CancelCauseFunc

@@ -86,7 +86,8 @@ func (n *Node) initiate(p *peer, socket net.Conn) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch cea, err := Parse(frame); {
+	cea, err := Parse(frame)
+	switch {
 	case err != nil:
 		return nil, err
 	case cea.Command != CapabilitiesExchange || cea.IsRequest() || !cea.Result().OK():
@@ -96,5 +97,7 @@ func (n *Node) initiate(p *peer, socket net.Conn) (*conn, error) {
 	case !supports(cea.AVPs, n.cfg.Application):
 		return nil, &Error{Result: NoCommonApplication}
 	}
-	return newConn(n, p, socket, r, stream), nil
+	c := newConn(n, p, socket, r, stream)
+	c.realm = cea.Text(OriginRealm)
+	return c, nil
 }

@@ -79,6 +79,44 @@ const (
 	UARFlags                 Attribute = tgpp | 637
 )
 
+// The attributes of Rx (TS 29.214 §5.3), with those that it takes from other applications.
+const (
+	FramedIPAddress                 Attribute = 8
+	Class                           Attribute = 25
+	SessionTimeout                  Attribute = 27
+	FramedIPv6Prefix                Attribute = 97
+	AuthRequestType                 Attribute = 274
+	AuthGracePeriod                 Attribute = 276
+	ReAuthRequestType               Attribute = 285
+	AuthorizationLifetime           Attribute = 291
+	TerminationCause                Attribute = 295
+	SubscriptionID                  Attribute = 443
+	SubscriptionIDData              Attribute = 444
+	SubscriptionIDType              Attribute = 450
+	AbortCause                      Attribute = tgpp | 500
+	AccessNetworkChargingAddress    Attribute = tgpp | 501
+	AccessNetworkChargingIdentifier Attribute = tgpp | 502
+	FlowDescription                 Attribute = tgpp | 507
+	FlowNumber                      Attribute = tgpp | 509
+	Flows                           Attribute = tgpp | 510
+	FlowStatus                      Attribute = tgpp | 511
+	FlowUsage                       Attribute = tgpp | 512
+	SpecificAction                  Attribute = tgpp | 513
+	MaxRequestedBandwidthDL         Attribute = tgpp | 515
+	MaxRequestedBandwidthUL         Attribute = tgpp | 516
+	MediaComponentDescription       Attribute = tgpp | 517
+	MediaComponentNumber            Attribute = tgpp | 518
+	MediaSubComponent               Attribute = tgpp | 519
+	MediaType                       Attribute = tgpp | 520
+	RRBandwidth                     Attribute = tgpp | 521
+	RSBandwidth                     Attribute = tgpp | 522
+	SIPForkingIndication            Attribute = tgpp | 523
+	CodecData                       Attribute = tgpp | 524
+	AcceptableServiceInfo           Attribute = tgpp | 526
+	IPCANType                       Attribute = tgpp | 1027
+	RATType                         Attribute = tgpp | 1032
+)
+
 // format says how the data of an AVP is checked and shown.
 type format uint8
 
@@ -88,6 +126,7 @@ const (
 	text
 	unsigned32
 	grouped
+	framedAddress // RFC 7155 §4.4.10.5
 )
 
 var dictionary = map[Attribute]struct {
@@ -156,6 +195,41 @@ var dictionary = map[Attribute]struct {
 	WildcardedPublicIdentity:    {"Wildcarded-Public-Identity", text, false},
 	SIPDigestAuthenticate:       {"SIP-Digest-Authenticate", grouped, false},
 	UARFlags:                    {"UAR-Flags", unsigned32, false},
+
+	FramedIPAddress:                 {"Framed-IP-Address", framedAddress, true},
+	Class:                           {"Class", octets, true},
+	SessionTimeout:                  {"Session-Timeout", unsigned32, true},
+	FramedIPv6Prefix:                {"Framed-IPv6-Prefix", framedAddress, true},
+	AuthRequestType:                 {"Auth-Request-Type", unsigned32, true},
+	AuthGracePeriod:                 {"Auth-Grace-Period", unsigned32, true},
+	ReAuthRequestType:               {"Re-Auth-Request-Type", unsigned32, true},
+	AuthorizationLifetime:           {"Authorization-Lifetime", unsigned32, true},
+	TerminationCause:                {"Termination-Cause", unsigned32, true},
+	SubscriptionID:                  {"Subscription-Id", grouped, true},
+	SubscriptionIDData:              {"Subscription-Id-Data", text, true},
+	SubscriptionIDType:              {"Subscription-Id-Type", unsigned32, true},
+	AbortCause:                      {"Abort-Cause", unsigned32, true},
+	AccessNetworkChargingAddress:    {"Access-Network-Charging-Address", octets, true},
+	AccessNetworkChargingIdentifier: {"Access-Network-Charging-Identifier", octets, true},
+	FlowDescription:                 {"Flow-Description", text, true},
+	FlowNumber:                      {"Flow-Number", unsigned32, true},
+	Flows:                           {"Flows", octets, true},
+	FlowStatus:                      {"Flow-Status", unsigned32, true},
+	FlowUsage:                       {"Flow-Usage", unsigned32, true},
+	SpecificAction:                  {"Specific-Action", unsigned32, true},
+	MaxRequestedBandwidthDL:         {"Max-Requested-Bandwidth-DL", unsigned32, true},
+	MaxRequestedBandwidthUL:         {"Max-Requested-Bandwidth-UL", unsigned32, true},
+	MediaComponentDescription:       {"Media-Component-Description", grouped, true},
+	MediaComponentNumber:            {"Media-Component-Number", unsigned32, true},
+	MediaSubComponent:               {"Media-Sub-Component", grouped, true},
+	MediaType:                       {"Media-Type", unsigned32, true},
+	RRBandwidth:                     {"RR-Bandwidth", unsigned32, true},
+	RSBandwidth:                     {"RS-Bandwidth", unsigned32, true},
+	SIPForkingIndication:            {"SIP-Forking-Indication", unsigned32, true},
+	CodecData:                       {"Codec-Data", octets, true},
+	AcceptableServiceInfo:           {"Acceptable-Service-Info", octets, true},
+	IPCANType:                       {"IP-CAN-Type", unsigned32, true},
+	RATType:                         {"RAT-Type", unsigned32, false},
 }
 
 func (a Attribute) vendor() uint32 { return uint32(a >> 32) }
@@ -184,6 +258,14 @@ const (
 	PushProfile             Command = 305
 )
 
+// The commands of Rx (TS 29.214 §5.6).
+const (
+	ReAuth             Command = 258
+	AA                 Command = 265
+	AbortSession       Command = 274
+	SessionTermination Command = 275
+)
+
 var commands = map[Command]struct {
 	abbreviation string
 	required     []Attribute // in a request, besides its session, origin and destination
@@ -197,4 +279,8 @@ var commands = map[Command]struct {
 	MultimediaAuth:          {"MA", []Attribute{UserName, PublicIdentity, SIPAuthDataItem, ServerName}},
 	RegistrationTermination: {"RT", []Attribute{UserName, DeregistrationReason}},
 	PushProfile:             {"PP", []Attribute{UserName}},
+	ReAuth:                  {"RA", nil},
+	AA:                      {"AA", nil},
+	AbortSession:            {"AS", nil},
+	SessionTermination:      {"ST", []Attribute{TerminationCause}},
 }

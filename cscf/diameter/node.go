@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -74,6 +75,20 @@ type Status struct {
 	Connecting bool // [Node.Connect] is running
 	Peers      []PeerStatus
 	Refused    uint64
+
+	// BearerFailure says why a PCRF has given a call no bearer, for some minutes after that.
+	BearerFailure string `cbor:",omitempty"`
+}
+
+// Merge returns the status of a process with two nodes. Either may be nil.
+func (s *Status) Merge(other *Status) *Status {
+	if s == nil || other == nil {
+		return cmp.Or(s, other)
+	}
+	return &Status{
+		Host: s.Host, Connecting: s.Connecting || other.Connecting, Peers: slices.Concat(s.Peers, other.Peers),
+		Refused: s.Refused + other.Refused, BearerFailure: cmp.Or(s.BearerFailure, other.BearerFailure),
+	}
 }
 
 type peer struct {

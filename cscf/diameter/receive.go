@@ -73,9 +73,10 @@ func (n *Node) admit(p *peer, m *Message) *Error {
 		}
 	}
 	switch {
+	case m.Has(DestinationHost) && strings.EqualFold(m.Text(DestinationHost), n.cfg.Host): // Open5GS adds its own realm
 	case !strings.EqualFold(m.Text(DestinationRealm), n.cfg.Realm):
 		return &Error{Result: RealmNotServed}
-	case m.Has(DestinationHost) && !strings.EqualFold(m.Text(DestinationHost), n.cfg.Host):
+	case m.Has(DestinationHost):
 		return &Error{Result: UnableToDeliver}
 	}
 	return nil

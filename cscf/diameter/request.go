@@ -61,6 +61,16 @@ func (n *Node) Request(ctx context.Context, peers []string, request *Message) (*
 	return nil, fmt.Errorf("send %s: %w", m.Name(), failure)
 }
 
+// Realm returns the Origin-Realm in the CEA of the peer that Request would try first, and
+// waits for a connection as that does.
+func (n *Node) Realm(ctx context.Context, peers []string) (string, error) {
+	c := n.awaitConn(ctx, peers, nil)
+	if c == nil {
+		return "", ErrNoPeer
+	}
+	return c.realm, nil
+}
+
 // attempt sends a request on one connection.
 func (n *Node) attempt(ctx context.Context, c *conn, m *Message) (*Message, error) {
 	for ; ; m.Flags |= FlagRetransmitted {

@@ -19,6 +19,7 @@ const (
 	InvalidHdrBits         Result = 3008
 	UnknownPeer            Result = 3010
 	AVPUnsupported         Result = 5001
+	UnknownSessionID       Result = 5002
 	AuthorizationRejected  Result = 5003
 	InvalidAVPValue        Result = 5004
 	MissingAVP             Result = 5005
@@ -44,6 +45,14 @@ const (
 	AuthSchemeNotSupported     Result = tgpp | 5006
 	ErrorInAssignmentType      Result = tgpp | 5007
 	NotSupportedUserData       Result = tgpp | 5009
+)
+
+// The results of Rx (TS 29.214 §5.5).
+const (
+	InvalidServiceInformation Result = tgpp | 5061
+	FilterRestrictions        Result = tgpp | 5062
+	ServiceNotAuthorized      Result = tgpp | 5063
+	IPCANSessionNotAvailable  Result = tgpp | 5065
 )
 
 var resultNames = map[Result]string{
@@ -77,6 +86,11 @@ var resultNames = map[Result]string{
 	AuthSchemeNotSupported:     "ERROR_AUTH_SCHEME_NOT_SUPPORTED",
 	ErrorInAssignmentType:      "ERROR_IN_ASSIGNMENT_TYPE",
 	NotSupportedUserData:       "ERROR_NOT_SUPPORTED_USER_DATA",
+	UnknownSessionID:           "UNKNOWN_SESSION_ID",
+	InvalidServiceInformation:  "INVALID_SERVICE_INFORMATION",
+	FilterRestrictions:         "FILTER_RESTRICTIONS",
+	ServiceNotAuthorized:       "REQUESTED_SERVICE_NOT_AUTHORIZED",
+	IPCANSessionNotAvailable:   "IP-CAN_SESSION_NOT_AVAILABLE",
 }
 
 // OK reports whether r is of the class Success.

@@ -38,6 +38,8 @@ func (l AVPs) appendText(b []byte, indent string) []byte {
 			b = append(b, " (hidden)"...)
 		case format == text:
 			b = appendPrintable(append(b, ' '), a.Data)
+		case format == framedAddress:
+			b = AVPs{a}.FramedAddress().AppendTo(append(b, ' '))
 		case format == unsigned32:
 			b = strconv.AppendUint(append(b, ' '), uint64(a.Uint32()), 10)
 		default:

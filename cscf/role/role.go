@@ -67,6 +67,8 @@ type Process struct {
 	Propose func(ctx context.Context, cmd state.Command) (state.Result, error)
 	// Trace keeps a message of the kind's own sockets for bellwether call trace.
 	Trace func(m *trace.Message)
+	// Machine is [Env.Machine].
+	Machine machine.Machine
 	// Query is [Env.Query].
 	Query func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
 }

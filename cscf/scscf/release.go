@@ -1,6 +1,7 @@
 package scscf
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -29,6 +30,9 @@ func (l *dialogs) respondRelease(q release.Query) (r release.Result, err error) 
 		l.reconnected(q.Reconnected, time.Now())
 		return r, nil
 	}
+	if len(q.Audit) > 0 {
+		return release.Result{Unknown: l.unknown(q.Audit)}, nil
+	}
 	var stored sync.WaitGroup
 	var failed sync.Once
 	o, now := q.Order, time.Now()
@@ -56,6 +60,22 @@ func (l *dialogs) respondRelease(q release.Query) (r release.Result, err error) 
 	l.mu.Unlock()
 	stored.Wait()
 	return r, err
+}
+
+// unknown returns, once each, those Call-IDs that no call in progress has.
+func (l *dialogs) unknown(callIDs []string) []string {
+	left := make(map[string]bool, len(callIDs))
+	for _, id := range callIDs {
+		left[id] = true
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range l.sets {
+		if !e.Halves.empty() || e.confirmed() {
+			delete(left, e.CallID)
+		}
+	}
+	return slices.Collect(maps.Keys(left))
 }
 
 // users are the IMPIs of the halves that are in progress.

@@ -67,7 +67,7 @@ func (e *engine) do(callID string, fn func(*transaction.Layer, error)) {
 // until ctx ends.
 func (p *Process) runServe(ctx context.Context, k role.Kind) {
 	wanted := func() bool { return hasWorker(p.State(), p.cfg.Node.Name, k.Name) }
-	view := role.Process{Log: p.log.With("kind", k.Name), State: p.State, Propose: p.propose, Trace: p.trace.Add, Query: p.query}
+	view := role.Process{Log: p.log.With("kind", k.Name), State: p.State, Propose: p.propose, Trace: p.trace.Add, Query: p.query, Machine: p.machine}
 	role.RunHook(ctx, view.Log, wanted, func(ctx context.Context) error { return k.Serve(ctx, view) })
 }
 

@@ -58,7 +58,7 @@ func (p *Process) report(ctx context.Context) {
 		}
 		for _, k := range p.kinds {
 			if k.Diameter != nil {
-				m.Diameter = k.Diameter()
+				m.Diameter = m.Diameter.Merge(k.Diameter())
 			}
 		}
 		m.Memory, m.StoreError = rpc.Memory(), p.storeTrouble()

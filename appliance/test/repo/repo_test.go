@@ -33,7 +33,7 @@ func sip(more ...string) []string {
 
 // role is what a serving role may build on.
 func role(more ...string) []string {
-	return append(sip(more...), "cscf/role", "cscf/alg", "cscf/ibcf/...", "cscf/hss/...", "cscf/report/...", "cscf/routing/...",
+	return append(sip(more...), "cscf/role", "cscf/alg", "cscf/rx", "cscf/ibcf/...", "cscf/hss/...", "cscf/report/...", "cscf/routing/...",
 		"cscf/service/...", "cscf/ua/...", "cscf/eventrouter/deadline", "media/relay/session", "ha")
 }
 
@@ -94,6 +94,7 @@ var imports = map[string][]string{
 	"cscf/pn/gateway":      role("cscf/pcscf", "cscf/pn"),
 	"cscf/role":            sip("controller/machine", "cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
 	"cscf/routing/...":     sip("cscf/routing/..."),
+	"cscf/rx/...":          sip("cscf/diameter", "cscf/report/trace", "cscf/role", "cscf/service/release", "ha", "media/offer"),
 	"cscf/service/...":     sip("cscf/service/...", "cscf/hss", "cscf/report/...", "cscf/routing/home", "ha"),
 	"cscf/sipmsg/...":      {"cscf/sipmsg"},
 	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg"},

@@ -73,6 +73,7 @@ type Gateway struct {
 // New returns a Gateway. It opens nothing.
 func New(cfg Config) *Gateway {
 	cfg.Node.Application, cfg.Node.Peers = cx.Application, slices.Clone(cfg.Node.Peers)
+	cfg.Node.Peers = slices.DeleteFunc(cfg.Node.Peers, func(p diameter.Peer) bool { return commandsOf[p.Role] == nil }) // a PCRF
 	g := &Gateway{cfg: cfg, queries: make(chan struct{}, maxQueries), route: cx.Route{From: cfg.Node.Identity, To: diameter.Identity{Realm: cfg.HSSRealm}}}
 	for i, p := range cfg.Node.Peers {
 		cfg.Node.Peers[i].Commands = commandsOf[p.Role]

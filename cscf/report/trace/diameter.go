@@ -8,8 +8,11 @@ import (
 // HSS is the end of a hop that is the HSS. No worker has this id.
 const HSS = "HSS"
 
+// PCRF is the same for the PCRF.
+const PCRF = "PCRF"
+
 const (
-	diameterMark = "Diameter/Cx " // no SIP message begins so
+	diameterMark = "Diameter/" // no SIP message begins so
 	userMark     = "\r\nUser: "
 	callIDMark   = "\r\nCall-ID: "
 )
@@ -17,7 +20,12 @@ const (
 // DiameterMessage returns the Raw of a Diameter message, from its text without secrets.
 // It is found by a public identity, and by the Call-ID of the request that caused it.
 func DiameterMessage(text, user, callID string) []byte {
-	return []byte(diameterMark + text + userMark + user + callIDMark + callID)
+	return []byte(diameterMark + "Cx " + text + userMark + user + callIDMark + callID)
+}
+
+// RxMessage is DiameterMessage for Rx.
+func RxMessage(text, user, callID string) []byte {
+	return []byte(diameterMark + "Rx " + text + userMark + user + callIDMark + callID)
 }
 
 // wantsDiameter is wants for a DiameterMessage.

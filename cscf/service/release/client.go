@@ -40,6 +40,19 @@ func (c Client) Reconnected(ctx context.Context, st *state.State, bindings []uin
 	c.ask(ctx, Query{Reconnected: bindings}, new(Result), scscfs(st)...)
 }
 
+// Audit returns those Call-IDs of which every S-CSCF says that it has no such call.
+func (c Client) Audit(ctx context.Context, st *state.State, callIDs []string) (over map[string]bool) {
+	var r Result
+	groups, votes, over := scscfs(st), map[string]int{}, map[string]bool{}
+	c.ask(ctx, Query{Audit: callIDs}, &r, groups...)
+	for _, id := range r.Unknown {
+		if votes[id]++; votes[id] == len(groups) {
+			over[id] = true
+		}
+	}
+	return over
+}
+
 func scscfs(st *state.State) (groups []state.GroupID) {
 	for g := range st.Groups() {
 		if g.Kind == state.SCSCF {

@@ -29,11 +29,13 @@ const (
 	NoACK             = `Q.850;cause=102;text="no ACK"`
 	ByeLost           = `Q.850;cause=31;text="BYE lost"`
 	NoSRTP            = `Q.850;cause=88;text="SRTP required"`
+	NoBearer          = `Q.850;cause=47;text="no bearer"`
+	Deregistered      = `Q.850;cause=31;text="phone de-registered"`
 )
 
 // IsCause reports whether a Reason is one of the causes.
 func IsCause(reason string) bool {
-	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP}, reason)
+	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, Deregistered}, reason)
 }
 
 // Listed is a Call-ID as the list of calls shows it. Queries and results have this form.
@@ -41,12 +43,14 @@ func Listed(callID string) string {
 	return strings.ToValidUTF8(callID[:min(len(callID), cdr.MaxText)], "?")
 }
 
-// Query has an Order, for an S-CSCF or the IBCF, or else Silent or Reconnected, for an S-CSCF.
+// Query has an Order, for an S-CSCF or the IBCF, or else Silent, Reconnected or Audit, for an S-CSCF.
 type Query struct {
 	Order  Order     `json:",omitzero"`
 	Silent []Silence `json:",omitempty"`
 	// Reconnected are the bindings of phones that have replaced their connections.
 	Reconnected []uint64 `json:",omitempty"`
+	// Audit are Call-IDs, of which the result names the Unknown ones.
+	Audit []string `json:",omitempty"`
 }
 
 // Order ends the calls with a Call-ID, of a subscriber, or over a trunk.
@@ -78,11 +82,14 @@ type Result struct {
 	Emergency []string `json:",omitempty"` // were spared
 	// Kept go on: after an Order, the role lacks what a BYE needs; after Silent, they are still established.
 	Kept []string `json:",omitempty"`
+	// Unknown are not in progress at the role.
+	Unknown []string `json:",omitempty"`
 }
 
 // Add adds the calls of another result.
 func (r *Result) Add(other Result) {
 	r.Ended, r.Emergency, r.Kept = append(r.Ended, other.Ended...), append(r.Emergency, other.Emergency...), append(r.Kept, other.Kept...)
+	r.Unknown = append(r.Unknown, other.Unknown...)
 }
 
 // Compact leaves each call once in the sum of the results of an Order.
