@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 
 	"golang.org/x/net/bpf"
@@ -23,6 +24,7 @@ import (
 const (
 	namePattern  = "bwesp%d" // the kernel takes the lowest free number
 	socketBuffer = 4 << 20
+	leastMTU6    = 1280
 )
 
 // Open returns a new device in the network namespace of the calling thread, or of the helper.
@@ -31,6 +33,17 @@ func Open() (esp.Device, error) {
 		return create()
 	}
 	return fetch(socketPath)
+}
+
+// Interfaces returns the names of the devices that are open on this machine.
+func Interfaces() (names []string) {
+	links, _ := net.Interfaces() // then none is known
+	for _, link := range links {
+		if _, ours := number(link.Name); ours {
+			names = append(names, link.Name)
+		}
+	}
+	return names
 }
 
 func privileged() bool {
@@ -86,8 +99,8 @@ func openSockets(family int, tun uint32) (raw, clearText *os.File, err error) {
 				_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, capped, socketBuffer) // the default works too
 			}
 		}
-		if family == unix.AF_INET6 {
-			return nil
+		if family == unix.AF_INET6 { // the kernel ignores Packet Too Big for such a socket
+			return unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_MTU, leastMTU6)
 		}
 		return unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_PMTUDISC_DONT) // routers may fragment
 	})

@@ -1,6 +1,7 @@
 package esp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,7 +90,7 @@ func (g *Gateway) openPort(a *address, at netip.AddrPort) error {
 	a.listeners = append(a.listeners, l.(*net.TCPListener))
 	g.readers.Go(func() { g.accept(l) })
 
-	udp := net.ListenConfig{Control: control(freeBind)}
+	udp := net.ListenConfig{Control: control(bindFreely)}
 	c, err := udp.ListenPacket(context.Background(), "udp", at.String())
 	if err != nil {
 		return err
@@ -149,4 +150,8 @@ func control(set func(fd int) error) func(string, string, syscall.RawConn) error
 	}
 }
 
-func freeBind(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_FREEBIND, 1) }
+// bindFreely allows an address that the machine lacks, and a port that this user has bound: we dial
+// from ports that listen, and a child process holds a closed socket until its exec.
+func bindFreely(fd int) error {
+	return cmp.Or(unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_FREEBIND, 1), unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1))
+}

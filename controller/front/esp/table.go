@@ -32,6 +32,7 @@ type entry struct {
 	received [2]packet.Window
 	sent     [2]uint32
 	resumed  uint32 // where sent last jumped to
+	reported bool   // since then
 	dropped  ipsec.Drop
 	keys     *packet.Keys // nil while idle
 	streams  *streams     // nil until TCP is used
@@ -45,7 +46,7 @@ func (e *entry) resume(now time.Time, floor int64) {
 		floor = max(floor, age)
 	}
 	e.resumed = uint32(min(max(floor, int64(e.highestSent())), math.MaxUint32))
-	e.sent = [2]uint32{e.resumed, e.resumed}
+	e.sent, e.reported = [2]uint32{e.resumed, e.resumed}, false
 }
 
 // table is the SA database. It does no I/O and takes no lock.
@@ -89,7 +90,7 @@ func (t *table) put(s ipsec.Set, last ipsec.Sequence, now time.Time) {
 	}
 	e.received[client].Skip(last.ReceivedC)
 	e.received[server].Skip(last.ReceivedS)
-	own := e.resumed < last.Sent && last.Sent <= e.highestSent() // our report has come back
+	own := e.reported && e.resumed <= last.Sent && last.Sent <= e.highestSent() // our report has come back
 	if floor := int64(last.Sent) + margin; last != (ipsec.Sequence{}) && !own && floor > int64(e.highestSent()) {
 		e.resume(now, floor)
 	}
@@ -224,6 +225,7 @@ func (t *table) reports() []ipsec.Report {
 	}
 	reports := make([]ipsec.Report, 0, len(t.changed))
 	for id, e := range t.changed {
+		e.reported = true
 		reports = append(reports, ipsec.Report{ID: id, Dropped: e.dropped, Sequence: ipsec.Sequence{
 			Sent: e.highestSent(), ReceivedC: e.received[client].Highest(), ReceivedS: e.received[server].Highest(),
 		}})

@@ -126,8 +126,7 @@ func (g *Gateway) attach(l *lane, c net.Conn) bool {
 func (g *Gateway) protect(fd int) error {
 	return cmp.Or(
 		unix.BindToDevice(fd, g.device.Name),
-		freeBind(fd),
-		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1), // to dial from a port that listens
+		bindFreely(fd),
 		unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_MAXSEG, maxSegment),
 		// Both ports are fixed, so a connection that lingered would block the next.
 		unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}),
