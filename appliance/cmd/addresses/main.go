@@ -1,6 +1,7 @@
 // Command addresses is the one part of a node with privileges: it gives the machine the
 // service addresses for which the node keeps lease files in a folder, probes their stale
-// connections, and runs root's hook.
+// connections, and runs root's hook. With --esp it instead passes the descriptors for IPsec to the
+// socket that is its standard input; --esp-remove removes their routing rules.
 //
 // It reads no configuration and nothing from the network, and decides nothing; see
 // hostaddr.Help. Without it addresses go by themselves within two seconds.
@@ -15,6 +16,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"bellwether/appliance/sys/espdev"
 	"bellwether/appliance/sys/hostaddr"
 )
 
@@ -26,7 +28,15 @@ func main() {
 	warn := func(err error) { fmt.Fprintln(os.Stderr, err) }
 	alive := func() { _, _ = daemon.SdNotify(false, daemon.SdNotifyWatchdog) } // else it is started anew
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	err := hostaddr.Help(ctx, os.Args[1], hostaddr.SystemHook(), warn, alive)
+	var err error
+	switch os.Args[1] {
+	case "--esp":
+		err = espdev.Serve(os.Stdin)
+	case "--esp-remove":
+		err = espdev.RemoveRules()
+	default:
+		err = hostaddr.Help(ctx, os.Args[1], hostaddr.SystemHook(), warn, alive)
+	}
 	stop()
 	if err != nil {
 		warn(err)

@@ -73,6 +73,7 @@ func All(file string) (all []Finding) {
 	all = append([]Finding{{What: "config", Result: OK, Text: file}}, Machine(cfg)...)
 	if !cfg.Witness() && !cfg.Standalone {
 		all = append(all, media(cfg))
+		all = append(all, ipsec(cfg)...)
 	}
 	all = append(all, certificate(cfg))
 	if c := cfg.TLS.Certificate; c != "" && c != config.ACME {
