@@ -155,6 +155,7 @@ func TestNothingLeavesInClearWhenTheInterfaceIsGone(t *testing.T) {
 			must(t, c.Close())
 		}
 		wantText(t, output(t, b.node.ns, "nft list ruleset"), "counter packets 0 ")
+		eventually.True(t, hang, "Listen reports the loss", func() bool { return b.node.Listen(nil) != nil })
 	})
 }
 

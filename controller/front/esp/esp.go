@@ -66,6 +66,7 @@ type Gateway struct {
 
 	listening sync.Mutex // orders Listen and Close; taken before mu
 	closed    bool
+	lost      error // why a descriptor stopped working
 
 	sending          sync.Mutex // makes packets leave in the order of their numbers; taken before mu
 	sender           *sender
@@ -220,7 +221,8 @@ func (g *Gateway) read(f *os.File, loop func(*os.File, func(packet.IP)) error, h
 		g.listening.Lock()
 		defer g.listening.Unlock()
 		if !g.closed {
-			g.log.Error("IPsec has lost its interface or a socket; restart the node", "interface", g.device.Name, "err", err)
+			g.lost = fmt.Errorf("the interface or a socket for ESP is gone: %w; restart the node", err)
+			g.log.Error("IPsec has failed", "err", g.lost)
 		}
 	})
 }

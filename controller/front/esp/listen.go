@@ -38,7 +38,7 @@ func closeAll[T io.Closer](sockets []T) {
 
 // Listen sets the service addresses that the node holds; the machine need not have them yet. ESP
 // to others is ignored, and their connections end. An address that fails does not stop the others,
-// and the next call tries it again.
+// and the next call tries it again. It also reports a device that has stopped working.
 func (g *Gateway) Listen(addrs []netip.Addr) error {
 	g.listening.Lock()
 	defer g.listening.Unlock()
@@ -46,7 +46,7 @@ func (g *Gateway) Listen(addrs []netip.Addr) error {
 		return fmt.Errorf("open the protected ports: %w", net.ErrClosed)
 	}
 	g.releaseOthers(addrs)
-	var first error
+	first := g.lost
 	for _, local := range addrs {
 		if g.held[local] != nil {
 			continue
