@@ -128,7 +128,7 @@ func checkDiameter(r *reader, c *Config) {
 		r.problem(line, "a peer with tls requires diameter.certificate, diameter.key and diameter.ca", "write all three")
 	default:
 		d.Realm = cmp.Or(d.Realm, c.SIP.Domain)
-		d.HSSRealm, d.ServerName = cmp.Or(d.HSSRealm, d.Realm), cmp.Or(d.ServerName, "sip:"+d.Host)
+		d.ServerName = cmp.Or(d.ServerName, "sip:"+d.Host)
 	}
 }
 

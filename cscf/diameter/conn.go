@@ -35,6 +35,7 @@ type conn struct {
 	out    chan []byte
 	opened time.Time
 	realm  string // of the peer's CEA
+	serves bool   // by its CEA, the peer is more than a relay
 
 	ctx      context.Context // ends with the connection
 	close    context.CancelCauseFunc

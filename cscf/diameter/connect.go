@@ -98,6 +98,6 @@ func (n *Node) initiate(p *peer, socket net.Conn) (*conn, error) {
 		return nil, &Error{Result: NoCommonApplication}
 	}
 	c := newConn(n, p, socket, r, stream)
-	c.realm = cea.Text(OriginRealm)
+	c.realm, c.serves = cea.Text(OriginRealm), serves(cea.AVPs, n.cfg.Application)
 	return c, nil
 }

@@ -25,7 +25,8 @@ var ErrNoPeer = errors.New("no peer is up")
 
 // Request sends a request to the first of the peers that is up, and returns the
 // answer. If that peer fails, is too busy or cannot deliver, the request goes to the
-// next one (RFC 6733 §5.5.4). Request chooses the identifiers.
+// next one (RFC 6733 §5.5.4). Request chooses the identifiers. An empty Destination-Realm
+// becomes the realm in the peer's CEA, or behind a relay our own.
 func (n *Node) Request(ctx context.Context, peers []string, request *Message) (*Message, error) {
 	m := *request
 	m.EndToEnd = n.identifier.Add(1)
@@ -43,6 +44,7 @@ func (n *Node) Request(ctx context.Context, peers []string, request *Message) (*
 			break
 		}
 		tried = append(tried, c)
+		m.AVPs = WithDefaultRealm(request.AVPs, c.serverRealm())
 		c.peer.sent.Add(1)
 		switch answer, err := n.attempt(ctx, c, &m); {
 		case err != nil:

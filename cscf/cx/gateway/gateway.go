@@ -51,7 +51,7 @@ type Config struct {
 	// Node lacks Application, Handle, Log and the peers' Commands.
 	Node       diameter.Config
 	Listen     func() (net.Listener, error) // nil: no peer is accepted
-	HSSRealm   string
+	HSSRealm   string                       // "": that of the peer
 	ServerName string
 	Embedded   hss.Config // without State and Propose
 }
