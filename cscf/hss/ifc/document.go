@@ -47,6 +47,9 @@ func Parse(data []byte) (*Document, error) {
 		return nil, root.errorf("the root is <%.60s>, not <IMSSubscription>, <ServiceProfile> or <InitialFilterCriteria>", root.name)
 	}
 	d := &Document{warned: map[string]int{}}
+	for _, e := range profiles {
+		d.assumePriorities(e)
+	}
 	if err := d.normalize(root, r); err != nil {
 		return nil, err
 	}
@@ -61,7 +64,7 @@ func Parse(data []byte) (*Document, error) {
 		d.PrivateID, d.rest = id.text, root.except("PrivateID", profileRule.name)
 	}
 	seen := map[string]bool{}
-	for _, e := range profiles {
+	for _, e := range d.skipBadIdentities(profiles) {
 		if err := d.readProfile(e, seen); err != nil {
 			return nil, err
 		}

@@ -88,7 +88,7 @@ func TestWrongUserDataIsRefusedWithItsLine(t *testing.T) {
 		{">id<", ">(ab){900}<", "line 23: the regular expression"},
 		{"Privacy", "Privacy:", `line 23: "Privacy:" is not the name of a header`},
 		{"sip:192.0.2.7:5060", "sip:a;x&gt;,&lt;sip:b", "line 12: the server"},
-		{"sip:alice@Example.org", "alice", `line 6: "alice" is not an identity`},
+		{"<Identity>", "<Identity>?", `line 6: "?sip:alice@Example.org" is not an identity`},
 		{"&amp;", "&", "line 14: malformed XML"},
 		{"</IMSSubscription>\n", "", "line 40: malformed XML"},
 		{"<IMSSubscription ", "<!DOCTYPE a [<!ENTITY b 'c'>]><IMSSubscription ", "line 2: a DOCTYPE"},
