@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/reach"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -253,7 +254,7 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call
 // those of equal q, one group after the other from the highest q on (RFC 3261
 // §16.6). The error says why there is none.
 func (c *CSCF) forks(m *sipmsg.Message, contacts []contact) ([][]transaction.Target, error) {
-	contacts = newestFlows(c.targetContacts(m, contacts))
+	contacts = registration.LimitForking(m, newestFlows(c.targetContacts(m, contacts)))
 	slices.SortStableFunc(contacts, func(a, b contact) int { return b.Q - a.Q })
 	var groups [][]transaction.Target
 	var failed error
