@@ -58,6 +58,8 @@ func TestCheckRefusesWhatCannotBeStored(t *testing.T) {
 		{"a local number with an empty context", identity("tel:12;phone-context="), `"tel:12;phone-context=" is not a telephone number; ` + writeNumber},
 		{"a local number with another parameter", identity("tel:12;phone-context=a;x=y"), `"tel:12;phone-context=a;x=y" is not a telephone number; ` + writeNumber},
 		{"a global number with a context", identity("tel:+12;phone-context=a"), `"tel:+12;phone-context=a" is not a telephone number; ` + writeNumber},
+		{"an MSISDN without its plus", identity("tel:15550100003"), ""},
+		{"a national number", identity("tel:0301234567"), `"tel:0301234567" is not a telephone number; ` + writeNumber},
 		{"a number without digits", identity("tel:+-"), `"tel:+-" is not a telephone number; ` + writeNumber},
 		{"a global number with letters", identity("tel:+12ab"), `"tel:+12ab" is not a telephone number; ` + writeNumber},
 		{"a negative set", with(func(s *NewSubscriber) { s.Identities[0].Set = -1 }), "sip:alice@example.test is in registration set -1; number the sets from 0"},

@@ -85,8 +85,12 @@ func (id Identity) check() error {
 }
 
 // telephone reports whether s is a global number, which begins with +, or a
-// local one with its phone-context (RFC 3966 §5.1.4, §5.1.5), and nothing else.
+// local one with its phone-context (RFC 3966 §5.1.4, §5.1.5), or an MSISDN without its +, as
+// home.WithPlus reads it.
 func telephone(s string) bool {
+	if len(s) >= 7 && len(s) <= 15 && s[0] != '0' && strings.Trim(s, "0123456789") == "" {
+		return true
+	}
 	number, context, local := strings.Cut(s, ";phone-context=")
 	symbols, global := "0123456789", false
 	if local {

@@ -58,7 +58,7 @@ func (c *Client) HSSPeers(ctx context.Context) (HSSPeers, error) {
 	return get[HSSPeers](ctx, c, PathHSSPeers, nil)
 }
 
-// ProbeHSS sends a UAR and an LIR to the outside HSS. impi may be empty.
+// ProbeHSS sends an LIR to the outside HSS, after a UAR if the IMPI is given, stored or an IMSI.
 func (c *Client) ProbeHSS(ctx context.Context, identity, impi string) (HSSProbe, error) {
 	return get[HSSProbe](ctx, c, PathHSSProbe, url.Values{"identity": {identity}, "impi": {impi}})
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"slices"
 
 	"bellwether/controller/api"
 	"bellwether/controller/monitor"
@@ -35,7 +34,7 @@ func (s *Backend) ProbeHSS(ctx context.Context, identity, impi string) (api.HSSP
 	if err != nil {
 		return api.HSSProbe{}, err
 	}
-	if all, _ := s.HSSPeers(ctx); !slices.ContainsFunc(all.Peers, func(p api.HSSPeer) bool { return p.Role == "hss" }) {
+	if !s.hasOutsideHSS(ctx) {
 		return api.HSSProbe{}, api.Errorf(api.NotFound, "no running node has an outside HSS").
 			Advise("list one at diameter.peers; for a local subscriber, see 'bellwether subscriber show'")
 	}

@@ -173,7 +173,7 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 	}
 	sub, ok := st.SubscriptionByIdentity(aor)
 	if !ok {
-		return api.User{}, api.Errorf(api.NotFound, "no subscriber has the identity %s", aor).Advise("list subscribers with 'bellwether subscriber list'")
+		return api.User{}, s.unstored(ctx, st, aor)
 	}
 	sc, assigned := serving(st, state.SCSCF, sub.IMPI)
 	out := api.User{Identity: aor, IMPI: sub.IMPI, SCSCF: sc, Identities: []string{}, Contacts: []api.Contact{}, Path: []string{}, ServiceRoute: []string{}}

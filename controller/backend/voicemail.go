@@ -127,7 +127,7 @@ func mediaUser(st *state.State, network home.Network, q api.MediaQuery) (string,
 	}
 	sub, subscribed := st.SubscriptionByIdentity(aor)
 	switch {
-	case q.Op == api.SetMailbox && !subscribed && !service.IsGroup(st, network.Domain, aor):
+	case q.Op == api.SetMailbox && !subscribed && !home.Absent(st, aor) && !service.IsGroup(st, network.Domain, aor):
 		return "", noSubscriber(q.User)
 	case strings.HasPrefix(aor, "tel:"):
 		return sipAlias(sub, aor)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/home"
 )
 
 // ServicesOf returns a subscriber's services at an identity, or else at another one in its implicit
@@ -12,6 +13,11 @@ import (
 func ServicesOf(st *state.State, identity string) (at string, services state.UserServices) {
 	sub, _ := st.SubscriptionByIdentity(identity)
 	i := slices.IndexFunc(sub.Identities, func(id state.Identity) bool { return id.URI == identity })
+	if i < 0 && home.Absent(st, identity) {
+		services = st.UserServices(identity)
+		services.Attendant = false
+		return identity, services
+	}
 	if i < 0 || sub.Identities[i].Barred {
 		return "", services
 	}

@@ -59,6 +59,8 @@ type CSCF struct {
 	log    *slog.Logger
 	digest *digest.Server
 	warned atomic.Int64 // Unix seconds of the last warnOfHSS
+
+	refusals role.Refusals
 }
 
 var _ transaction.User = (*CSCF)(nil)
@@ -184,6 +186,7 @@ func (c *CSCF) authorize(r *transaction.Request, q hss.UserAuthorization) {
 	hss.Await(r.Layer().Env().Post,
 		func(reply func(hss.UserAuthorizationAnswer, error)) { c.cfg.HSS.UserAuthorization(q, reply) },
 		func(a hss.UserAuthorizationAnswer, err error) {
+			c.noteAuthorization(q, err)
 			if errors.Is(err, hss.ErrIdentitiesDontMatch) && q.IMPI != "" {
 				c.authorize(r, hss.UserAuthorization{IMPU: q.IMPU, CallID: q.CallID})
 				return

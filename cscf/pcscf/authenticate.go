@@ -10,6 +10,7 @@ import (
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/role"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -143,6 +144,8 @@ func (c *CSCF) realm(impu string) string {
 func (c *CSCF) noteRefusal(impu, format string, args ...any) {
 	if sub, ok := c.core.State().SubscriptionByIdentity(impu); ok {
 		c.refusals.Put(sub.IMPI, role.Refusal{At: time.Now(), Why: fmt.Sprintf(format, args...)})
+	} else if impi := home.IMSI(impu); impi != "" { // an outside HSS may have it
+		c.refusals.Put(impi, role.Refusal{At: time.Now(), Why: fmt.Sprintf(format, args...)})
 	}
 }
 

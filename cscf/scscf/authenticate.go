@@ -50,7 +50,7 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, list []wish, th
 			if c.quiet() {
 				c.log.Warn("fetch authentication data", "err", err)
 			}
-			c.reject(r, c.subscriberOf(impu), hssFailed(err))
+			c.reject(r, c.claimant(q), hssFailed(err))
 			return
 		}
 		c.judge(r, proof{impu: impu, creds: creds, answer: a, known: known}, then)
@@ -171,7 +171,7 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string, sim
 		// §5.1.1.5.3); another one would fare no better.
 		if p.known && p.answer.Sent != nil {
 			c.log.Info("a SIM rejects challenges: K or OPc does not match the SIM", "user", p.answer.IMPI)
-			c.refusals.Put(p.answer.IMPI, Refusal{At: time.Now(), Why: "its SIM rejects challenges: K or OPc does not match the SIM"})
+			c.refusals.Put(p.answer.IMPI, Refusal{At: time.Now(), Why: causeMAC})
 		}
 		r.ReplyStateless(403, "", nil)
 		return
@@ -182,6 +182,7 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string, sim
 		c.attempts.forget(wrongAnswer, p.impu)
 		then(p.answer.IMPI, cred.Algorithm == digest.AKAv1MD5)
 	case resynced:
+		c.recordRefusal(p.answer.IMPI, causeResync)
 		c.again(r, p, resync, p.impu, false)
 	case v == digest.Stale:
 		c.again(r, p, staleNonce, cred.Nonce, true)
@@ -249,7 +250,7 @@ func (c *CSCF) again(r *transaction.Request, p proof, why attempt, of string, st
 		case staleNonce:
 			c.recordRefusal(p.answer.IMPI, "the phone keeps using a stale nonce instead of answering the new challenge (403)")
 		case resync:
-			c.recordRefusal(p.answer.IMPI, "the SIM keeps asking for resynchronisation (403)")
+			c.recordRefusal(p.answer.IMPI, causeResyncLoop)
 		}
 		r.ReplyStateless(403, "", nil)
 		return

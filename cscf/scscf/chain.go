@@ -7,6 +7,8 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/ifc"
+	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -61,7 +63,7 @@ func (c *CSCF) terminatingAt(identities []string, s served) odi {
 		return odi{User: s.identity.URI, Case: ifc.TerminatingRegistered, Registered: true}
 	}
 	for _, identity := range identities {
-		if c.servable(identity) {
+		if c.servable(identity) || home.Absent(c.core.State(), identity) {
 			return odi{User: identity, Case: ifc.TerminatingUnregistered}
 		}
 	}
@@ -161,6 +163,7 @@ func (c *CSCF) resumeCriteria(r *transaction.Request, at odi) {
 
 // terminate gives a request to what comes next for the callee: a server, the services, or the phones.
 func (c *CSCF) terminate(r *transaction.Request, m *sipmsg.Message, at odi, s served) {
+	s.contacts = registration.Eligible(m, s.contacts)
 	barred := s.identity.Barred && !r.Recovered()
 	if at.Last || barred {
 		c.deliver(r, m, s, nil)

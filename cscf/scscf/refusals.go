@@ -1,6 +1,7 @@
 package scscf
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,6 +17,14 @@ import (
 
 // Refusal says why a phone of a subscriber was not let in.
 type Refusal = role.Refusal
+
+// The ways in which AKA fails, each with its step and remedy.
+const (
+	causeMAC        = "its SIM rejects the MAC of the 401: K or OPc does not match the SIM; correct them at the HSS, and check that OP is not entered as OPc"
+	causeRES        = "its response to the 401 is wrong: its SIM keys do not match the subscriber's; correct K and OPc at the HSS"
+	causeResync     = "its SIM rejected the SQN of the 401, and the 401 after the resynchronisation is unanswered; switch flight mode on and off"
+	causeResyncLoop = "the SIM keeps asking for resynchronisation after each 401; set the SQN at the HSS above the SIM's (403)"
+)
 
 func assignedElsewhere() *refusal {
 	return refuse(504, "", "the user has just been assigned to another S-CSCF")
@@ -55,6 +64,11 @@ func (c *CSCF) reportHSSRefusal(impi string, err error) bool {
 func (c *CSCF) subscriberOf(impu string) string {
 	sub, _ := c.core.State().SubscriptionByIdentity(impu)
 	return sub.IMPI
+}
+
+// claimant is subscriberOf, also for an outside HSS's user who is not stored.
+func (c *CSCF) claimant(q hss.MultimediaAuth) string {
+	return cmp.Or(c.subscriberOf(q.IMPU), hss.ClaimedIMPI(q.IMPI, q.IMPU, c.cfg.Domain))
 }
 
 // Refused implements role.Refuser. The stored contacts count as successful
@@ -116,7 +130,7 @@ func (p proof) wrong(cred digest.Credentials) string {
 	short := !strings.Contains(cred.Username, "@") && cred.Username != a.IMPI
 	switch {
 	case a.Accepts(cred.Username) && cred.Algorithm == digest.AKAv1MD5:
-		return "its SIM keys do not match the subscriber's"
+		return causeRES
 	case !a.Accepts(cred.Username), !short && cred.Username != a.IMPI: // a hash is bound to the letter case
 		return fmt.Sprintf("it gives the user name %q for authentication, not %q", cred.Username, a.IMPI)
 	case !a.Offers(alg):

@@ -88,7 +88,7 @@ var imports = map[string][]string{
 	"cscf/diameter/...":    {},
 	"cscf/encoding/...":    {"cscf/sipmsg"},
 	"cscf/eventrouter/...": {"cscf/eventrouter", "cscf/service/dialplan", "cscf/sipmsg", "controller/machine/cadence", "controller/state"},
-	"cscf/hss/...":         sip("cscf/hss/..."),
+	"cscf/hss/...":         sip("cscf/hss/...", "cscf/routing/home"),
 	"cscf/ipsec":           {"cscf/sipmsg"},
 	"cscf/pn":              role("cscf/eventrouter/timers", "controller/api", "controller/backend/callreport", "controller/link/rpc", "controller/front/guard", "controller/front/stun", "controller/front/trunktls", "controller/front/websocket", "controller/machine/...", "ha/chord/...", "media/mediaserver/...", "media/relay/...", "media/stream"),
 	"cscf/pn/gateway":      role("cscf/pcscf", "cscf/pn"),

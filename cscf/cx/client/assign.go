@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/routing/home"
 )
 
 // ServerAssignment sends an SAR. That of a de-registration follows its reply, so a
@@ -54,6 +55,9 @@ func (c *Client) register(q hss.ServerAssignment, reply func(hss.ServerAssignmen
 // new registration always commits, which cancels a release that is under way.
 func (c *Client) download(ctx context.Context, q hss.ServerAssignment) error {
 	saa, err := c.exchange(ctx, q.CallID, c.cfg.Route.SAR(q, c.cfg.ServerName))
+	if q.Type == hss.UnregisteredUser && c.absent(q.IMPU, saa, err) {
+		return hss.ErrIdentityNotRegistered
+	}
 	if err != nil {
 		return err
 	}
@@ -73,4 +77,13 @@ func (c *Client) download(ctx context.Context, q hss.ServerAssignment) error {
 		return nil
 	}
 	return c.commit(state.Command{PutExternal: put})
+}
+
+// absent reports whether the SAA for an unregistered user means a subscriber without a profile.
+// Open5GS sends none, and knows only the identities that have registered since its start.
+func (c *Client) absent(impu string, saa *diameter.Message, err error) bool {
+	if err == nil {
+		return len(saa.Bytes(diameter.UserData)) == 0
+	}
+	return errors.Is(err, hss.ErrUserUnknown) && home.Absent(c.cfg.Env.State(), impu)
 }

@@ -19,6 +19,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/state"
@@ -63,6 +65,7 @@ type Client struct {
 	strangers, users, releases chan struct{}
 
 	parsers chan struct{} // slots, maxParsers
+	warned  atomic.Int64  // the hour of the last warning about a profile
 }
 
 // New returns a Client.
@@ -151,7 +154,7 @@ func (c *Client) UserAuthorization(q hss.UserAuthorization, reply func(hss.UserA
 
 // LocationInfo sends an LIR for a user whose profile is not stored, and downloads the
 // profile if the user has services while unregistered. The SIP form of a stored number is
-// unknown, so that the caller goes on to the tel URI. An unknown number is tried without its +.
+// unknown, so that the caller goes on to the tel URI. An unknown number is tried as an MSISDN.
 func (c *Client) LocationInfo(q hss.LocationInfo, reply func(hss.LocationInfoAnswer, error)) {
 	if c.stored(q.IMPU) || c.stored(telURI(q.IMPU)) {
 		c.Embedded.LocationInfo(q, reply)
@@ -170,7 +173,7 @@ func (c *Client) LocationInfo(q hss.LocationInfo, reply func(hss.LocationInfoAns
 		}
 		return none, c.download(ctx, hss.ServerAssignment{IMPU: q.IMPU, Type: hss.UnregisteredUser, CallID: q.CallID})
 	}, func(none hss.LocationInfoAnswer, err error) {
-		switch msisdn := home.WithoutPlus(q.IMPU); {
+		switch msisdn := c.asMSISDN(q.IMPU); {
 		case errors.Is(err, hss.ErrUserUnknown) && msisdn != "":
 			q.IMPU = msisdn
 			c.LocationInfo(q, reply)
@@ -180,4 +183,14 @@ func (c *Client) LocationInfo(q hss.LocationInfo, reply func(hss.LocationInfoAns
 			c.Embedded.LocationInfo(q, reply)
 		}
 	})
+}
+
+// asMSISDN returns another form of a number as Open5GS and PyHSS write it, or "".
+func (c *Client) asMSISDN(impu string) string {
+	if !strings.Contains(impu, ";phone-context=") {
+		return home.WithoutPlus(impu)
+	}
+	u, _ := sipmsg.ParseURI(impu) // it is canonical
+	digits, _ := home.Network{Domain: c.cfg.Domain}.LocalNumber(c.cfg.Env.State(), u)
+	return home.WithoutPlus("tel:" + home.WithPlus("tel:"+digits))
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
@@ -31,6 +32,9 @@ func (c *Client) mergeProfile(ctx context.Context, impi string, userData []byte)
 		return nil, err
 	}
 	d.PrivateID = cmp.Or(impi, d.PrivateID)
+	if hour := time.Now().Unix() / 3600; len(d.Warnings) > 0 && c.warned.Swap(hour) != hour { // all users share a template
+		c.cfg.Log.Warn("a profile from the HSS is accepted with warnings", "user", d.PrivateID, "warnings", d.Warnings)
+	}
 	d.Profiles = filterIdentities(d.Profiles, func(id ifc.Identity) bool { return id.Type == ifc.UserIdentity })
 	if len(d.Profiles) == 0 {
 		return nil, errNoUser

@@ -123,13 +123,17 @@ func (w *world) startHSSAt(l net.Listener) {
 
 // scriptHSS replaces the HSS by one that answers as a test says.
 func (w *world) scriptHSS(answer func(*diameter.Message) (diameter.Result, diameter.AVPs)) *diameter.Node {
+	return w.scriptHSSAs(hssIdentity, answer)
+}
+
+func (w *world) scriptHSSAs(id diameter.Identity, answer func(*diameter.Message) (diameter.Result, diameter.AVPs)) *diameter.Node {
 	w.stopHSS()
 	node := diameter.NewNode(diameter.Config{
-		Identity: hssIdentity, Application: cx.Application,
+		Identity: id, Application: cx.Application,
 		Peers: []diameter.Peer{{Host: "core", Accept: anywhere, Commands: []diameter.Command{300, 301, 302, 303}}},
 		Handle: func(_ context.Context, _ string, m *diameter.Message) *diameter.Message {
 			result, avps := answer(m)
-			return cx.Answer(hssIdentity, m, result, avps...)
+			return cx.Answer(id, m, result, avps...)
 		},
 	})
 	l := w.network.Listen(hssAddress)
@@ -142,7 +146,7 @@ func (w *world) scriptHSS(answer func(*diameter.Message) (diameter.Result, diame
 // returns the HSS of the last.
 func (w *world) startCore(dial func(context.Context, string) (net.Conn, error), names ...state.Kind) (last hss.HSS) {
 	g := gateway.New(gateway.Config{
-		HSSRealm: domain, ServerName: "sip:core", Embedded: hss.Config{Realm: domain},
+		ServerName: "sip:core", Embedded: hss.Config{Realm: domain},
 		Node: diameter.Config{
 			Identity: diameter.Identity{Host: "core", Realm: domain}, Dial: dial,
 			Peers: []diameter.Peer{{Host: "hss", Role: gateway.RoleHSS, Connect: []string{hssAddress}}},
@@ -256,7 +260,7 @@ func (p *phone) register(want int, headers ...string) {
 func (p *phone) authorize(response *sipmsg.Message) {
 	nonce := string(regexp.MustCompile(`nonce="([^"]*)"`).FindSubmatch(response.Bytes())[1])
 	password, algorithm := p.password, "MD5"
-	if random, autn, ok := digest.OpenAKANonce(nonce); ok && p.IMPI == sim {
+	if random, autn, ok := digest.OpenAKANonce(nonce); ok && (p.IMPI == sim || p.IMPI == imsi) {
 		r, auts, err := p.card.Challenge(random, autn)
 		if password, algorithm = string(r.RES), "AKAv1-MD5"; err != nil {
 			algorithm += fmt.Sprintf(", auts=%q", base64.StdEncoding.EncodeToString(auts[:]))

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"strings"
@@ -9,18 +10,24 @@ import (
 	"bellwether/controller/api"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/routing/home"
 )
 
 const probeTimeout = 3 * time.Second
 
 // probe answers the query "probe IMPU [IMPI]" with a UAR and an LIR. It sends no MAR
-// or SAR: those fetch secrets, and move the user to this S-CSCF.
+// or SAR: those fetch secrets, and move the user to this S-CSCF. It sends no UAR for a guessed
+// IMPI, to which Open5GS would give the identity.
 func (g *Gateway) probe(node *diameter.Node, identities string) ([]byte, error) {
 	impu, impi, _ := strings.Cut(identities, " ")
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	var steps []api.HSSProbeStep
-	for _, m := range []*diameter.Message{g.route.UAR(hss.UserAuthorization{IMPI: impi, IMPU: impu}), g.route.LIR(hss.LocationInfo{IMPU: impu})} {
+	var requests []*diameter.Message
+	if impi = cmp.Or(impi, home.IMSI(impu)); impi != "" {
+		requests = append(requests, g.route.UAR(hss.UserAuthorization{IMPI: impi, IMPU: impu}))
+	}
+	for _, m := range append(requests, g.route.LIR(hss.LocationInfo{IMPU: impu})) {
 		began := time.Now()
 		answer, err := node.Request(ctx, g.hssPeers, m)
 		step := api.HSSProbeStep{Request: m.Name(), MS: float64(time.Since(began).Microseconds()) / 1000}

@@ -10,6 +10,7 @@
 package home
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -105,8 +106,8 @@ func (n Network) Target(st *state.State, uri string) string {
 		return uri
 	}
 	u := n.withDomain(st, written)
-	if msisdn := n.MSISDN(st, u); msisdn != "" {
-		return msisdn
+	if identity := cmp.Or(n.MSISDN(st, u), n.AbsentNumber(st, u)); identity != "" {
+		return identity
 	}
 	if _, local := n.LocalNumber(st, u); local || strings.HasPrefix(u.User, "%2") {
 		switch aor := n.lookup(st, u); {
@@ -124,14 +125,14 @@ func (n Network) Target(st *state.State, uri string) string {
 }
 
 // LocalNumber returns the digits of a URI that is a local number of the home
-// network (RFC 3966 §5.1.5, RFC 3261 §19.1.6). A missing phone-context counts as
+// network (RFC 3966 §5.1.5, RFC 3261 §19.1.6). A missing or geo-local phone-context counts as
 // the home network's.
 func (n Network) LocalNumber(st *state.State, u sipmsg.URI) (string, bool) {
 	tel, ok := n.number(st, u)
 	if !ok || strings.HasPrefix(tel.User, "+") {
 		return "", false
 	}
-	if context, ok := tel.Params.Value("phone-context"); ok && !n.Contains(st, context) {
+	if context, ok := tel.Params.Value("phone-context"); ok && !n.Contains(st, context) && !n.geoLocal(context) {
 		return "", false
 	}
 	tel.Params = ""
@@ -165,11 +166,11 @@ func (n Network) withDomain(st *state.State, u sipmsg.URI) sipmsg.URI {
 }
 
 // lookup returns the first form of u that is a subscriber's identity, or else a distinct
-// PSI, or else a wildcarded PSI, or else the canonical form of u.
+// PSI, or else a wildcarded PSI, or else its MSISDN, or else the canonical form of u.
 func (n Network) lookup(st *state.State, u sipmsg.URI) string {
 	forms := []string{u.AOR()}
 	if digits, local := n.LocalNumber(st, u); local {
-		forms = append(forms, "tel:"+digits+";phone-context="+n.Domain, sipmsg.URI{Scheme: "sip", User: digits, Host: n.Domain}.AOR())
+		forms = append(forms, "tel:"+digits+";phone-context="+n.Domain, sipmsg.URI{Scheme: "sip", User: digits, Host: n.Domain}.AOR(), "tel:"+digits)
 	} else if tel, ok := n.number(st, u); ok {
 		forms = append(forms, tel.AOR())
 	}
@@ -188,7 +189,7 @@ func (n Network) lookup(st *state.State, u sipmsg.URI) string {
 			return aor
 		}
 	}
-	return forms[0]
+	return cmp.Or(n.MSISDN(st, u), forms[0])
 }
 
 func subscribed(st *state.State, aor string) bool {

@@ -1,14 +1,48 @@
 package home
 
 import (
+	"slices"
 	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 )
 
-// minMSISDN is the fewest digits of an international number.
-const minMSISDN = 7
+// Lengths in digits.
+const (
+	minMSISDN, maxMSISDN = 7, 15
+	imsiLength           = 15
+)
+
+// geoLocalLabels stand before the home domain in the phone-context of a geo-local number, such
+// as 001.01.eps.DOMAIN (TS 24.229 §7.2A.10).
+var geoLocalLabels = []string{"eps", "5gs", "gprs", "i-wlan", "geo-local"}
+
+func (n Network) geoLocal(context string) bool {
+	access, ok := strings.CutSuffix(strings.ToLower(context), "."+n.Domain)
+	return ok && slices.Contains(geoLocalLabels, access[strings.LastIndex(access, ".")+1:])
+}
+
+func isDigits(s string) bool { return strings.Trim(s, "0123456789") == "" }
+
+// IMSI returns the private identity of a temporary public identity, sip:IMSI@DOMAIN (TS 23.003
+// §13.4B). For any other identity it returns "".
+func IMSI(identity string) string {
+	impi := strings.TrimPrefix(identity, "sip:")
+	if user, _, _ := strings.Cut(impi, "@"); len(user) == imsiLength && isDigits(user) {
+		return impi
+	}
+	return ""
+}
+
+// WithPlus returns the international number of a tel URI that lacks the +, such as
+// +4915112345678. For any other identity it returns "".
+func WithPlus(identity string) string {
+	if digits, tel := strings.CutPrefix(identity, "tel:"); tel && len(digits) >= minMSISDN && len(digits) <= maxMSISDN && digits[0] != '0' && isDigits(digits) {
+		return "+" + digits
+	}
+	return ""
+}
 
 // WithoutPlus returns a canonical tel URI with a global number as Open5GS and PyHSS write it,
 // without the +. For any other identity it returns "".
@@ -31,9 +65,15 @@ func (n Network) MSISDN(st *state.State, u sipmsg.URI) string {
 		return ""
 	}
 	for _, exact := range []string{u.AOR(), tel.AOR(), "sip:" + strings.TrimPrefix(tel.AOR(), "tel:") + "@" + n.Domain} {
-		if _, psi := st.MatchPSI(exact); psi != nil || subscribed(st, exact) || st.UserServices(exact).Attendant {
+		if taken(st, exact) {
 			return ""
 		}
 	}
 	return msisdn
+}
+
+// taken reports whether an identity is a stored subscriber's, a PSI or an attendant.
+func taken(st *state.State, identity string) bool {
+	_, psi := st.MatchPSI(identity)
+	return psi != nil || subscribed(st, identity) || st.UserServices(identity).Attendant
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/home"
 )
 
 func (c *call) callerID(t *state.Trunk) string {
@@ -45,14 +46,16 @@ func userOf(identity string) string {
 
 // CallerID returns a subscriber's number on a trunk, or on any trunk for "": the
 // subscriber's own setting, else an identity that is an international number, else an
-// incoming number that leads to the subscriber, else "".
+// incoming number that leads to the subscriber, else "". An MSISDN without its + yields to an
+// incoming number that is not shared.
 func CallerID(st *state.State, sub state.Subscriber, trunk string) string {
-	var identity, direct, extension, group string
+	var identity, direct, extension, msisdn, group string
 	usable := func(r *state.Route) bool { return trunk == "" || r.From == "" || r.From == trunk }
 	for _, id := range sub.Identities {
 		if id.Barred {
 			continue
 		}
+		msisdn = cmp.Or(msisdn, home.WithPlus(id.URI))
 		user := userOf(id.URI)
 		if IsPublic(user) {
 			identity = cmp.Or(identity, user)
@@ -71,7 +74,7 @@ func CallerID(st *state.State, sub state.Subscriber, trunk string) string {
 			extension = directDial(st, user, usable)
 		}
 	}
-	return cmp.Or(st.Caller(sub.IMPI).Number, identity, direct, extension, group)
+	return cmp.Or(st.Caller(sub.IMPI).Number, identity, direct, extension, msisdn, group)
 }
 
 // directDial returns the number that a route to all subscribers rewrites to an extension, or "".

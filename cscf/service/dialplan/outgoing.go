@@ -1,6 +1,7 @@
 package dialplan
 
 import (
+	"cmp"
 	"strings"
 
 	"bellwether/controller/state"
@@ -169,7 +170,7 @@ func HasUser(st *state.State, identity string) bool {
 		return true
 	}
 	_, psi := st.MatchPSI(identity)
-	return psi != nil || st.UserServices(identity).Attendant
+	return psi != nil || st.UserServices(identity).Attendant || home.Absent(st, identity)
 }
 
 // Identity returns the existing identity with a name, extension or international number, or "".
@@ -187,5 +188,12 @@ func Identity(st *state.State, domain, user string) string {
 	if e, _ := st.Extension(user); e.Answers() {
 		return sip
 	}
-	return home.Network{Domain: domain}.MSISDN(st, sipmsg.URI{Scheme: "tel", User: user})
+	if !isGlobal(user) {
+		if _, ok := st.PrivateIdentity("tel:" + user); ok {
+			return "tel:" + user
+		}
+		return ""
+	}
+	network, number := home.Network{Domain: domain}, sipmsg.URI{Scheme: "tel", User: user}
+	return cmp.Or(network.MSISDN(st, number), network.AbsentNumber(st, number))
 }

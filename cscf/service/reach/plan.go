@@ -21,6 +21,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/hours"
@@ -150,7 +151,9 @@ func (c Call) PlanFor(identity string) (Plan, bool) {
 func (c Call) blocked(patterns []string) bool {
 	sub, _ := c.State.SubscriptionByIdentity(c.Caller)
 	return blocks(patterns, dialplan.UserOf(c.Caller)) ||
-		slices.ContainsFunc(sub.Identities, func(id state.Identity) bool { return blocks(patterns, dialplan.UserOf(id.URI)) })
+		slices.ContainsFunc(sub.Identities, func(id state.Identity) bool {
+			return blocks(patterns, dialplan.UserOf(id.URI)) || blocks(patterns, home.WithPlus(id.URI))
+		})
 }
 
 func blocks(patterns []string, caller string) bool {
