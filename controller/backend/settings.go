@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/hub"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
+	"bellwether/cscf/ipsec"
 	"bellwether/cscf/service/dialplan"
 )
 
@@ -28,6 +29,7 @@ var settings = append([]api.Setting{
 	{Name: state.SpreadSetting, Value: strconv.Itoa(state.DefaultSpread), Text: "Maximum users per second moved at re-registration to the workers of a new node, or a new worker; 0: off"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
 	{Name: membership.WaitSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the voter of two nodes serves after a start only when the other answers, or after a takeover; on in new clusters"},
+	{Name: ipsec.ModeSetting, Value: ipsec.Off, Words: []string{ipsec.Off, ipsec.On, ipsec.PreferNull}, Text: "on: VoLTE handsets may register with IPsec; null: the same without encryption, so that captures can be read"},
 	trunking.DSCPSetting,
 	{Name: state.MediaPortsSetting, Value: state.DefaultMediaPorts, Text: "UDP ports of the media relay at each service address; a relayed phone takes four for each stream"},
 	{Name: state.MediaPublicSetting, Value: "", Text: "Public addresses, for SIP and media, of nodes behind a 1:1 NAT, such as 10.0.0.1=203.0.113.5; empty: none"},

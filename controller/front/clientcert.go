@@ -84,12 +84,12 @@ func (f *Front) connectFailed(s *stream, err error) {
 	}
 	next := &stream{front: f, at: s.at, transport: s.transport, remote: s.remote, identities: s.identities, dialled: true, refusal: err}
 	if !f.dial(next, again[0]) {
-		f.undelivered(again)
+		f.undelivered(again, false)
 		return
 	}
 	for _, q := range again[1:] {
 		if !next.enqueue(q) {
-			f.undelivered([]queued{q})
+			f.undelivered([]queued{q}, false)
 		}
 	}
 }

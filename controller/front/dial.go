@@ -58,7 +58,7 @@ func (f *Front) toStream(l *listener, frame *link.SIP) {
 			return
 		}
 	}
-	switch s := f.streams.to(streamAddr{l.id, transport, remote}); {
+	switch s := f.streams.to(streamAddr{entry: l.id, transport: transport, remote: remote}); {
 	case s == nil:
 	case !s.proves(identities): // the trunk has changed; the end of this connection must not fail the next one's requests
 		s.mu.Lock()
@@ -99,11 +99,15 @@ func (f *Front) dial(s *stream, q queued) bool {
 	if !f.streams.dialTo(remote.Addr()) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(f.ctx, f.streams.Dial)
+	limit := f.streams.Dial
+	if q.fallback != nil {
+		limit = handsetDial
+	}
+	ctx, cancel := context.WithTimeout(f.ctx, limit)
 	s.cancel = cancel
 	s.active(time.Now())
 	why, ok := f.take(s)
-	if ok && s.send(q.raw, q.from) && f.start(func() { f.connect(ctx, s) }) {
+	if ok && s.enqueue(q) && f.start(func() { f.connect(ctx, s) }) {
 		return true
 	}
 	cancel()
@@ -117,13 +121,21 @@ func (f *Front) dial(s *stream, q queued) bool {
 	return false
 }
 
-// connect opens the connection of a stream and serves it.
-func (f *Front) connect(ctx context.Context, s *stream) {
+// dialTCP opens the connection of a stream.
+func (f *Front) dialTCP(ctx context.Context, s *stream) (net.Conn, error) {
+	if s.set != 0 {
+		return f.protection.gateway().Dial(ctx, s.set)
+	}
 	d := net.Dialer{
 		LocalAddr: &net.TCPAddr{IP: s.at.addr.Addr().AsSlice()},
 		Control:   prepare(tune), KeepAliveConfig: keepAlives,
 	}
-	c, err := f.machine.Dial(ctx, d, network("tcp", s.remote.Addr()), s.remote.String())
+	return f.machine.Dial(ctx, d, network("tcp", s.remote.Addr()), s.remote.String())
+}
+
+// connect opens the connection of a stream and serves it.
+func (f *Front) connect(ctx context.Context, s *stream) {
+	c, err := f.dialTCP(ctx, s)
 	if err == nil && s.transport == sipmsg.TLS {
 		if s.tls, err = trunktls.Handshake(ctx, c, s.identities, s.clientCertificate); err != nil {
 			c.Close()

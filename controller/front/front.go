@@ -3,7 +3,7 @@
 // process that serves it, and sends out what workers want sent.
 //
 // It keeps no transaction, dialog or registration and changes no byte of what
-// it passes on. It does not decide who serves what (package dispatch, from the
+// it passes on, except the transport in the Via of a request to a handset. It does not decide who serves what (package dispatch, from the
 // cluster state) and does not accept or dial workers (its owner attaches their
 // links). Only requests that nobody can serve, or that an overloaded worker process
 // would refuse, are answered here, statelessly. The node's own worker process may bypass
@@ -160,6 +160,8 @@ type Front struct {
 
 	overload   overload
 	reconnects reconnects
+	protection protection
+	udpOnly    table[flowKey] // handsets that took no connection
 
 	certificate func() *tls.Certificate
 	dialLog     dialLog
@@ -202,6 +204,8 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 	f.standing.init()
 	f.held.init()
 	f.reconnects.init()
+	f.protection.init()
+	f.udpOnly.init(maxUDPOnly)
 	f.overload.gates.Store(&map[string]gate{})
 	f.pending.init(f)
 	if f.heard != nil {
@@ -253,7 +257,7 @@ type flowKey struct {
 
 func (f *Front) flowKey(flow sipmsg.Flow) (flowKey, bool) {
 	id, ok := uint16(0), true
-	if !flow.Transport.WebSocket() { // whose port is no entry's; the connection's number is enough
+	if !flow.Transport.WebSocket() && !flow.Protected() { // whose port is no entry's; the connection's number is enough
 		id, ok = f.place(entryOf(flow))
 	}
 	if !ok {

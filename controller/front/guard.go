@@ -16,7 +16,7 @@ import (
 func (f *Front) source(flow sipmsg.Flow, now time.Time) guard.Source {
 	s := guard.Source{Addr: flow.Remote.Addr()}
 	if k, ok := f.flowKey(flow); ok {
-		if _, known := f.flows.get(k, now, time.Time{}); known {
+		if _, known := f.flows.get(k, now, time.Time{}); known || flow.Protected() {
 			s.Flow = maphash.Comparable(f.seed, k) | 1
 		}
 	}
@@ -26,6 +26,9 @@ func (f *Front) source(flow sipmsg.Flow, now time.Time) guard.Source {
 
 // mayConnect asks the guard about a new connection. One that is expected is paced, not limited.
 func (f *Front) mayConnect(flow sipmsg.Flow, expected bool, now time.Time) bool {
+	if flow.Protected() {
+		return f.guard.Admit(f.source(flow, now), now).Passes()
+	}
 	if expected || f.ofTrunk(flow) {
 		return f.guard.Admit(guard.Source{Addr: flow.Remote.Addr(), Trunk: true}, now).Passes()
 	}

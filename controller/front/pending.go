@@ -75,7 +75,7 @@ func (p *pending) key(conn uint64, m *sipmsg.Message) (uint64, bool) {
 // connection. The copy comes first, because the worker may answer or be replaced before
 // deliver returns. m is the parsed message, or nil.
 func (f *Front) deliverNew(s *link.SIP, m *sipmsg.Message) loss {
-	if !s.Flow.Transport.Reliable() {
+	if !s.Flow.Transport.Reliable() && (!s.Flow.Protected() || m != nil && !viaTCP(m)) {
 		return f.deliver(s)
 	}
 	if m == nil {

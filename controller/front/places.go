@@ -166,6 +166,7 @@ func (f *Front) Listen(entries []Entry) error {
 		opened = append(opened, l)
 	}
 	p.now.Store(next.with(entries))
+	_ = f.listenESP() // see ListenESP
 	for _, l := range opened {
 		for t, port := range l.ports {
 			f.start(func() { f.accept(l, port, t) })

@@ -215,7 +215,7 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 				r.claim(k, d.Group)
 			}
 		}
-		if r.stream == nil && r.from.Flow != 0 && fastpath.Steerable(raw) && r.here(d.Group) {
+		if r.socket != nil && r.from.Flow != 0 && fastpath.Steerable(raw) && r.here(d.Group) {
 			r.at.steering.share.Local.Add(1)
 		}
 		if d.Also != 0 {
@@ -256,6 +256,9 @@ func keepAlive(raw []byte) bool {
 // once: phones behind one address, accounts of one phone. They all go where
 // the first went, also before its registration binds the flow.
 func (r *receiver) Flow(flow sipmsg.Flow) (state.GroupID, bool) {
+	if flow.Protected() {
+		return r.protection.group(flow)
+	}
 	k, ok := r.flowKey(flow)
 	if !ok {
 		return 0, false
@@ -367,6 +370,12 @@ func (r *receiver) reply(status int, reason string, flow sipmsg.Flow) {
 // respond sends an answer back: over the connection, or to an address.
 func (r *receiver) respond(resp *sipmsg.Message, to netip.AddrPort) {
 	raw := resp.Append(nil)
+	if r.stream == nil && r.flow.Protected() {
+		if r.sendUDP(r.at, r.flow, raw) {
+			r.count.reply(resp.Status())
+		}
+		return
+	}
 	if r.stream == nil {
 		r.capture(sipmsg.UDP, r.at.addr, to, raw)
 	}

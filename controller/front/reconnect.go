@@ -61,7 +61,7 @@ func (f *Front) isStale(flow sipmsg.Flow) bool {
 	}
 	l := f.places.at(entryOf(flow))
 	if flow.Transport.WebSocket() {
-		l = f.places.webSocketEntry(flow.Local.Addr())
+		l = f.places.pEntry(flow.Local.Addr())
 	}
 	return flow.Node != f.node || l == nil || flow.Conn <= l.connsBefore || flow.Conn > f.streams.lastID()
 }
@@ -137,7 +137,7 @@ func (f *Front) boundStreams(addresses []netip.Addr, now time.Time) (streams []*
 	f.streams.mu.Lock()
 	defer f.streams.mu.Unlock()
 	for _, s := range f.streams.byID {
-		if slices.Contains(addresses, s.at.addr.Addr()) && s.bound.Load() > now.UnixMilli() {
+		if s.set == 0 && slices.Contains(addresses, s.at.addr.Addr()) && s.bound.Load() > now.UnixMilli() {
 			streams = append(streams, s)
 		}
 	}

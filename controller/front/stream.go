@@ -21,6 +21,7 @@ import (
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/wire"
+	"bellwether/cscf/ipsec"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -62,6 +63,7 @@ type stream struct {
 	transport sipmsg.Transport
 	remote    netip.AddrPort
 	id        uint64    // its flow's Conn
+	set       ipsec.ID  // that protects it; 0: none
 	tls       *tls.Conn // over nc; nil: plain TCP
 	dialled   bool
 	cancel    context.CancelFunc // ends the dial; nil for one that was accepted
@@ -87,11 +89,8 @@ type stream struct {
 	// unconfirmed is what was queued, for as long as the server may refuse the node's certificate.
 	unconfirmed []queued
 
-	setups map[uint64]time.Time // see noteSetup: by hash of the Call-ID, until when each counts
-}
-
-func (s *stream) flow() sipmsg.Flow {
-	return sipmsg.Flow{Node: s.front.node, Transport: s.transport, Local: s.front.address(s.at, s.transport), Remote: s.remote, Conn: s.id}
+	setups   map[uint64]time.Time // see noteSetup: by hash of the Call-ID, until when each counts
+	requests []sentRequest        // the last ones to a handset
 }
 
 func (s *stream) active(now time.Time) { s.last.Store(now.UnixMilli()) }
@@ -210,7 +209,10 @@ type reading struct {
 
 // serve reads a connection until it ends.
 func (f *Front) serve(s *stream, nc machine.TCPConn) {
-	in := inbound{stream: s, nc: nc, began: time.Now(), first: !s.dialled}
+	in := inbound{stream: s, nc: nc, began: time.Now(), first: !s.dialled && s.set == 0}
+	if s.set != 0 {
+		f.keepProtected(s, nc)
+	}
 	if s.transport.WebSocket() {
 		in.ws = new(websocket.Server)
 	}
@@ -225,7 +227,7 @@ func (f *Front) serve(s *stream, nc machine.TCPConn) {
 func (f *Front) cleanUp(s *stream) {
 	f.streams.remove(s)
 	s.mu.Lock()
-	left := s.queue
+	left, dialFailed := s.queue, s.nc == nil
 	s.queue = nil
 	// One that was dialled is nobody's flow: who sent a request over it waits
 	// for the answer all the same.
@@ -240,7 +242,7 @@ func (f *Front) cleanUp(s *stream) {
 	if f.ctx.Err() != nil {
 		return // whoever could be told loses the front itself
 	}
-	f.undelivered(left)
+	f.undelivered(left, dialFailed)
 	if k, ok := f.flowKey(s.flow()); ok {
 		for _, t := range []*table[flowKey]{&f.flows, &f.shared} {
 			if g, ok := t.get(k, time.Now(), time.Time{}); ok {

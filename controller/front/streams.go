@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"bellwether/cscf/ipsec"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -138,9 +139,21 @@ type streamAddr struct {
 	entry     uint16
 	transport sipmsg.Transport
 	remote    netip.AddrPort
+	set       ipsec.ID
+	inbound   bool // of the two connections of a set, the one that the handset has opened
 }
 
-func (s *stream) addr() streamAddr { return streamAddr{s.at.id, s.transport, s.remote} }
+func (s *stream) addr() streamAddr {
+	return streamAddr{s.at.id, s.transport, s.remote, s.set, s.set != 0 && !s.dialled}
+}
+
+func (s *stream) flow() sipmsg.Flow {
+	if s.set != 0 {
+		local := netip.AddrPortFrom(s.at.addr.Addr(), ipsec.ServerPort)
+		return sipmsg.Flow{Node: s.front.node, Transport: sipmsg.UDP, Local: local, Remote: s.remote, Conn: uint64(s.set)}
+	}
+	return sipmsg.Flow{Node: s.front.node, Transport: s.transport, Local: s.front.address(s.at, s.transport), Remote: s.remote, Conn: s.id}
+}
 
 func (t *streams) init(limits Streams) {
 	t.Streams = limits
@@ -346,9 +359,12 @@ func (t *streams) sizes() (all, unbound int) {
 }
 
 // undelivered tells who sent a request over a connection that it did not leave.
-func (f *Front) undelivered(items []queued) {
+func (f *Front) undelivered(items []queued, dialFailed bool) {
 	told := map[sender]bool{}
 	for _, q := range items {
+		if q.fallback != nil {
+			q.fallback(dialFailed)
+		}
 		if q.from.group != 0 && !told[q.from] {
 			told[q.from] = true
 			f.tellGone(q.from.group, q.from.flow)

@@ -65,8 +65,8 @@ func (in *inbound) endWebSocket(r *reading, answer []byte, err error) Ending {
 	return why
 }
 
-// webSocketEntry returns the listener that the WebSocket ports at an address belong to, or nil.
-func (p *places) webSocketEntry(a netip.Addr) *listener {
+// pEntry returns the listener that the WebSocket and protected ports at an address belong to, or nil.
+func (p *places) pEntry(a netip.Addr) *listener {
 	for _, l := range p.now.Load().entries[state.PCSCF.Entry()] {
 		if l.addr.Addr() == a {
 			return l

@@ -197,8 +197,9 @@ func (f *Front) wentOn(st *state.State, g state.Group, c *link.Conn, s *link.SIP
 func (f *Front) FromWorker(c *link.Conn, s *link.SIP) {
 	st := f.cluster.State()
 	g, ok := st.Group(s.From)
+	datagram := !s.Flow.Transport.Reliable() && !s.Flow.MixesTransports()
 	switch {
-	case !f.awake() && (s.To != 0 || !s.Flow.Transport.Reliable()): // what is for a connection waits there, see SetSilent
+	case !f.awake() && (s.To != 0 || datagram): // what is for a connection waits there, see SetSilent
 		f.count.drop(StoodStill)
 		return
 	case !ok:
@@ -215,7 +216,7 @@ func (f *Front) FromWorker(c *link.Conn, s *link.SIP) {
 		}
 		return
 	}
-	if f.vigil.silent.Load() && !s.Flow.Transport.Reliable() {
+	if f.vigil.silent.Load() && datagram {
 		f.count.drop(Silent)
 		return
 	}
@@ -233,6 +234,10 @@ func (f *Front) FromWorker(c *link.Conn, s *link.SIP) {
 		return
 	}
 	if !f.answerable(s) {
+		return
+	}
+	if s.Flow.MixesTransports() {
+		f.toHandset(l, s)
 		return
 	}
 	switch s.Flow.Transport {
@@ -256,8 +261,8 @@ func (f *Front) FromWorker(c *link.Conn, s *link.SIP) {
 // service address of its group, which the message shows, else by another one of
 // the frame's entry, in the address family of the remote one.
 func (f *Front) from(st *state.State, g state.Group, s *link.SIP) *listener {
-	if s.Flow.Transport.WebSocket() {
-		return f.places.webSocketEntry(s.Flow.Local.Addr())
+	if s.Flow.Transport.WebSocket() || s.Flow.Protected() {
+		return f.places.pEntry(s.Flow.Local.Addr())
 	}
 	if s.Flow.Local.IsValid() {
 		return cmp.Or(f.places.at(entryOf(s.Flow)), f.standing.at(s.Flow.Local))

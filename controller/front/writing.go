@@ -17,6 +17,8 @@ type queued struct {
 	raw     []byte
 	from    sender
 	framing int // leading bytes of raw that are not SIP
+
+	fallback func(dialFailed bool) // sends it by UDP if the connection ends first; may be nil
 }
 
 // entrySize is about what a place in a growing queue takes, in bytes: far more than a pong has.
@@ -109,7 +111,7 @@ func (s *stream) write() {
 				_ = s.nc.CloseWrite() // the reader notices
 			}
 			s.mu.Unlock()
-			f.undelivered(s.rest())
+			f.undelivered(s.rest(), false)
 			return
 		}
 		s.mu.Unlock()

@@ -41,6 +41,7 @@ type ims struct {
 	takeover sync.Mutex // one at a time
 	cdrs     cdrLog
 	sos      emergencyLog
+	sets     installedSets
 	dns      *zone      // nil: no IBCF runs
 	resolver locate.DNS // in place of dns, and for the S-CSCFs
 }
@@ -94,7 +95,7 @@ func (c *ims) engine(k state.Kind, i int, process string) *Engine {
 	home := hss.NewEmbedded(hss.Config{State: c.State, Realm: Domain, Node: string("ab"[i]), Propose: e.Propose})
 	switch k {
 	case state.PCSCF:
-		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), RouteAddr: c.ServiceAddrs(g), Domain: Domain, Aliases: []string{Alias}, EmergencyNumbers: []string{"112", "110"}, KeepAlive: 25 * time.Second, Do: e.Do, Query: e.Query, Charge: c.cdrs.charge, Emergency: c.sos.report, DNS: cmp.Or[locate.DNS](c.resolver, c.dns)}, e, e.Store())
+		r := pcscf.New(pcscf.Config{Group: g, Sealer: c.Sealer, ServiceAddr: c.ServiceAddrs(g), RouteAddr: c.ServiceAddrs(g), Domain: Domain, Aliases: []string{Alias}, EmergencyNumbers: []string{"112", "110"}, KeepAlive: 25 * time.Second, Protect: c.sets.update, Do: e.Do, Query: e.Query, Charge: c.cdrs.charge, Emergency: c.sos.report, DNS: cmp.Or[locate.DNS](c.resolver, c.dns)}, e, e.Store())
 		r.Load()
 		if group, _ := c.State().Group(g); c.dns != nil && i == 0 {
 			c.p[i].Stop()

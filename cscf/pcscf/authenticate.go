@@ -27,6 +27,11 @@ const stateLag = 200 * time.Millisecond
 // that subscriber's credentials. Responses are stateless, and are the same whether
 // or not the identity exists or is registered.
 func (c *CSCF) authenticate(r *transaction.Request, impu string, then func(hss.MultimediaAuthAnswer)) {
+	if r.From.Flow.Protected() { // by a set that is temporary, has ended, or is another user's
+		c.counters.Inc("ipsec_wrong_identity")
+		c.refuse(r, 403)
+		return
+	}
 	hss.Await(r.Layer().Env().Post,
 		func(reply func(hss.MultimediaAuthAnswer, error)) {
 			c.cfg.HSS.MultimediaAuth(hss.MultimediaAuth{IMPU: impu, Server: c.cfg.Group, CallID: r.Message.CallID()}, reply)

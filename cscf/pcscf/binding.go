@@ -36,6 +36,8 @@ type binding struct {
 	Since time.Time // of its last REGISTER
 	// HiddenNAT: the Via of that REGISTER showed a NAT, and the contacts do not.
 	HiddenNAT bool
+	// SIM: that REGISTER was authenticated by AKA or by IPsec.
+	SIM bool
 }
 
 // identity is an entry of P-Associated-URI.
@@ -133,6 +135,9 @@ const recordVersion = 2
 // hiddenNATVersion has the layout of recordVersion, and stands for binding.HiddenNAT.
 const hiddenNATVersion = 3
 
+// simVersion stands for binding.SIM, and is followed by binding.HiddenNAT and that layout.
+const simVersion = 4
+
 const keyPrefix = "binding/"
 
 func keyOf(id uint64) string {
@@ -152,9 +157,13 @@ func idOfKey(key string) (uint64, error) {
 // pack is how a binding is stored, and kept in memory, too.
 func (b *binding) pack() packed.Piece {
 	var w packed.Writer
-	if b.HiddenNAT {
+	switch {
+	case b.SIM:
+		w.Number(simVersion)
+		w.Bool(b.HiddenNAT)
+	case b.HiddenNAT:
 		w.Number(hiddenNATVersion)
-	} else {
+	default:
 		w.Number(recordVersion)
 	}
 	w.Fixed(b.ID)
@@ -181,7 +190,8 @@ func unpack(p packed.Piece) (*binding, error) { return unpackInto(new(binding), 
 func unpackInto(b *binding, p packed.Piece) (*binding, error) {
 	r := p.Read()
 	v := r.Number()
-	if b.HiddenNAT = v == hiddenNATVersion; v != recordVersion && !b.HiddenNAT {
+	b.SIM = v == simVersion
+	if b.HiddenNAT = v == hiddenNATVersion || b.SIM && r.Bool(); v < recordVersion || v > simVersion {
 		return nil, fmt.Errorf("decode binding: version %d is not known", v)
 	}
 	b.ID, b.AOR, b.Flow = r.Fixed(), r.Text(), r.Flow()

@@ -33,6 +33,11 @@ type registration struct {
 	identities   []identity
 	keepsAlive   bool // the phone sends keep-alives
 	order        order
+
+	sim           bool         // see binding
+	offer         *association // becomes a temporary set if the REGISTER is challenged
+	requiresIPsec bool
+	unprotected   bool // it requires IPsec, and no set has authenticated it
 }
 
 // grant is a contact that the S-CSCF holds.
@@ -76,7 +81,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 	if reg.id != 0 {
 		b := &binding{
 			ID: reg.id, AOR: reg.aor, Flow: reg.flow, Phone: reg.phone, Since: now,
-			ServiceRoute: reg.serviceRoute, Identities: reg.identities,
+			ServiceRoute: reg.serviceRoute, Identities: reg.identities, SIM: reg.sim,
 		}
 		for _, uri := range reg.contacts {
 			for _, g := range reg.granted {
@@ -95,6 +100,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 			last = old // the 200 waits until the newer binding is durable
 		case t.removals.outdate(reg):
 		case len(b.Contacts) > 0:
+			t.c.sas.registered(old, b, now)
 			t.put(old, b)
 			t.setOrder(reg.id, reg.order)
 			t.keepsAlive(b.ID, reg.keepsAlive)
@@ -184,7 +190,7 @@ func (t *table) put(old, b *binding) {
 		if had, unbind = t.drop(old); unbind && old.Flow != b.Flow {
 			t.c.core.Unbind(old.Flow)
 		}
-		if had.talks && old.Flow.Conn != 0 && old.Flow != b.Flow {
+		if had.talks && old.Flow.Conn != 0 && !old.Flow.Protected() && old.Flow != b.Flow {
 			t.noteReconnect(b.ID)
 		}
 	}
@@ -202,6 +208,7 @@ func (t *table) put(old, b *binding) {
 // end takes a live binding out of service. If it had dialogs, its flow stays
 // for them.
 func (t *table) end(b *binding, now time.Time) {
+	t.c.sas.ended(b, now)
 	had, unbind := t.drop(b)
 	if unbind {
 		t.c.core.Unbind(b.Flow)
@@ -233,6 +240,7 @@ func (t *table) left(there *binding) {
 	if t.stopped || old == nil || old.Flow == there.Flow || !there.Since.After(old.Since) {
 		return
 	}
+	t.c.sas.ended(old, time.Now())
 	detour, detoured := t.detours[old.ID]
 	had, unbind := t.drop(old)
 	if unbind {
@@ -321,6 +329,10 @@ func (c *CSCF) Load() {
 			if err := c.records.Load(r); err != nil {
 				c.log.Error("load a call record", "key", r.Key, "err", err)
 			}
+			return true
+		}
+		if strings.HasPrefix(r.Key, associationPrefix) {
+			c.sas.load(r)
 			return true
 		}
 		if strings.HasPrefix(r.Key, byePrefix) {

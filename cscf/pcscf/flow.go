@@ -15,18 +15,18 @@ import (
 // mu held.
 func (t *table) sends(b *binding, flow sipmsg.Flow) bool {
 	second, ok := t.secondFlows[b.ID]
-	return sameFlow(b.Flow, flow) || ok && second == flow
+	return sameFlow(b.Flow, flow) || ok && second == flow || b.otherTransport(flow) || flow.Protected() && t.c.sas.binding(flow) == b.ID
 }
 
 // sameHost reports whether a flow comes from the address of a binding's phone, over
 // TLS if the phone registered over TLS. That must do for an ACK and for a response,
 // which cannot be challenged (RFC 3261 §22.1); both also have to match a dialog.
 func (b *binding) sameHost(flow sipmsg.Flow) bool {
-	return b.Flow.Remote.Addr() == flow.Remote.Addr() && !downgrades(b.Flow, flow)
+	return !b.Flow.Protected() && b.Flow.Remote.Addr() == flow.Remote.Addr() && !downgrades(b.Flow, flow)
 }
 
 func downgrades(from, to sipmsg.Flow) bool {
-	return from.Transport.Secure() && !to.Transport.Secure()
+	return from.Transport.Secure() && !to.Transport.Secure() || from.Protected() && !to.Protected()
 }
 
 // sent reports whether the Contact or the Via of a request shows the binding's phone.
@@ -62,7 +62,7 @@ func (t *table) phone(aor string, m *sipmsg.Message, now time.Time) (found *bind
 		if !b.live(now) {
 			continue
 		}
-		if sent := b.sent(m); found == nil || sent && (!matches || b.Since.After(found.Since)) {
+		if sent := b.sent(m) && !b.Flow.Protected(); found == nil || sent && (!matches || b.Since.After(found.Since)) {
 			found, matches = b, sent
 		}
 	}
@@ -81,6 +81,7 @@ func (t *table) bind(b *binding, flow sipmsg.Flow) *binding {
 	switch {
 	case t.stopped || old == nil:
 		return b
+	case old.Flow.Protected():
 	case flow.Transport == old.Flow.Transport && flow.Local.Port() == old.Flow.Local.Port():
 		return t.move(old, flow)
 	case flow.Transport.Reliable():

@@ -35,6 +35,7 @@ func cleanRequestFromPhone(m *sipmsg.Message) {
 		m.RemoveNamed(name)
 	}
 	withoutNetworkProvided(m)
+	withoutSecAgree(m)
 	withLength(m)
 }
 
@@ -65,7 +66,6 @@ const secAgree = "sec-agree"
 // understands (RFC 3261 §16.3 step 5); "" if there are none.
 func unsupported(m *sipmsg.Message) string {
 	list := slices.Collect(m.Elements(sipmsg.ProxyRequire))
-	isSecAgree := func(v string) bool { return strings.EqualFold(v, secAgree) }
 	for v := range m.Elements(sipmsg.Require) {
 		if isSecAgree(v) && !slices.ContainsFunc(list, isSecAgree) {
 			list = append(list, v)

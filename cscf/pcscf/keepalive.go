@@ -43,7 +43,7 @@ func (c *CSCF) answerKeep(m *sipmsg.Message, flow sipmsg.Flow) bool {
 // that writes the NAT's address into its Contact knows of the NAT, and keeps the
 // mapping open itself.
 func (b *binding) needsKeepAlive() bool {
-	return !b.Flow.Transport.Reliable() && !slices.ContainsFunc(b.Contacts, b.direct)
+	return !b.Flow.Transport.Reliable() && !b.Flow.Protected() && !slices.ContainsFunc(b.Contacts, b.direct)
 }
 
 // scheduleKeepAlive schedules the first OPTIONS for a binding that needs them, with

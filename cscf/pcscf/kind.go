@@ -15,6 +15,7 @@ func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 		cfg.ServiceAddr, cfg.RouteAddr = env.ServiceAddr, env.RouteAddr
 		cfg.HSS, cfg.Do, cfg.Query = newHSS(env), env.Do, env.Query
 		cfg.Bound, cfg.Charge, cfg.Emergency = env.Bound, env.Charge, env.Emergency
+		cfg.Protect = env.Protect
 		c := New(cfg, env.Host, env.Store)
 		c.Load()
 		c.StartIBCF(env)

@@ -19,6 +19,9 @@ import (
 // fromPhone handles a request of a phone other than REGISTER (TS 24.229
 // §5.2.6.3, §5.2.7.2).
 func (c *CSCF) fromPhone(r *transaction.Request) {
+	if r.From.Flow.Protected() {
+		c.sas.use(r.From.Flow, time.Now())
+	}
 	if r.Message.ToTag() != "" {
 		c.insideDialog(r, !r.Recovered())
 		return
@@ -157,6 +160,9 @@ func (c *CSCF) insideDialog(r *transaction.Request, ask bool) {
 // follow has the responses to a request over a phone's connection go to where
 // the phone is registered by then: its connection may break (RFC 5626 §4.5).
 func (c *CSCF) follow(r *transaction.Request, b *binding) {
+	if r.From.Flow.Protected() {
+		c.followSet(r, b)
+	}
 	if b.Flow != r.From.Flow || !b.Flow.Transport.Reliable() {
 		return
 	}

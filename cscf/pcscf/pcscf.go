@@ -17,6 +17,7 @@
 //   - The From of an initial request is the user's or anonymous.
 //   - A request inside a dialog is of the user that the token in its Route belongs
 //     to, and goes on to an S-CSCF that has the dialog.
+//   - A handset with IPsec is heard and reached only over its security associations.
 //   - A sips request comes from a phone, and goes to one, only over TLS.
 //   - The 200 to a REGISTER leaves when the binding is durable and the user's
 //     assignment is committed, not before.
@@ -48,6 +49,7 @@ import (
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/ibcf"
+	"bellwether/cscf/ipsec"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/charging"
 	"bellwether/cscf/role"
@@ -90,7 +92,8 @@ type Config struct {
 	DNS       locate.DNS // and SyncCalls: see ibcf.Config
 	SyncCalls bool
 
-	// Bound, Charge and Emergency are those of role.Env, or nil.
+	// Protect, Bound, Charge and Emergency are those of role.Env, or nil.
+	Protect   func(ipsec.Update)
 	Bound     func(flow sipmsg.Flow) bool
 	Charge    func(r cdr.Record, wanted func() bool, written func())
 	Emergency func(r cdr.Record)
@@ -107,6 +110,7 @@ type CSCF struct {
 	log   *slog.Logger
 	users *assignment.Table
 	table *table
+	sas   *associations
 	asked questions
 	ibcf  *ibcf.IBCF // nil before StartIBCF
 	alg   *alg.ALG
@@ -133,6 +137,9 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
+	if cfg.Protect == nil {
+		cfg.Protect = func(ipsec.Update) {}
+	}
 	if cfg.HSS == nil {
 		cfg.HSS = hss.NewEmbedded(hss.Config{State: core.State, Realm: cfg.Domain})
 	}
@@ -143,7 +150,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 		log: cfg.Log.With("role", "p-cscf", "group", cfg.Group),
 	}
 	c.users = assignment.New(state.PCSCF, cfg.Group, core, c.log)
-	c.table = newTable(c)
+	c.table, c.sas = newTable(c), newAssociations(c)
 	c.records = charging.Spool{
 		Group: cfg.Group, Store: store, SyncCalls: cfg.SyncCalls, Charge: cfg.Charge, Stopped: c.stopped.Load,
 		Failed: func(callID string, err error) { c.log.Error("store a call record", "call", callID, "err", err) },
@@ -158,6 +165,7 @@ func (c *CSCF) Stop() {
 	c.stopped.Store(true)
 	c.users.Stop()
 	c.table.stop()
+	c.sas.ends.Stop()
 	if c.ibcf != nil {
 		c.ibcf.Stop()
 	}
@@ -196,7 +204,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 		// An extension method (RFC 3261 §7.1), but a lenient phone would ring, without a call record.
 		c.noteRefusal(c.sender(m), "it spells the method %q, not INVITE", m.Method())
 		r.ReplyStateless(501, "", nil)
-	case unsupported(m) != "":
+	case c.unsupportedBy(r) != "":
 		c.badExtension(r)
 	case m.Method() == "REGISTER":
 		c.register(r)
@@ -214,9 +222,10 @@ func (c *CSCF) sender(m *sipmsg.Message) string { return c.home.Claim(c.core.Sta
 
 // badExtension refuses a request that requires what the network does not support.
 func (c *CSCF) badExtension(r *transaction.Request) {
-	options := unsupported(r.Message)
+	options := c.unsupportedBy(r)
 	if strings.Contains(strings.ToLower(options), secAgree) {
-		c.noteRefusal(c.sender(r.Message), "it requires IPsec (sec-agree), which is not supported; turn IPsec off in the phone")
+		cred, _ := firstCredentials(r.Message)
+		c.noteHandset(c.sender(r.Message), cred.Username, time.Now(), ipsecOff)
 	} else {
 		c.noteRefusal(c.sender(r.Message), "it requires the extension %.64q, which is not supported", options)
 	}
@@ -305,7 +314,7 @@ func (c *CSCF) entry(uri string) bool {
 		u.Port = 0 // only the P entry has such ports, and the cluster state does not list them
 	}
 	for n := range c.core.State().Nodes() {
-		if (n.Service.Unmap() == addr || n.Service6 == addr) && (u.Port == 0 || u.Port == int(n.P) || at == sipmsg.TLS.At(netip.AddrPortFrom(at.Addr(), n.P))) {
+		if (n.Service.Unmap() == addr || n.Service6 == addr) && (u.Port == 0 || u.Port == int(n.P) || u.Port == ipsec.ServerPort || at == sipmsg.TLS.At(netip.AddrPortFrom(at.Addr(), n.P))) {
 			return true
 		}
 	}
@@ -343,7 +352,7 @@ func (c *CSCF) path(binding, phone uint64, flow sipmsg.Flow) string {
 // two a UDP phone that is at its contact is shown the worker process.
 func (c *CSCF) recordRoute(b *binding, sips bool) string {
 	flow, remote, local := b.Flow, b.Flow.Remote.Addr(), c.advertised(b.Flow)
-	if local == flow.Local && !flow.Transport.Reliable() && c.cfg.RouteAddr(remote) != c.cfg.ServiceAddr(remote) && slices.ContainsFunc(b.Contacts, b.direct) {
+	if local == flow.Local && !flow.Transport.Reliable() && !b.SIM && c.cfg.RouteAddr(remote) != c.cfg.ServiceAddr(remote) && slices.ContainsFunc(b.Contacts, b.direct) {
 		return c.routeURI(b.ID, flow)
 	}
 	uri := c.cfg.Sealer.Seal(token.Token{Mode: token.Binding, Group: c.cfg.Group, Binding: b.ID}) + "@" + local.String()

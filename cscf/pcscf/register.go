@@ -51,13 +51,17 @@ func (c *CSCF) register(r *transaction.Request) {
 		}
 		reg.contacts = append(reg.contacts, strings.Clone(contact.URI))
 	}
-	if stays {
-		c.registering.add(reg.id)
-	}
 
 	cleanRequestFromPhone(m)
 	withoutIntegrity(m)
 	c.markIntegrity(m, &reg)
+	if !c.agree(r, m, &reg, stays) {
+		return
+	}
+	reg.sim = reg.flow.Protected() || bySIM(m) && c.core.State().Schema() >= handsetSchema
+	if stays {
+		c.registering.add(reg.id)
+	}
 	m.Remove(sipmsg.Route) // a phone's way in; from here the REGISTER goes to the home network
 	m.Push(sipmsg.Path, c.path(reg.id, reg.phone, r.From.Flow))
 	m.Add(sipmsg.Require, "path")
@@ -82,12 +86,19 @@ func (c *CSCF) register(r *transaction.Request) {
 func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 	defer c.registering.remove(t.Any.(*registration).id)
 	cleanTowardsPhone(m)
+	if reg := t.Any.(*registration); m.Status() == 401 && reg.offer != nil {
+		c.offerIPsec(r, m, reg)
+	}
 	withoutKeys(m)
 	digest.EndWithMD5(m, sipmsg.WWWAuthenticate, r.From.Flow)
 	if m.Status() != 200 {
 		return transaction.Pass
 	}
 	reg := *t.Any.(*registration)
+	if reg.unprotected { // no set was agreed, so nothing could reach the handset
+		r.Reply(494, "", nil)
+		return transaction.Hold
+	}
 	reg.keepsAlive = c.answerKeep(m, reg.flow)
 	now := time.Now()
 	for v := range m.Elements(sipmsg.Contact) {

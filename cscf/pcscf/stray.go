@@ -13,6 +13,9 @@ func (c *CSCF) callerFlow(m *sipmsg.Message, via sipmsg.Via) (sipmsg.Flow, bool)
 			caller = c.table.binding(own.Binding)
 		}
 	}
+	if caller != nil && caller.Flow.Protected() {
+		return caller.Flow, true
+	}
 	transport, _ := sipmsg.ParseTransport(via.Transport)
 	if caller == nil || !transport.Reliable() || caller.Flow.Transport != transport {
 		return c.table.behind(via)

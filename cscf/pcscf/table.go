@@ -12,6 +12,7 @@ import (
 
 	"bellwether/cscf/encoding/packed"
 	"bellwether/cscf/eventrouter/deadline"
+	"bellwether/cscf/ipsec"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -60,7 +61,7 @@ func sameFlow(a, b sipmsg.Flow) bool {
 	if a.Transport.Reliable() {
 		return a == b
 	}
-	return a.Transport == b.Transport && a.Remote == b.Remote
+	return a.Transport == b.Transport && a.Remote == b.Remote && ipsec.IDOf(a) == ipsec.IDOf(b)
 }
 
 // direct reports whether a contact is the address that the binding's phone
@@ -146,7 +147,7 @@ func (t *table) sender(flow sipmsg.Flow, claimed []string, now time.Time) (*bind
 	var one *binding
 	for id := range t.flows.of(addressOf(flow)) {
 		b := t.at(id)
-		if !b.live(now) || !sameFlow(b.Flow, flow) {
+		if !b.live(now) || !t.sends(b, flow) {
 			continue
 		}
 		if one != nil && one.AOR != b.AOR {
@@ -207,6 +208,11 @@ func (t *table) behind(via sipmsg.Via) (sipmsg.Flow, bool) {
 			return b.Flow, true
 		}
 	}
+	for id := range t.flows.of(addressOf(sipmsg.Flow{Transport: sipmsg.UDP, Remote: addr})) {
+		if b := t.at(id); b.Flow.Protected() {
+			return b.Flow, true
+		}
+	}
 	return sipmsg.Flow{}, false
 }
 
@@ -232,6 +238,9 @@ func (t *table) reach(b *binding) sipmsg.Flow {
 	defer t.mu.RUnlock()
 	if to, ok := t.detours[b.ID]; ok && b.is(t.at(b.ID)) {
 		return to
+	}
+	if b.mixesTransports() {
+		return mixingTransports(b.Flow)
 	}
 	return b.Flow
 }

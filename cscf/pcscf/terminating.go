@@ -45,6 +45,9 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 	case refused != 0:
 		r.Reply(refused, "", nil)
 	case c.passMedia(r, m, alg.FromCore, b, b.Flow):
+		if b.Flow.Protected() {
+			c.askSuccessor(b, nil) // which has agreed on another set; a retransmission takes that
+		}
 		c.ring(r, m, b, c.table.reach(b))
 		c.releaseMedia(r, b)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
+	"bellwether/cscf/ipsec"
 	"bellwether/cscf/role"
 	"bellwether/cscf/service/release"
 )
@@ -18,6 +19,9 @@ var _ role.Responder = (*CSCF)(nil)
 // The reply to "phones" counts the registered phones by their proxy address, in JSON, and that
 // to "remaining" the phones that have not moved to another P-CSCF.
 func (c *CSCF) Respond(query []byte) ([]byte, error) {
+	if reports, ok := bytes.CutPrefix(query, []byte(ipsec.ReportPrefix)); ok {
+		return nil, c.sas.report(reports)
+	}
 	if alg.IsPoll(query) {
 		return c.alg.Respond(query)
 	}

@@ -26,6 +26,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/diameter"
+	"bellwether/cscf/ipsec"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/storage"
 	"bellwether/cscf/report/trace"
@@ -161,6 +162,10 @@ type Env struct {
 	// Bound reports whether [Host.Bind] holds for a flow. That ends when the peer closes the
 	// connection, but not while it is expected to replace one that the cluster has lost.
 	Bound func(flow sipmsg.Flow) bool
+
+	// Protect gives a set of security associations to the front that holds its address. It does
+	// not block.
+	Protect func(ipsec.Update)
 
 	// Serving reports whether the role may act for its group now. It is false until
 	// Start has returned. Check it before anything leaves through an own socket.

@@ -21,7 +21,7 @@ func (c *CSCF) refreshWithoutHSS(r *transaction.Request, impu string, list []wis
 	s, registered := c.users.find([]string{impu}, time.Now())
 	impi, set := s.profile.IMPI, s.identity.Set
 	group, _ := st.Assignment(state.SCSCF, impi)
-	if !registered || group != c.cfg.Group || !st.External(impi) || len(s.profile.Associated(set)) == 0 || !integrityProtected(r.Message, impi) {
+	if !registered || group != c.cfg.Group || !st.External(impi) || len(s.profile.Associated(set)) == 0 || !integrityProtected(r.Message, impi, "ip-assoc-yes") {
 		return false
 	}
 	allowed := func(old []contact) bool { return c.onlyRefreshes(r.Message, old, set, list) }
@@ -31,6 +31,34 @@ func (c *CSCF) refreshWithoutHSS(r *transaction.Request, impu string, list []wis
 	c.counters.Inc("register_without_hss")
 	c.limitForSIM(list) // the scheme of the last authentication is not stored
 	c.bind(r, s.profile, impu, set, list, false, nil, allowed)
+	return true
+}
+
+// refreshProtected serves a REGISTER without a challenge if IPsec has authenticated it at the
+// P-CSCF of a registered contact (TS 24.229 §5.4.1.2.2). It reports whether the REGISTER is served.
+func (c *CSCF) refreshProtected(r *transaction.Request, impu string, list []wish) bool {
+	m, st := r.Message, c.core.State()
+	if v, _ := m.Value(sipmsg.Authorization); !strings.HasSuffix(v, `integrity-protected="yes"`) {
+		return false
+	}
+	creds, _ := credentials(m)
+	path := slices.Collect(m.Elements(sipmsg.Path))
+	s, registered := c.users.find([]string{impu}, time.Now())
+	impi, set := s.profile.IMPI, s.identity.Set
+	if !registered || len(creds) != 1 || creds[0].Response != "" || len(path) != 1 || !integrityProtected(m, impi, "yes") || c.elsewhere(impi) {
+		return false
+	}
+	binding := c.tokenIn(path[0])
+	contacts := c.users.bound(impi, set, time.Now())
+	if binding.Mode != token.Binding || !slices.ContainsFunc(contacts, func(a contact) bool { return c.tokenIn(a.Path[0]) == binding }) {
+		return false
+	}
+	c.limitForSIM(list)
+	if st.External(impi) && len(s.profile.Associated(set)) > 0 { // also while the HSS is down
+		c.bind(r, s.profile, impu, set, list, false, nil, nil)
+	} else {
+		c.assign(r, impi, impu, list, false)
+	}
 	return true
 }
 
@@ -53,7 +81,7 @@ func (c *CSCF) onlyRefreshes(m *sipmsg.Message, old []contact, set int, list []w
 
 // integrityProtected reports whether the P-CSCF has marked credentials of a private identity as
 // received over the registered flow (TS 24.229 §7.2A.2).
-func integrityProtected(m *sipmsg.Message, impi string) bool {
+func integrityProtected(m *sipmsg.Message, impi, mark string) bool {
 	for v := range m.Values(sipmsg.Authorization) {
 		_, params, err := sipmsg.ParseAuth(v)
 		if err != nil {
@@ -62,7 +90,7 @@ func integrityProtected(m *sipmsg.Message, impi string) bool {
 		var named, marked bool
 		for name, value := range params.All() {
 			named = named || strings.EqualFold(name, "username") && hss.MultimediaAuthAnswer{IMPI: impi}.Accepts(value)
-			marked = marked || name == "integrity-protected" && value == "ip-assoc-yes"
+			marked = marked || name == "integrity-protected" && value == mark
 		}
 		if named && marked {
 			return true

@@ -36,6 +36,9 @@ func (c *CSCF) register(r *transaction.Request) {
 		c.reject(r, c.subscriberOf(impu), no)
 		return
 	}
+	if !all && c.refreshProtected(r, impu, list) {
+		return
+	}
 	c.authenticate(r, impu, list, func(impi string, sim bool) {
 		if sim {
 			c.limitForSIM(list)

@@ -55,7 +55,7 @@ type Flow struct {
 	Transport Transport
 	Local     netip.AddrPort
 	Remote    netip.AddrPort
-	Conn      uint64 // number of the connection at its front; 0 for UDP
+	Conn      uint64 // number of the connection at its front; 0 for UDP, but see UDPOrTCP
 }
 
 // String describes the flow for logs.

@@ -49,7 +49,7 @@ func sameHost(host string, addr netip.Addr) bool {
 // that received the request. A maddr is ignored: obeying it would let anyone
 // point our responses at a third party.
 func responsePeer(via sipmsg.Via, from Peer) Peer {
-	if from.Group != 0 || from.Flow.Transport.Reliable() {
+	if from.Group != 0 || from.Flow.Transport.Reliable() || from.Flow.Protected() {
 		return from
 	}
 	if _, ok := via.Params.Value("rport"); ok {

@@ -32,7 +32,7 @@ func (p *Process) serveMetrics(ctx context.Context, wg *sync.WaitGroup) error {
 		return fmt.Errorf("open the metrics port: %w", vip.ExplainBind("metrics.listen", err))
 	}
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(append(p.coordinator.Collectors(), p.monitor.Collector(), certificateCollector{p}, nodeCollector{p}, p.hep)...)
+	reg.MustRegister(append(p.coordinator.Collectors(), p.monitor.Collector(), certificateCollector{p}, nodeCollector{p}, ipsecCollector{p}, p.hep)...)
 	metrics := promhttp.HandlerFor(reg, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
 	wg.Go(func() {
 		if err := admin.ServeHealth(ctx, l, admin.Health(metrics, p.live, p.monitor.Ready), p.log); err != nil {

@@ -15,9 +15,11 @@ import (
 	"bellwether/controller/front"
 	"bellwether/controller/front/guard"
 	"bellwether/controller/hub"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor"
 	"bellwether/controller/monitor/notify"
 	"bellwether/controller/vip"
+	"bellwether/cscf/ipsec"
 	"bellwether/ha/lease"
 )
 
@@ -47,6 +49,7 @@ func (p *Process) assemble() (err error) {
 	})
 	p.relay = p.newRelay()
 	serveFastPath(p.hub, p.front)
+	hub.Subscribe(p.hub, hub.WorkerProcess, rpc.Protect, func(_ hub.Peer, u ipsec.Update) { p.front.Protect(u) })
 	p.broadcasts = subscribeBroadcasts(p.hub)
 	p.coordinator = coordinator.New(coordinator.Config{
 		Node: node, Controller: p.ctl, Mesh: p.mesh, Hub: p.hub, Log: p.log, Machine: p.os,
@@ -66,7 +69,7 @@ func (p *Process) assemble() (err error) {
 		Addresses: p.addresses, Notify: notify.New(node, append(targets(cfg), p.targets...), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 
-		HookFailure: hostaddr.HookFailure, Relay: p.relay, OwnAlarms: p.backups.Alarms,
+		HookFailure: hostaddr.HookFailure, Relay: p.relay, OwnAlarms: p.ownAlarms,
 		Upgrading: func() string { return p.backend.Upgrading() }, Renewed: p.coordinator.Renewed, Files: p.historyFiles(),
 		MissedOpen: func() *int { return p.backend.MissedOpen() },
 	})

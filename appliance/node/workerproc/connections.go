@@ -1,12 +1,9 @@
 package workerproc
 
 import (
-	"errors"
 	"slices"
-	"time"
 
 	"bellwether/controller/front/stale"
-	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
@@ -22,15 +19,13 @@ func (e *engine) tellConnections(f *front) {
 	if !ok {
 		return
 	}
-	there := func(flow sipmsg.Flow) bool { return flow.Conn != 0 && e.p.holder(flow.Local.Addr()) == f.node }
+	there := func(flow sipmsg.Flow) bool {
+		return flow.Conn != 0 && !flow.Protected() && e.p.holder(flow.Local.Addr()) == f.node
+	}
 	tell := func(p stale.Priority, flows []sipmsg.Flow) {
 		for some := range slices.Chunk(flows, connectionsPerMessage) {
-			for f.Queued() > flowBacklog || errors.Is(e.notifyConnections(f, p, some...), link.ErrFull) {
-				select {
-				case <-f.Done():
-					return
-				case <-time.After(fullPause):
-				}
+			if !f.whenNotFull(func() error { return e.notifyConnections(f, p, some...) }) {
+				return
 			}
 		}
 	}

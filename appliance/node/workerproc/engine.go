@@ -25,6 +25,8 @@ const maxPerShard = 256
 // engine serves one group. Its layers, one a shard, are touched only by the
 // shard's runner.
 type engine struct {
+	setsLost atomic.Bool // a full link has dropped a security association
+
 	p        *Process
 	group    state.Group // as it was at the start
 	began    time.Time
@@ -191,7 +193,7 @@ func (p *Process) send(e *engine, shard int, to transaction.Peer, raw []byte) bo
 		to.Flow = p.direct.entry(e, to.Flow)
 		frame.Flow = to.Flow
 		node := p.owner(to.Flow)
-		if node == p.cfg.Node.Name && to.Flow.Transport == sipmsg.UDP {
+		if node == p.cfg.Node.Name && to.Flow.Transport == sipmsg.UDP && !to.Flow.MixesTransports() {
 			return p.fast.send(shard, frame)
 		}
 		if node == "" && to.Flow.Conn != 0 {
@@ -204,7 +206,7 @@ func (p *Process) send(e *engine, shard int, to transaction.Peer, raw []byte) bo
 				p.frame(f, frame)
 			}
 		}
-		if to.Flow.Transport.Reliable() && node != "" && node != p.cfg.Node.Name {
+		if (to.Flow.Transport.Reliable() || to.Flow.Protected()) && node != "" && node != p.cfg.Node.Name {
 			return p.overLink(p.links.front(node), node, frame)
 		}
 		return p.frame(p.links.front(node), frame)

@@ -26,6 +26,7 @@ func (e *engine) startRole(sealer *token.Sealer, addr netip.AddrPort, doubted bo
 		Host: core{e}, Group: g, Sealer: sealer, Log: p.log, Store: e.store(), Doubted: doubted, Machine: p.machine,
 		ServiceAddr: p.serviceAddr(g.ID, addr), RouteAddr: p.routeAddr(g, addr),
 		Serving: e.serving, Do: e.do, Query: p.query, Trace: p.trace.Add, Emergency: p.emergencyCall, Bound: e.bound, Missed: &p.missed,
+		Protect: e.protect,
 	}
 	if p.cfg.CDR.KeepDays != 0 {
 		env.Charge = p.charges.put

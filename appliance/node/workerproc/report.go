@@ -143,6 +143,9 @@ func (e *engine) change(flow sipmsg.Flow, until time.Time) {
 // tellFlow tells a front until when a flow of its own belongs to the engine;
 // the zero time ends that. flowMu is held.
 func (e *engine) tellFlow(f *front, flow sipmsg.Flow, until time.Time) error {
+	if flow.Protected() { // the front knows it by its set
+		return nil
+	}
 	m := rpc.BindMsg{Flow: flow, Group: e.group.ID}
 	if !until.IsZero() {
 		m.Until = until.UnixMilli()
@@ -154,19 +157,28 @@ func (e *engine) tellFlow(f *front, flow sipmsg.Flow, until time.Time) error {
 // addresses now. It waits while the
 // link is full, and ends with it.
 func (e *engine) tellFlows(f *front) {
+	e.tellSets(f)
 	e.tellConnections(f)
 	e.flowMu.Lock()
 	own := e.flows.which(func(flow sipmsg.Flow) bool { return e.p.owner(flow) == f.node })
 	e.flowMu.Unlock()
 	for flow := range own {
-		for f.Queued() > flowBacklog || errors.Is(e.tellAgain(f, flow), link.ErrFull) {
-			select {
-			case <-f.Done():
-				return
-			case <-time.After(fullPause):
-			}
+		if !f.whenNotFull(func() error { return e.tellAgain(f, flow) }) {
+			return
 		}
 	}
+}
+
+// whenNotFull calls notify once the link has room; false if the link has ended before.
+func (f *front) whenNotFull(notify func() error) bool {
+	for f.Queued() > flowBacklog || errors.Is(notify(), link.ErrFull) {
+		select {
+		case <-f.Done():
+			return false
+		case <-time.After(fullPause):
+		}
+	}
+	return true
 }
 
 // tellAgain tells a flow if it is still bound.

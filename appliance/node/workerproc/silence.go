@@ -33,7 +33,7 @@ type late struct {
 // putOff has a message tried later, after what waits already. A datagram is not
 // worth it, and what is too much is lost like one.
 func (p *Process) putOff(shard int, e *engine, peer transaction.Peer, try func() bool) {
-	if !peer.Reliable() {
+	if !peer.Reliable() && !peer.Flow.Protected() {
 		p.count("unleased") // whoever may speak gets the retransmission
 		return
 	}
@@ -71,7 +71,7 @@ func (p *Process) lookAgain(shard int, e *engine, q *silence) {
 
 // waits reports whether a message to or from a peer has others before it.
 func (p *Process) waits(shard int, e *engine, peer transaction.Peer) bool {
-	return p.waiting.Load() > 0 && peer.Reliable() && p.silent[shard][e.group.ID] != nil
+	return p.waiting.Load() > 0 && (peer.Reliable() || peer.Flow.Protected()) && p.silent[shard][e.group.ID] != nil
 }
 
 // catchUp does what waits, as far as it can be done by now. What that brings

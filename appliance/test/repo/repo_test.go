@@ -28,7 +28,7 @@ var beside = []string{"CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "bi
 
 // sip is what most packages of cscf build on.
 func sip(more ...string) []string {
-	return append(more, "cscf/sipmsg/...", "cscf/encoding/...", "cscf/transaction", "controller/state")
+	return append(more, "cscf/sipmsg/...", "cscf/ipsec", "cscf/encoding/...", "cscf/transaction", "controller/state")
 }
 
 // role is what a serving role may build on.
@@ -55,12 +55,12 @@ var imports = map[string][]string{
 
 	// The worker process knows kinds only through cscf/role.
 	"appliance/node/workerproc": {
-		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/role",
+		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/ipsec", "cscf/role",
 		"cscf/eventrouter/admission", "cscf/report/cdr/...", "cscf/eventrouter", "cscf/report/failure", "cscf/routing/home", "cscf/sipmsg", "cscf/eventrouter/timers", "cscf/routing/token", "cscf/report/trace", "cscf/transaction",
 	},
 
 	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
-		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/relay/session"),
+		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/relay/session"),
 	"controller/monitor/...": running("controller/monitor/...", "controller/vip", "controller/hub", "cscf/diameter", "cscf/ibcf/trunkstatus", "media/relay/session"),
 	"controller/vip":         running("controller/hub"),
 	"controller/coordinator": running("controller/hub"),

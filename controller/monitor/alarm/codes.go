@@ -42,6 +42,9 @@ var (
 	RestoreUnfinished = define(Definition{Code: "restore_unfinished", About: "node", Severity: Warning,
 		Means: "a restored node has yet to load some mailboxes, attendants or messages of its backup",
 		Do:    "keep node NODE running; if the load is waiting, start the voicemail worker or free space for it"})
+	IPsecUnavailable = define(Definition{Code: "ipsec_unavailable", About: "node", Severity: Warning,
+		Means: "the setting ipsec.mode is on, but a node cannot send or receive ESP; handsets at its service addresses cannot register or call",
+		Do:    "run 'systemctl enable --now bellwether-esp.socket' on node NODE, and free its ports 6100 and 5100 to 5103"})
 	TLSEnding = define(Definition{Code: "tls_certificate_ending", About: "node", Severity: Warning,
 		Means: "the SIP TLS certificate expires soon: a sixth of its lifetime is left, and at most 30 days",
 		Do:    "replace the tls.certificate and tls.key files (no restart needed); with acme, check the leader's log"})
