@@ -11,7 +11,7 @@ import (
 )
 
 func (a *app) hss() *cobra.Command {
-	c := group("hss", "Show Diameter peers, and probe an outside HSS", []string{"diameter", "cx"}, a.hssPeers(), a.hssProbe())
+	c := group("hss", "Show Diameter peers, and probe an outside HSS", []string{"diameter", "cx", "rx", "pcrf"}, a.hssPeers(), a.hssProbe())
 	c.Long = "Show the Diameter peers, and probe an outside HSS. 'bellwether subscriber' manages the built-in HSS."
 	return c
 }
@@ -41,6 +41,10 @@ func (a *app) printHSSPeers(all api.HSSPeers) error {
 	notes := "\nOrigin-Host: " + clean(all.Host) + "\n"
 	for _, p := range all.Peers {
 		t.add(p.Host, p.Role, p.State, p.Node, cmp.Or(p.Address, "-"), fmt.Sprint(p.Sent), fmt.Sprint(p.Received), fmt.Sprint(p.Unanswered), fmt.Sprint(p.Invalid))
+		if p.Role == "pcrf" { // listed for each node
+			notes += clean("Origin-Host towards "+p.Host+": "+p.Node+"."+all.Host) + "\n"
+			p.Host += " at " + p.Node
+		}
 		if p.Error != "" {
 			notes += clean(p.Host+": "+p.Error) + "\n"
 		}

@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/aka"
+	"bellwether/cscf/rx"
 )
 
 // newGateway returns the source of the process's HSSs. They share one clock of AKA
@@ -36,6 +37,15 @@ func newGateway(cfg *config.Config) *gateway.Gateway {
 		g.Listen = func() (net.Listener, error) { return net.Listen("tcp", d.Listen.String()) }
 	}
 	return gateway.New(g)
+}
+
+// newRx returns the process's connection to the PCRF; nil if there is none.
+func newRx(cfg *config.Config) *rx.Client {
+	d := cfg.Diameter
+	return rx.NewClient(cfg.Node.Name, diameter.Config{
+		Identity: diameter.Identity{Host: d.Host, Realm: d.Realm}, Peers: d.Peers, Watchdog: d.Watchdog,
+		TLS: func() (*tls.Config, error) { return diameterTLS(d) },
+	})
 }
 
 func diameterTLS(d config.Diameter) (*tls.Config, error) {

@@ -20,10 +20,10 @@ func All(current func() *config.Config) []role.Kind {
 	cfg := current()
 	cx := newGateway(cfg)
 	return []role.Kind{
-		pcscf.Kind(pcscf.Config{
+		pcscf.WithRx(pcscf.Kind(pcscf.Config{
 			Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, EmergencyNumbers: cfg.SIP.EmergencyNumbers, KeepAlive: cfg.SIP.NATKeepAlive,
 			WithoutIMSHeaders: cfg.SIP.WithoutIMSHeaders, WithoutQOP: cfg.SIP.DigestWithoutQOP, SyncCalls: cfg.Node.SyncCalls,
-		}, cx.HSS),
+		}, cx.HSS), newRx(cfg)),
 		cx.ICSCF(icscf.Config{Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases}),
 		scscf.Kind(scscfConfig(current), cx.HSS),
 		webCall(cfg),

@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 	"bellwether/cscf/ipsec"
+	"bellwether/cscf/rx"
 	"bellwether/cscf/service/dialplan"
 )
 
@@ -28,6 +29,7 @@ var settings = append([]api.Setting{
 	{Name: state.RebalanceSetting, Value: "", Text: "Users per second moved at re-registration to a worker with over 10 % fewer users; empty: no rebalancing"},
 	{Name: state.SpreadSetting, Value: strconv.Itoa(state.DefaultSpread), Text: "Maximum users per second moved at re-registration to the workers of a new node, or a new worker; 0: off"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
+	{Name: rx.RequiredSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: a handset's call is ended if the PCRF gives it no voice bearer; off: it goes on, with an alarm"},
 	{Name: membership.WaitSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the voter of two nodes serves after a start only when the other answers, or after a takeover; on in new clusters"},
 	{Name: ipsec.ModeSetting, Value: ipsec.Off, Words: []string{ipsec.Off, ipsec.On, ipsec.PreferNull}, Text: "on: VoLTE handsets may register with IPsec; null: the same without encryption, so that captures can be read"},
 	trunking.DSCPSetting,

@@ -14,9 +14,9 @@ import (
 )
 
 var (
-	descPeerUp         = prometheus.NewDesc("bellwether_diameter_peer_up", "1 while a Diameter peer is up at any node.", []string{"peer", "role"}, nil)
-	descPeerRequests   = prometheus.NewDesc("bellwether_diameter_requests_total", "Cx requests sent to a peer or received from it.", []string{"node", "peer", "direction"}, nil)
-	descPeerUnanswered = prometheus.NewDesc("bellwether_diameter_unanswered_total", "Cx requests to a peer that got no valid answer.", []string{"node", "peer"}, nil)
+	descPeerUp         = prometheus.NewDesc("bellwether_diameter_peer_up", "1 while a Diameter peer is up at any node; a PCRF, at every node.", []string{"peer", "role"}, nil)
+	descPeerRequests   = prometheus.NewDesc("bellwether_diameter_requests_total", "Cx or Rx requests sent to a peer or received from it.", []string{"node", "peer", "direction"}, nil)
+	descPeerUnanswered = prometheus.NewDesc("bellwether_diameter_unanswered_total", "Cx or Rx requests to a peer that got no valid answer.", []string{"node", "peer"}, nil)
 	descPeerInvalid    = prometheus.NewDesc("bellwether_diameter_invalid_total", "Messages of a peer that were malformed, misrouted or not allowed.", []string{"node", "peer"}, nil)
 	descPeerRefused    = prometheus.NewDesc("bellwether_diameter_refused_total", "Incoming Diameter connections that were not admitted.", []string{"node"}, nil)
 )
@@ -29,7 +29,8 @@ type DiameterPeer struct {
 }
 
 // DiameterPeers merges the reports of the worker processes. A peer's state is that at
-// a node where it is up, or else at the node that connects to it.
+// a node where it is up, or else at the node that connects to it. A PCRF is listed
+// for each node, since each needs its own connection.
 func DiameterPeers(reports map[string]rpc.LoadMsg) (peers []DiameterPeer) {
 	rank := func(p DiameterPeer) int {
 		return slices.Index([]bool{p.State == diameter.Up, p.Dialled && reports[p.Node].Diameter.Connecting, p.Error != "", true}, true)
@@ -38,7 +39,7 @@ func DiameterPeers(reports map[string]rpc.LoadMsg) (peers []DiameterPeer) {
 		for _, status := range cmp.Or(reports[node].Diameter, new(diameter.Status)).Peers {
 			p := DiameterPeer{status, node}
 			i := slices.IndexFunc(peers, func(known DiameterPeer) bool { return known.Host == p.Host })
-			if i < 0 {
+			if i < 0 || p.Role == "pcrf" {
 				peers = append(peers, p)
 				continue
 			}
@@ -55,9 +56,21 @@ func DiameterPeers(reports map[string]rpc.LoadMsg) (peers []DiameterPeer) {
 	return peers
 }
 
+// worstPeers is DiameterPeers with each PCRF once, at the first node where it is not up.
+func worstPeers(reports map[string]rpc.LoadMsg) (peers []DiameterPeer) {
+	for _, p := range DiameterPeers(reports) {
+		if i := slices.IndexFunc(peers, func(known DiameterPeer) bool { return known.Host == p.Host }); i < 0 {
+			peers = append(peers, p)
+		} else if peers[i].State == diameter.Up {
+			peers[i] = p
+		}
+	}
+	return peers
+}
+
 func diameterAlarms(reports map[string]rpc.LoadMsg) (out []api.Alarm) {
 	hssNode, hssUp := "", false
-	for _, p := range DiameterPeers(reports) {
+	for _, p := range worstPeers(reports) {
 		if p.Role == "hss" {
 			hssNode, hssUp = p.Node, hssUp || p.State == diameter.Up
 		}
@@ -68,6 +81,11 @@ func diameterAlarms(reports map[string]rpc.LoadMsg) (out []api.Alarm) {
 	if hssNode != "" && !hssUp {
 		out = append(out, alarm.HSSUnreachable.Alarm("", hssNode, "no peer of the outside HSS is up"))
 	}
+	for _, node := range slices.Sorted(maps.Keys(reports)) {
+		if d := reports[node].Diameter; d != nil && d.BearerFailure != "" {
+			out = append(out, alarm.BearerFailed.Alarm(node, node, d.BearerFailure))
+		}
+	}
 	return out
 }
 
@@ -75,7 +93,7 @@ func collectDiameter(ch chan<- prometheus.Metric, reports map[string]rpc.LoadMsg
 	counter := func(d *prometheus.Desc, n uint64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
 	}
-	for _, p := range DiameterPeers(reports) {
+	for _, p := range worstPeers(reports) {
 		ch <- prometheus.MustNewConstMetric(descPeerUp, prometheus.GaugeValue, number(p.State == diameter.Up), p.Host, p.Role)
 	}
 	for node, r := range reports {

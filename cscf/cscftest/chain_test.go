@@ -44,6 +44,8 @@ type ims struct {
 	sets     installedSets
 	dns      *zone      // nil: no IBCF runs
 	resolver locate.DNS // in place of dns, and for the S-CSCFs
+
+	startRx func(p *pcscf.CSCF, e *Engine, process string) // nil: there is no PCRF
 }
 
 var (
@@ -100,6 +102,10 @@ func (c *ims) engine(k state.Kind, i int, process string) *Engine {
 		if group, _ := c.State().Group(g); c.dns != nil && i == 0 {
 			c.p[i].Stop()
 			r.StartIBCF(role.Env{Host: e, Group: group, Sealer: c.Sealer, Log: slog.New(slog.DiscardHandler), Store: e.Store(), ServiceAddr: c.ServiceAddrs(g), Do: e.Do})
+		}
+		if c.startRx != nil {
+			c.p[i].Stop()
+			c.startRx(r, e, process)
 		}
 		c.p[i] = r
 		e.Play(r)

@@ -73,7 +73,7 @@ func (c *CSCF) deferBye(r *transaction.Request, m *sipmsg.Message, b *binding) b
 		layer.Env().Post(func() { resume(nil) })
 	})
 	ok := r.Message.Response(200, "", "")
-	c.alg.Pass(layer, ok, alg.FromAccess, b.edge(b.Flow))
+	c.passSDP(layer, ok, alg.FromAccess, b.edge(b.Flow))
 	r.Pass(ok)
 	return true
 }

@@ -45,8 +45,9 @@ func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Dir
 		edge.Emergency = from == alg.FromAccess && c.dialsEmergency(m) || from == alg.FromCore && emergency.Marked(r.Message)
 	}
 	edge.Music = from == alg.FromAccess && alg.MusicAllowed(r.Message)
-	switch status := c.alg.Pass(r.Layer(), m, from, edge); {
+	switch status := c.passSDP(r.Layer(), m, from, edge); {
 	case status == 0 || r.Recovered():
+		c.beginBearer(r, m, from, b, edge)
 		return true
 	case status == 503:
 		c.noteRefusal(b.AOR, "the media relay has no free port for its call; widen the setting media.ports")
@@ -65,6 +66,9 @@ func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Dir
 func (c *CSCF) releaseMedia(r *transaction.Request, b *binding) {
 	if m := r.Message; r.Finished() && m.Method() == "INVITE" && m.ToTag() == "" {
 		c.alg.Release(m.CallID(), b.edge(sipmsg.Flow{}))
+		if c.bearers != nil {
+			c.bearers.Fail(m)
+		}
 	}
 }
 
@@ -76,6 +80,6 @@ func (c *CSCF) withMoreCodecs(r *transaction.Request, b *binding, flow sipmsg.Fl
 	return func(t *transaction.Target, refusal *sipmsg.Message) *sipmsg.Message {
 		edge := b.edge(flow)
 		edge.NAT, edge.Emergency = b.behindNAT(), emergency.Marked(r.Message)
-		return c.alg.Retry(r, t.Message, refusal, alg.OfferOf(r.Message), edge)
+		return c.reofferBearer(r.Layer(), c.alg.Retry(r, t.Message, refusal, alg.OfferOf(r.Message), edge), edge)
 	}
 }

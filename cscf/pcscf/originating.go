@@ -341,7 +341,7 @@ func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *bi
 		Route:   c.toSCSCF,
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			cleanTowardsPhone(m)
-			c.alg.Pass(r.Layer(), m, alg.FromCore, b.edge(r.From.Flow))
+			c.passSDP(r.Layer(), m, alg.FromCore, b.edge(r.From.Flow))
 			if alg.LacksPort(m) {
 				r.Pass(r.Message.Response(503, alg.ReasonNoPort, m.ToTag()))
 				return transaction.Drop

@@ -57,6 +57,7 @@ import (
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/rx"
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -115,6 +116,8 @@ type CSCF struct {
 	ibcf  *ibcf.IBCF // nil before StartIBCF
 	alg   *alg.ALG
 
+	bearers *rx.Sessions // nil without a PCRF
+
 	home     home.Network
 	digest   *digest.Server
 	counts   nonceCounts
@@ -170,6 +173,7 @@ func (c *CSCF) Stop() {
 		c.ibcf.Stop()
 	}
 	c.alg.Stop()
+	c.bearers.Stop()
 }
 
 // Figures are the P-CSCF's part of its worker's load.
@@ -241,7 +245,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	}
 	if from.Group != 0 {
 		if b, refused := c.towardsPhone(m, from); refused == 0 {
-			c.alg.Pass(l, m, alg.FromCore, b.edge(b.Flow))
+			c.passSDP(l, m, alg.FromCore, b.edge(b.Flow))
 			l.Relay(m, transaction.Peer{Flow: c.table.reach(b)})
 			c.askSuccessor(b, nil) // for its repeat, should that flow be gone
 		}
@@ -255,7 +259,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		return
 	}
 	if to, err := c.toSCSCF(m); err == nil {
-		c.alg.Pass(l, m, alg.FromAccess, b.edge(from.Flow))
+		c.passSDP(l, m, alg.FromAccess, b.edge(from.Flow))
 		l.Relay(m, to)
 	}
 }
@@ -273,7 +277,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 		if _, ours = c.cfg.Sealer.Open(tok); ours {
 			c.cleanResponseFromPhone(m, c.answerer(m, from.Flow))
 			if to, err := c.core.Route(state.SCSCF, m); err == nil && !c.alg.Superseded(m, alg.Edge{Flow: from.Flow}) {
-				c.alg.Pass(l, m, alg.FromAccess, alg.Edge{Flow: from.Flow})
+				c.passSDP(l, m, alg.FromAccess, alg.Edge{Flow: from.Flow})
 				l.RelayResponse(m, to)
 			}
 			return
@@ -281,7 +285,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	}
 	if to, ok := c.callerFlow(m, via); ok && from.Group != 0 {
 		cleanTowardsPhone(m)
-		c.alg.Pass(l, m, alg.FromCore, alg.Edge{Flow: to})
+		c.passSDP(l, m, alg.FromCore, alg.Edge{Flow: to})
 		l.RelayResponse(m, transaction.Peer{Flow: to})
 	}
 }

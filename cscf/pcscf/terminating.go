@@ -34,7 +34,7 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 		}
 		r.Forward(transaction.Forward{Response: func(_ *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			c.cleanResponseFromPhone(m, answered)
-			c.alg.Pass(r.Layer(), m, alg.FromAccess, b.edge(t.To.Flow))
+			c.passSDP(r.Layer(), m, alg.FromAccess, b.edge(t.To.Flow))
 			return transaction.Pass
 		}})
 	case refused == statusNoTLS:
@@ -73,7 +73,7 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 		}}},
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			c.cleanResponseFromPhone(m, answered)
-			c.alg.Pass(r.Layer(), m, alg.FromAccess, b.edge(flow))
+			c.passSDP(r.Layer(), m, alg.FromAccess, b.edge(flow))
 			return transaction.Pass
 		},
 		Again:    c.withMoreCodecs(r, b, flow),

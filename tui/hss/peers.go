@@ -44,12 +44,20 @@ func (Peers) Command() string { return "bellwether hss peers" }
 
 func (s Peers) items() (items []view.Item) {
 	for _, p := range s.reader.Value.Peers {
-		items = append(items, view.Item{ID: p.Host, Cells: []draw.Cell{
+		items = append(items, view.Item{ID: label(p), Cells: []draw.Cell{
 			draw.Text(p.Host), draw.Text(p.Role), {Text: p.State, Style: styleOf(p.State == string(api.StateUp))}, draw.Text(p.Node),
 			draw.Text(fmt.Sprint(p.Sent)), draw.Text(fmt.Sprint(p.Received)),
 		}})
 	}
 	return items
+}
+
+// label names a row. A PCRF has one for each node.
+func label(p api.HSSPeer) string {
+	if p.Role == "pcrf" {
+		return p.Host + " at " + p.Node
+	}
+	return p.Host
 }
 
 func styleOf(ok bool) draw.Style {
@@ -66,7 +74,7 @@ func (s Peers) head(w, h int) []string {
 	}
 	for _, p := range all.Peers {
 		if p.Error != "" {
-			lines = append(lines, draw.Paragraph(draw.Warn, p.Host+": "+p.Error, w)...)
+			lines = append(lines, draw.Paragraph(draw.Warn, label(p)+": "+p.Error, w)...)
 		}
 	}
 	if all.Refused > 0 {
@@ -105,11 +113,15 @@ func (s Peers) View(_ *view.Context, w, h int) []string {
 func (s Peers) Detail(_ *view.Context, w, h int) (string, []string) {
 	host := s.list.Chosen(s.items())
 	for _, p := range s.reader.Value.Peers {
-		if p.Host == host {
+		if label(p) == host {
+			own := s.reader.Value.Host
+			if p.Role == "pcrf" {
+				own = p.Node + "." + own
+			}
 			return draw.Clean(host), draw.Crop(view.Properties(w,
 				view.Prop("State", p.State+" since "+p.Since.Local().Format(time.DateTime)), view.Prop("Address", p.Address),
 				view.Prop("Unanswered", fmt.Sprint(p.Unanswered)), view.Prop("Invalid", fmt.Sprint(p.Invalid)),
-				view.Prop("Our host", s.reader.Value.Host)), w, h)
+				view.Prop("Our host", own)), w, h)
 		}
 	}
 	return "", nil

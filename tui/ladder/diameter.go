@@ -8,12 +8,15 @@ import (
 	"bellwether/controller/api"
 )
 
-const hss = "hss"
+const hss, pcrf = "hss", "pcrf"
 
 // DiameterSummary names a Diameter message, such as "UAR" or "UAA 2001
 // FIRST_REGISTRATION". It returns "" for anything else.
 func DiameterSummary(raw string) string {
 	rest, ok := strings.CutPrefix(raw, "Diameter/Cx ")
+	if !ok {
+		rest, ok = strings.CutPrefix(raw, "Diameter/Rx ")
+	}
 	if !ok {
 		return ""
 	}
@@ -35,11 +38,21 @@ func diameterHead(summary string) head {
 	return h
 }
 
-// diameterLane finds the lane of the HSS, or the latest one of a worker.
-func (f *fold) diameterLane(p api.Party) int {
+// diameterLane finds the lane of the HSS or the PCRF, or the latest one of a worker.
+func (f *fold) diameterLane(p api.Party, raw string) int {
 	e := end{kind: p.Kind, side: middle, who: p.Worker}
 	if strings.ToLower(p.Worker) == hss && p.Kind == "" {
 		e.kind, p.Worker = hss, "Cx"
+	} else if strings.ToLower(p.Worker) == pcrf && p.Kind == "" {
+		e.kind, p.Worker = pcrf, "Rx"
+	}
+	// One P-CSCF may serve both parties.
+	if p.Kind == pcscf && strings.Contains(raw, "\r\nSide: caller\r\n") {
+		for i, x := range f.lanes {
+			if x.Kind == pcscf && x.now == p.Worker {
+				return i
+			}
+		}
 	}
 	for i, x := range slices.Backward(f.lanes) {
 		if x.Kind == e.kind && x.now == p.Worker {

@@ -34,3 +34,18 @@ func TestTheHSSHasALane(t *testing.T) {
 		t.Errorf("got the exchanges %v, want only the registration", all)
 	}
 }
+
+func TestRxLeavesFromTheSideOfItsPhone(t *testing.T) {
+	p, s, server := api.Party{Worker: "p1", Kind: pcscf}, api.Party{Worker: "s1", Kind: scscf}, api.Party{Worker: "PCRF"}
+	const invite = "INVITE sip:b@ims.test SIP/2.0\r\nCall-ID: c\r\nCSeq: 1 INVITE\r\nVia: SIP/2.0/UDP a;branch="
+	l := New(api.Trace{Messages: []api.TraceMessage{
+		{From: p, To: s, Raw: invite + "1"},
+		{From: s, To: p, Raw: invite + "2"},
+		{From: p, To: server, Raw: "Diameter/Rx AAR\r\n\r\nSide: callee\r\n"},
+		{From: server, To: p, Raw: "Diameter/Rx ASR\r\n\r\nSide: caller\r\n"},
+	}})
+	aar, asr := l.Rows[2], l.Rows[3]
+	if aar.Text != "AAR" || asr.Text != "ASR" || l.Lanes[aar.Way[1]].Title != "PCRF" || aar.Way[0] != len(l.Lanes)-1 || asr.Way[1] != 0 {
+		t.Errorf("got %s%v and %s%v in the lanes %v", aar.Text, aar.Way, asr.Text, asr.Way, l.Lanes)
+	}
+}

@@ -119,7 +119,7 @@ func (f *fold) message(m api.TraceMessage) {
 	if h.text != "" {
 		from, to = f.pageEnds(m)
 	} else if summary := DiameterSummary(m.Raw); summary != "" {
-		h, from, to = diameterHead(summary), f.diameterLane(m.From), f.diameterLane(m.To)
+		h, from, to = diameterHead(summary), f.diameterLane(m.From, m.Raw), f.diameterLane(m.To, m.Raw)
 	} else {
 		h = read(m.Raw)
 		f.learn(h)

@@ -266,6 +266,12 @@ func (in *incoming) lead(offer *session, r *Result) {
 func (in *incoming) alert(mode Mode, from string) error {
 	p := in.p
 	ringing := newResponse(in.invite, 180, in.tag, sip.NewHeader("Contact", p.contact()), sip.NewHeader("Allow", allow))
+	if p.cfg.EarlyAnswer && len(in.invite.Body()) > 0 {
+		in.audioMu.Lock()
+		ringing.AppendHeader(sip.NewHeader("Content-Type", "application/sdp"))
+		ringing.SetBody(in.audio.desc.answer(in.audio.far))
+		in.audioMu.Unlock()
+	}
 	reliable := p.cfg.Reliable && hasOption(in.invite, "Supported", "100rel") || hasOption(in.invite, "Require", "100rel")
 	if reliable {
 		if err := in.reliably(ringing); err != nil {

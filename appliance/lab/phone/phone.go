@@ -93,6 +93,8 @@ type Config struct {
 	Expires  time.Duration // registration asked for; 0 is 600 s, or as the Habit has it
 	MaxCalls int           // at once; 0 is 8
 
+	EarlyAnswer bool // the 180 has the answer to the INVITE's offer
+
 	// Decide is asked while a call rings, in place of Ring, and rings for as long
 	// as it blocks: Answer answers, Busy is 486, NoAnswer 480. ctx ends when
 	// nobody waits for the answer any more. Mode and Answer come first.

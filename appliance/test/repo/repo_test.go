@@ -60,7 +60,7 @@ var imports = map[string][]string{
 	},
 
 	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
-		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/relay/session"),
+		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/rx", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/relay/session"),
 	"controller/monitor/...": running("controller/monitor/...", "controller/vip", "controller/hub", "cscf/diameter", "cscf/ibcf/trunkstatus", "media/relay/session"),
 	"controller/vip":         running("controller/hub"),
 	"controller/coordinator": running("controller/hub"),

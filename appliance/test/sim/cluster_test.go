@@ -64,6 +64,7 @@ type cluster struct {
 	pager    pager
 
 	syncCalls  bool
+	diameter   config.Diameter
 	replicated atomic.Int64 // writes to partner links of the size of a pending INVITE
 }
 
@@ -150,6 +151,9 @@ func (c *cluster) addMachine(f *localcluster.Node) *node {
 	cfg, err := config.Load(f.ConfigFile())
 	c.must(err)
 	cfg.Node.SyncCalls = c.syncCalls
+	if c.diameter.Host != "" {
+		cfg.Diameter = c.diameter
+	}
 	n := &node{c: c, name: f.Name, cfg: cfg, host: c.net.AddHost(f.Address), processes: map[string]*virtual.Process{}}
 	n.admin = api.Over(n.name, n.dialAdmin)
 	c.machines = append(c.machines, n)

@@ -24,6 +24,9 @@ var (
 	ApplicationServerDown = define(Definition{Code: "application_server_down", About: "server", Severity: Warning,
 		Means: "an application server failed 3 requests of an S-CSCF in a row; the alarm clears when a request succeeds, or 10 minutes after the last failure",
 		Do:    "start SUBJECT or restore connectivity from node NODE; 'bellwether ifc list' shows its criteria, and warns if it is not trusted"})
+	BearerFailed = define(Definition{Code: "bearer_failed", About: "node", Severity: Warning,
+		Means: "within the last 10 minutes a handset's call has lacked a bearer: the PCRF has refused it, has not answered, or has reported its loss",
+		Do:    "follow the alarm's text, which has the last cause; 'bellwether user show' gives that of each user"})
 	CallRecordsOneCopy = define(Definition{Code: "call_records_one_copy", About: "node", Severity: Warning, After: time.Minute,
 		Means: "for a minute, a node has had call records that no other node has, so they would be lost with its disk",
 		Do:    "start the other nodes, or free space on their disks; the log of node NODE says why a copy fails"})
@@ -81,7 +84,7 @@ var (
 		Means: "a worker process hit an internal error, dropped one message and continued",
 		Do:    "report the bug with the related lines from the log of node NODE; the alarm clears when the worker process restarts"})
 	DiameterPeerDown = define(Definition{Code: "diameter_peer_down", About: "peer", Severity: Warning, After: 10 * time.Second,
-		Means: "a listed Diameter peer has no working connection to any node",
+		Means: "a listed Diameter peer has no working connection to any node, or a PCRF lacks one to some node",
 		Do:    "start SUBJECT or restore connectivity; 'bellwether hss peers' shows the cause, and the log of a node shows refused connections"})
 	Drained = define(Definition{Code: "drained", About: "worker", Severity: Warning,
 		Means: "an operator drained a worker: it gets no new users and is no failover target",

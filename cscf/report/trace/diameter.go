@@ -23,9 +23,13 @@ func DiameterMessage(text, user, callID string) []byte {
 	return []byte(diameterMark + "Cx " + text + userMark + user + callIDMark + callID)
 }
 
-// RxMessage is DiameterMessage for Rx.
-func RxMessage(text, user, callID string) []byte {
-	return []byte(diameterMark + "Rx " + text + userMark + user + callIDMark + callID)
+// RxMessage is DiameterMessage for Rx, with the side of the call that the user is on.
+func RxMessage(text, user, callID string, caller bool) []byte {
+	side := "\r\nSide: callee"
+	if caller {
+		side = "\r\nSide: caller"
+	}
+	return []byte(diameterMark + "Rx " + text + side + userMark + user + callIDMark + callID)
 }
 
 // wantsDiameter is wants for a DiameterMessage.
