@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
+	"bellwether/tui/hss"
 )
 
 func (a *app) hss() *cobra.Command {
@@ -63,7 +64,8 @@ func (a *app) hssProbe() *cobra.Command {
 	var impi string
 	c := &cobra.Command{
 		Use: "probe IDENTITY", Short: "Ask the outside HSS about an identity", Args: exactly("an IDENTITY, such as alice"),
-		Long: "Send a UAR and an LIR to the outside HSS. The probe fetches no secrets and changes nothing.\n" +
+		Long: "Send an LIR to the outside HSS, after a UAR if the private identity is given, stored or an IMSI. The probe fetches\n" +
+			"no secrets. Open5GS accepts any LIR, and pairs the identities of a UAR: name its subscribers by their IMSI.\n" +
 			"The exit code is 1 unless the HSS knows and admits the user.",
 		Example:           "  bellwether hss probe alice\n  bellwether hss probe +15550100 --impi alice@example.org",
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -87,7 +89,7 @@ func (a *app) hssProbe() *cobra.Command {
 			return a.printHSSProbe(probe)
 		}),
 	}
-	c.Flags().StringVar(&impi, "impi", "", "the private `IDENTITY`, if it is not the public one without its scheme")
+	c.Flags().StringVar(&impi, "impi", "", "the private `IDENTITY`, for the UAR of a user who is not registered")
 	return c
 }
 
@@ -99,9 +101,10 @@ func (a *app) printHSSProbe(probe api.HSSProbe) error {
 	for _, s := range probe.Steps {
 		t.add(s.Request, s.Result, cmp.Or(s.ServerName, "-"), s.Host, fmt.Sprintf("%.1f ms", s.MS))
 	}
-	if err := t.end(); err != nil || !probe.Local {
+	note := hss.ProbeNote(probe)
+	if err := t.end(); err != nil || note == "" {
 		return err
 	}
-	_, err := fmt.Fprintln(a.out, "\nA local subscriber has this identity, and takes precedence.")
+	_, err := fmt.Fprintln(a.out, "\n"+note)
 	return err
 }

@@ -38,6 +38,8 @@ func (a *app) setup() *cobra.Command {
 			"120 s unless it is confirmed, in case the service address cuts you off.\n\n" +
 			"Two nodes need a witness for automatic failover: with one other node, also answer witness (NAME=ADDRESS or none).\n" +
 			"The witness itself answers cluster: witness, token and fingerprint.\n\n" +
+			"For a private mobile network (cluster: mobile), answer mcc, mnc, hss and pcrf (an address, or none) in place of domain;\n" +
+			"hss_identity and pcrf_identity are optional. The setup switches IPsec on, and prints what to enter in Open5GS.\n\n" +
 			"Or make it a PN that creates or joins a P2P-SIP ring, and runs as the service bellwether-pn.\n\n" +
 			"Or let it take web calls for an existing PBX (cluster: webcall). Its certificate is acme (with acme_directory), import, or\n" +
 			"proxy (with proxy_address); presence (yes or no), port, address, public_address and administrator are optional.\n\n" +
@@ -47,6 +49,7 @@ func (a *app) setup() *cobra.Command {
 		Example: "  bellwether setup\n  bellwether setup --answers - <<END\n  cluster: new\n  name: n1\n  address: 192.0.2.1\n  nodes: n2=192.0.2.2 n3=192.0.2.3\n" +
 			"  domain: example.org\n  service_address: 192.0.2.11\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: join\n  token: bwjoin1-...\n  fingerprint: 1a2b-...\n  service_address: 192.0.2.12\n  END\n" +
+			"  bellwether setup --answers - <<END\n  cluster: mobile\n  nodes: none\n  mcc: 001\n  mnc: 01\n  hss: 192.0.2.8\n  pcrf: 192.0.2.9\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: new-ring\n  domain: example.org\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: join-ring\n  token: bwpn2-...\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: webcall\n  pbx: pbx.example.org\n  user: web\n  password: ...\n  agents: 1001 1002\n" +
@@ -126,11 +129,14 @@ func (a *app) setUp(ctx context.Context, file string, plain bool) error {
 	if err != nil {
 		return err
 	}
-	r := installed{Node: cfg.Node.Name, Health: health(ctx, cfg, founder), Tokens: map[string]string{}}
+	r := installed{Node: cfg.Node.Name, Health: health(ctx, cfg, founder), Tokens: map[string]string{}, Open5GS: setup.Open5GS(answers)}
 	if r.Health == "" {
 		return errors.New("the node has started, but does not answer; 'journalctl -u bellwether' says why")
 	}
 	a.progress("Node %s %s.", r.Node, r.Health)
+	if setup.StartsIPsec(answers) {
+		a.switchIPsecOn(ctx, cfg)
+	}
 	if file == "" {
 		left := setup.Trial - time.Since(began)
 		fmt.Fprintf(a.err, "Press Enter within %.0f s to keep this setup, or it is rolled back: ", left.Seconds())
@@ -211,11 +217,13 @@ type installed struct {
 	Node        string            `json:"node"`
 	Health      string            `json:"health"`
 	Fingerprint string            `json:"fingerprint,omitempty"`
-	Tokens      map[string]string `json:"tokens"` // of a founder, by the node that is to join
+	Tokens      map[string]string `json:"tokens"`            // of a founder, by the node that is to join
+	Open5GS     string            `json:"open5gs,omitempty"` // what to enter there
 }
 
 func (a *app) printInstalled(cfg *config.Config, r installed, answers wizard.Answers, founder bool) error {
 	var text strings.Builder
+	text.WriteString(r.Open5GS)
 	if ca, err := pki.LoadCA(caDir(cfg)); err == nil && founder {
 		r.Fingerprint = joining.Short(ca.Fingerprint())
 		members := cfg.InitialMembership()
@@ -238,13 +246,15 @@ func (a *app) printInstalled(cfg *config.Config, r installed, answers wizard.Ans
 		fmt.Fprintf(&text, "\nTwo machines fail over automatically only with a witness, which may be a small machine in another subnet:\n"+
 			"  sudo bellwether cluster token NAME --role witness\nNote that %s.\n", joining.WitnessSecrets)
 	}
+	next := "  sudo bellwether subscriber add alice@" + cfg.SIP.Domain + "\n    (give the phone the user alice, the password and a service address)\n"
+	if setup.IsMobile(answers) {
+		next = nextForHandsets
+	}
 	fmt.Fprintf(a.out, "%s\n"+
-		"Next, once a quorum of the nodes is up:\n"+
-		"  sudo bellwether subscriber add alice@%s\n"+
-		"    (give the phone the user alice, the password and a service address)\n"+
+		"Next, once a quorum of the nodes is up:\n%s"+
 		"  sudo bellwether tui\n"+
 		"  copy %s to a safe place; backups need it\n",
-		&text, cfg.SIP.Domain, backup.KeyFile(cfg.Node.DataDir))
+		&text, next, backup.KeyFile(cfg.Node.DataDir))
 	return nil
 }
 

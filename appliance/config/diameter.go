@@ -87,7 +87,7 @@ func (r *reader) diameterPeers(n *yaml.Node, d *Diameter) {
 		r.mapping(item, path, fields{
 			"host":    parsed(r, path+".host", &p.Host, "write the peer's Origin-Host, such as hss.example.org", domain),
 			"role":    parsed(r, path+".role", &p.Role, "write hss, pcrf or cscf", oneOf("hss", "pcrf", "cscf")),
-			"connect": wordList(parsed(r, path+".connect", &p.Connect, "write a host and a port, such as 10.0.0.9:3868", diameterAddresses)),
+			"connect": wordList(parsed(r, path+".connect", &p.Connect, "write a host and a port, such as 10.0.0.9:3868", DiameterAddresses)),
 			"accept":  wordList(parsed(r, path+".accept", &p.Accept, "write addresses or networks, such as [10.0.0.9, 10.0.1.0/24]", addressesOrNetworks)),
 			"tls":     parsed(r, path+".tls", &p.TLS, "write true or false", boolean),
 		})
@@ -139,7 +139,8 @@ func diameterServerName(s string) (string, error) {
 	return s, nil
 }
 
-func diameterAddresses(s string) (all []string, err error) {
+// DiameterAddresses reads the connect of a peer, and returns each address as HOST:PORT.
+func DiameterAddresses(s string) (all []string, err error) {
 	for _, field := range words(s) {
 		if _, _, err := net.SplitHostPort(field); err != nil {
 			field += ":" + diameterPort

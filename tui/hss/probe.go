@@ -13,9 +13,9 @@ import (
 
 func probeForm() form.Spec {
 	return form.Spec{
-		Title: "probe the outside HSS", Verb: "probe", Note: "Sends a UAR and an LIR, which change nothing.",
+		Title: "probe the outside HSS", Verb: "probe", Note: "Sends an LIR, and a UAR if the private identity is known.",
 		Fields: []form.Field{
-			{Name: "identity", Label: "Identity", Hint: "alice, or +15550100"},
+			{Name: "identity", Label: "Identity", Hint: "alice, +15550100, or an IMSI"},
 			{Name: "impi", Label: "Private identity", Hint: "by the identity"},
 		},
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
@@ -24,6 +24,17 @@ func probeForm() form.Spec {
 		},
 		Done: func(open any) []view.Ask { return []view.Ask{view.Close{}, open} },
 	}
+}
+
+// ProbeNote returns what limits the meaning of a probe's answers, or "".
+func ProbeNote(p api.HSSProbe) string {
+	switch {
+	case p.Local:
+		return "A local subscriber has this identity, and takes precedence."
+	case len(p.Steps) == 1 && p.Steps[0].Request == "LIR" && p.Steps[0].OK:
+		return "No UAR was sent, and Open5GS accepts any LIR. Give the IMSI or the private identity."
+	}
+	return ""
 }
 
 // answers is the screen of a probe.
@@ -37,8 +48,8 @@ func (s answers) Update(*view.Context, view.Msg) (view.Screen, []view.Ask) { ret
 
 func (s answers) View(_ *view.Context, w, h int) []string {
 	lines := draw.Paragraph(draw.Strong, s.probe.Identity, w)
-	if s.probe.Local {
-		lines = append(lines, draw.Paragraph(draw.Warn, "A local subscriber has this identity, and takes precedence.", w)...)
+	if note := ProbeNote(s.probe); note != "" {
+		lines = append(lines, draw.Paragraph(draw.Warn, note, w)...)
 	}
 	for _, step := range s.probe.Steps {
 		lines = append(append(lines, ""), draw.Paragraph(styleOf(step.OK), step.Request+": "+step.Result+step.Error, w)...)

@@ -16,6 +16,7 @@ import (
 var answerKeys = []string{
 	cluster, token, fingerprint, name, address, nodes, witness, domain, service, administrator, certificate, certificateFile, keyFile, publicAddress, tier,
 	pbx, pbxUser, password, agents, presence, site, publicName, webPort, acmeDirectory, proxyAddress,
+	mcc, mnc, hss, hssIdentity, pcrf, pcrfIdentity,
 }
 
 // ParseAnswers reads a file of answers: YAML as [config.Document] accepts it, with a
@@ -59,6 +60,9 @@ func ParseAnswers(text []byte) (wizard.Answers, error) {
 	}
 	if a[pbx] != "" && a[cluster] == "" {
 		a[cluster] = webCalls
+	}
+	if a[mcc] != "" && a[cluster] == "" {
+		a[cluster] = mobile
 	}
 	return a, nil
 }

@@ -72,7 +72,12 @@ func (j Job) Apply() (cfg *config.Config, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := j.steps(cfg, text); err != nil {
+	forbidESP, err := permitESP(j.Answers)
+	if err == nil {
+		err = j.steps(cfg, text)
+	}
+	if err != nil {
+		forbidESP()
 		disarm()
 		_ = run("systemctl", "stop", Unit) // it may never have begun
 		_ = run("systemctl", "reset-failed", Unit)

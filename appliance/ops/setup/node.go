@@ -34,7 +34,7 @@ func nodeOf(a wizard.Answers) node {
 	if len(all) == 2 {
 		all = all[:1] // the second node joins the running cluster, without a vote
 	}
-	return node{a[name], joining.Setting{Domain: a[domain], Controllers: all}}
+	return node{a[name], joining.Setting{Domain: domainOf(a), Controllers: all}}
 }
 
 func addrOf(m joining.Member) netip.AddrPort {
@@ -95,6 +95,7 @@ func Config(a wizard.Answers) []byte {
 			b = fmt.Appendf(b, "    - {name: %q, address: %q}\n", m.Name, m.Addr)
 		}
 	}
+	b = appendDiameter(b, a)
 	if isWitness(a) {
 		return fmt.Appendf(b, "sip:\n  domain: %q\nworkers: [] # and no sip.address: a witness\n", n.Domain)
 	}

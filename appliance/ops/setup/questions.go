@@ -103,6 +103,7 @@ func (m *Machine) first() wizard.Question {
 			{Value: newRing, Means: "create a P2P-SIP ring, which needs no quorum or common subnet"}, {Value: joinRing, Means: "join a ring, with a token from any of its PNs"},
 			{Value: witness, Means: "join two nodes as their third voter, for automatic failover"},
 			{Value: webCalls, Means: "web calls for an existing PBX: a call button for your site"},
+			{Value: mobile, Means: "create a cluster for a private mobile network (VoLTE)"},
 		},
 		Check: func(string) error {
 			if len(m.Addresses) == 0 {
@@ -124,7 +125,7 @@ func (m *Machine) founding(a wizard.Answers) []wizard.Question {
 			_, err := members(a[name] + "=" + a[address] + " " + s)
 			return err
 		}},
-	}, witnessQuestions(a), []wizard.Question{domainQuestion()})
+	}, witnessQuestions(a), networkQuestions(a))
 }
 
 func domainQuestion() wizard.Question {
@@ -287,6 +288,7 @@ func (m *Machine) review(a wizard.Answers) wizard.Question {
 	if a[cluster] == join && len(n.Controllers) == 1 {
 		q.Text[0] = fmt.Sprintf("Node %s at %s joins a running cluster", n.name, n.own())
 	}
+	q.Text = slices.Insert(q.Text, 2, mobileReview(a)...)
 	if isWitness(a) {
 		q.Text = witnessReview(a, n)
 	}

@@ -74,6 +74,7 @@ func TestAnswersAreRefusedByTheirKey(t *testing.T) {
 func FuzzAnswers(f *testing.F) {
 	f.Add(founder)
 	f.Add(siteOwner)
+	f.Add(mobileFounder)
 	f.Add(ringFounder)
 	f.Add(joiner("c", "192.0.2.50"))
 	f.Fuzz(func(t *testing.T, text string) {

@@ -88,7 +88,7 @@ func Invite(cfg *config.Config, m state.Membership, in Invitation) (Issued, erro
 	}
 	t := Token{
 		ClusterID: ca.ID, Node: in.Node, Role: role, Founders: []netip.AddrPort{cfg.Cluster.Address}, Fingerprint: ca.Fingerprint(),
-		Setting: Setting{Domain: cfg.SIP.Domain, Own: in.Service},
+		Setting: Setting{Domain: cfg.SIP.Domain, Own: in.Service}, Mobile: mobilePeers(cfg),
 	}
 	if !cfg.Witness() {
 		t.Setting.Service = cfg.SIP.Address.String()

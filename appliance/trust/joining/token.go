@@ -35,6 +35,7 @@ type Token struct {
 	Founders    []netip.AddrPort // where it can be used
 	Fingerprint [sha256.Size]byte
 	Setting     Setting
+	Mobile      []MobilePeer // follows packed, so other tokens keep the form of version 0.1.0
 	secret      [secretSize]byte
 }
 
@@ -92,6 +93,11 @@ func (t Token) Text() (string, error) {
 		p.Founders = append(p.Founders, f.String())
 	}
 	body, err := cbor.Marshal(p)
+	if err == nil && len(t.Mobile) > 0 {
+		var peers []byte
+		peers, err = cbor.Marshal(t.Mobile)
+		body = append(body, peers...)
+	}
 	if err != nil {
 		return "", fmt.Errorf("write token: %w", err)
 	}
@@ -127,7 +133,8 @@ func parseToken(text string) (t Token, err error) {
 		return t, damaged
 	}
 	var p packed
-	if err := strict.Unmarshal(raw, &p); err != nil {
+	var mobile []MobilePeer
+	if rest, err := strict.UnmarshalFirst(raw, &p); err != nil || len(rest) > 0 && (strict.Unmarshal(rest, &mobile) != nil || len(mobile) == 0) {
 		return t, errors.New("its content is not that of a token")
 	}
 	if len(p.Fingerprint) != len(t.Fingerprint) || len(p.Secret) != len(t.secret) {
@@ -141,7 +148,7 @@ func parseToken(text string) (t Token, err error) {
 	if len(p.Founders) == 0 || len(p.Founders) > maxFounders {
 		return t, errors.New("it names no founder, or too many")
 	}
-	t = Token{Setting: p.Setting, ClusterID: p.ClusterID, Node: p.Node, Role: p.Role, Fingerprint: [sha256.Size]byte(p.Fingerprint), secret: [secretSize]byte(p.Secret)}
+	t = Token{Setting: p.Setting, Mobile: mobile, ClusterID: p.ClusterID, Node: p.Node, Role: p.Role, Fingerprint: [sha256.Size]byte(p.Fingerprint), secret: [secretSize]byte(p.Secret)}
 	for _, f := range p.Founders {
 		a, err := netip.ParseAddrPort(f)
 		if err != nil || a.Port() == 0 {
