@@ -6,6 +6,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/controller/api"
+	"bellwether/cscf/ipsec"
 )
 
 const nextForHandsets = "  sudo bellwether hss peers\n  sudo bellwether user show IMSI\n    (says at which step a handset has stopped)\n"
@@ -13,7 +14,7 @@ const nextForHandsets = "  sudo bellwether hss peers\n  sudo bellwether user sho
 // switchIPsecOn needs a quorum, so the setup of each of a cluster's first nodes tries it. A failure
 // is no reason to undo a node that votes.
 func (a *app) switchIPsecOn(ctx context.Context, cfg *config.Config) {
-	const command = "'sudo bellwether settings set " + "ipsec.mode" + " on'"
+	const command = "'sudo bellwether settings set " + ipsec.ModeSetting + " on'"
 	ctx, cancel := context.WithTimeout(ctx, healthyWithin)
 	defer cancel()
 	c := api.New(cfg.AdminSocket())
@@ -23,8 +24,8 @@ func (a *app) switchIPsecOn(ctx context.Context, cfg *config.Config) {
 		return
 	}
 	all, err := c.Settings(ctx)
-	if err == nil && !slices.ContainsFunc(all, func(s api.Setting) bool { return s.Name == "ipsec.mode" && s.Value != "off" }) {
-		_, err = c.Set(ctx, "ipsec.mode", "on")
+	if err == nil && !slices.ContainsFunc(all, func(s api.Setting) bool { return s.Name == ipsec.ModeSetting && ipsec.Enabled(s.Value) }) {
+		_, err = c.Set(ctx, ipsec.ModeSetting, ipsec.On)
 	}
 	if err != nil {
 		a.progress("IPsec is still off (%v); run %s.", err, command)

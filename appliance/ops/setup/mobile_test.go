@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/identity"
@@ -56,7 +55,7 @@ func invite(t *testing.T, founder wizard.Answers, in joining.Invitation) (*confi
 		t.Fatal(err)
 	}
 	cfg.Node.DataDir = t.TempDir()
-	ca, err := pki.NewCA("test", time.Now())
+	ca, err := pki.CreateCA("test", "test")
 	if err == nil {
 		err = ca.Save(identity.CADir(cfg.Node.DataDir))
 	}
