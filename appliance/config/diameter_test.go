@@ -10,7 +10,7 @@ func TestTheDiameterSection(t *testing.T) {
 	const listens = "host: a.test, listen: 0.0.0.0:3868, "
 	for _, tt := range []struct{ name, keys, want string }{
 		{"the port is 3868", `host: a.test, peers: [{host: H.test, role: HSS, connect: [10.0.0.9, "[::1]", h.test:1]}]`, "h.test hss [10.0.0.9:3868 [::1]:3868 h.test:1]"},
-		{"the names have defaults", "host: a.test, peers: [{host: h, role: hss, connect: h}]", "{a.test ims.test ims.test sip:a.test "},
+		{"the names have defaults", "host: a.test, peers: [{host: h, role: hss, connect: h}]", "{a.test ims.test  sip:a.test "},
 		{"an address is a network", listens + "peers: [{host: s, role: cscf, accept: [10.0.0.9, 10.1.0.0/16]}]", "[10.0.0.9/32 10.1.0.0/16]"},
 		{"a name alone admits nobody", listens + "peers: [{host: s, role: cscf, accept: []}]", "would admit anybody"},
 		{"TLS needs its files", listens + "peers: [{host: s, role: cscf, tls: true}]", "requires diameter.certificate"},

@@ -16,9 +16,9 @@ var (
 	simOPc = aka.Key{0: 0x20, 15: 0x02}
 )
 
-// home is a home network: a state and an HSS on each of its nodes, on a clock
+// homeNetwork is a state and an HSS on each of its nodes, on a clock
 // of synctest.
-type home struct {
+type homeNetwork struct {
 	t        *testing.T
 	state    *state.State
 	hss      map[string]*Embedded
@@ -28,10 +28,10 @@ type home struct {
 
 // runHome runs a test with the nodes c, a and b, sorted a, b, c, and the
 // subscriber alice, who has a SIM.
-func runHome(t *testing.T, name string, test func(t *testing.T, h *home)) {
+func runHome(t *testing.T, name string, test func(t *testing.T, h *homeNetwork)) {
 	t.Run(name, func(t *testing.T) {
 		virtualtime.Test(t, func(t *testing.T) {
-			h := &home{t: t, state: state.New(), hss: map[string]*Embedded{}}
+			h := &homeNetwork{t: t, state: state.New(), hss: map[string]*Embedded{}}
 			for i, node := range []string{"c", "a", "b"} {
 				h.apply(state.Command{PutNode: &state.Node{Name: node, Service: netip.AddrFrom4([4]byte{127, 0, 0, byte(i + 1)}), S: 6060}})
 				h.hss[node] = NewEmbedded(Config{
@@ -58,7 +58,7 @@ func runHome(t *testing.T, name string, test func(t *testing.T, h *home)) {
 	})
 }
 
-func (h *home) apply(cmd state.Command) state.Result {
+func (h *homeNetwork) apply(cmd state.Command) state.Result {
 	h.t.Helper()
 	next, r := h.state.Apply(h.state.Index()+1, []state.Command{cmd})
 	if err := r[0].Check(); err != nil {
@@ -69,7 +69,7 @@ func (h *home) apply(cmd state.Command) state.Result {
 }
 
 // ask asks about alice at a node.
-func (h *home) ask(node string, sent *Challenge, auts *[aka.AUTSSize]byte) MultimediaAuthAnswer {
+func (h *homeNetwork) ask(node string, sent *Challenge, auts *[aka.AUTSSize]byte) MultimediaAuthAnswer {
 	h.t.Helper()
 	a, err := now(h.t, h.hss[node].MultimediaAuth, MultimediaAuth{IMPU: "sip:alice@ims.test", Sent: sent, AUTS: auts})
 	if err != nil || a.Vector == nil {
@@ -78,7 +78,7 @@ func (h *home) ask(node string, sent *Challenge, auts *[aka.AUTSSize]byte) Multi
 	return a
 }
 
-func (h *home) offset() int64 {
+func (h *homeNetwork) offset() int64 {
 	sub, _ := h.state.Subscriber("alice@ims.test")
 	return sub.AKA.Offset
 }
@@ -94,7 +94,7 @@ func challenge(a MultimediaAuthAnswer) *Challenge {
 }
 
 func TestAKAVectors(t *testing.T) {
-	runHome(t, "a SIM answers challenges of any node, in any order, each of them once", func(t *testing.T, h *home) {
+	runHome(t, "a SIM answers challenges of any node, in any order, each of them once", func(t *testing.T, h *homeNetwork) {
 		sim := alicesSIM()
 		var all []MultimediaAuthAnswer
 		for range 3 {
@@ -113,7 +113,7 @@ func TestAKAVectors(t *testing.T) {
 			}
 		}
 	})
-	runHome(t, "the vector holds the time, the node's place and the subscriber's AMF", func(t *testing.T, h *home) {
+	runHome(t, "the vector holds the time, the node's place and the subscriber's AMF", func(t *testing.T, h *homeNetwork) {
 		for place, node := range []string{"a", "b", "c"} {
 			v := h.ask(node, nil, nil).Vector
 			_, _, _, sqn, amf, err := alicesSIM().Answer(v.RAND, v.AUTN)
@@ -122,7 +122,7 @@ func TestAKAVectors(t *testing.T) {
 			}
 		}
 	})
-	runHome(t, "a challenge is known again at any node, with its age, and nothing else is", func(t *testing.T, h *home) {
+	runHome(t, "a challenge is known again at any node, with its age, and nothing else is", func(t *testing.T, h *homeNetwork) {
 		a := h.ask("a", nil, nil)
 		if a.Sent != nil || a.Resynced {
 			t.Errorf("%+v of a question without challenge", a)
@@ -148,7 +148,7 @@ func TestAKAVectors(t *testing.T) {
 			t.Errorf("%d commands", h.proposed)
 		}
 	})
-	runHome(t, "a subscriber without a SIM has no vector", func(t *testing.T, h *home) {
+	runHome(t, "a subscriber without a SIM has no vector", func(t *testing.T, h *homeNetwork) {
 		h.apply(state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{{
 			IMPI: "alice@ims.test", Identities: []state.Identity{{URI: "sip:alice@ims.test"}},
 		}}}})
@@ -157,7 +157,7 @@ func TestAKAVectors(t *testing.T) {
 			t.Errorf("%+v, %v", a, err)
 		}
 	})
-	runHome(t, "a SIM whose numbers are used up is an error, not a refusal", func(t *testing.T, h *home) {
+	runHome(t, "a SIM whose numbers are used up is an error, not a refusal", func(t *testing.T, h *homeNetwork) {
 		h.apply(state.Command{ResyncAKA: &state.ResyncAKA{IMPI: "alice@ims.test", To: aka.MaxSEQ}})
 		_, err := now(t, h.hss["a"].MultimediaAuth, MultimediaAuth{IMPU: "sip:alice@ims.test"})
 		if !errors.Is(err, aka.ErrExhausted) {
@@ -173,7 +173,7 @@ func TestAKAResynchronisation(t *testing.T) {
 		"a SIM that is ahead of the time": func() *aka.SIM { s := alicesSIM(); s.SetSQN(far()); return s },
 		"a SIM that believes no jump":     func() *aka.SIM { s := alicesSIM(); s.Delta = 1 << 28; return s },
 	} {
-		runHome(t, name+" is brought in step, and stays", func(t *testing.T, h *home) {
+		runHome(t, name+" is brought in step, and stays", func(t *testing.T, h *homeNetwork) {
 			sim := sim()
 			a := h.ask("a", nil, nil)
 			_, auts, err := sim.Challenge(a.Vector.RAND, a.Vector.AUTN)
@@ -201,7 +201,7 @@ func TestAKAResynchronisation(t *testing.T) {
 			}
 		})
 	}
-	runHome(t, "a SIM that has only seen a later challenge gets one that is later still", func(t *testing.T, h *home) {
+	runHome(t, "a SIM that has only seen a later challenge gets one that is later still", func(t *testing.T, h *homeNetwork) {
 		sim := alicesSIM()
 		early := h.ask("a", nil, nil)
 		time.Sleep(time.Second)
@@ -222,7 +222,7 @@ func TestAKAResynchronisation(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	runHome(t, "only the SIM's answer to a fresh challenge of ours counts", func(t *testing.T, h *home) {
+	runHome(t, "only the SIM's answer to a fresh challenge of ours counts", func(t *testing.T, h *homeNetwork) {
 		sim := alicesSIM()
 		sim.SetSQN(far())
 		a := h.ask("a", nil, nil)
@@ -245,7 +245,7 @@ func TestAKAResynchronisation(t *testing.T) {
 			t.Errorf("late: resynced %t with %d commands", got.Resynced, h.proposed)
 		}
 	})
-	runHome(t, "one answer is taken once, whoever repeats it", func(t *testing.T, h *home) {
+	runHome(t, "one answer is taken once, whoever repeats it", func(t *testing.T, h *homeNetwork) {
 		sim := alicesSIM()
 		sim.SetSQN(far())
 		a := h.ask("a", nil, nil)
@@ -257,7 +257,7 @@ func TestAKAResynchronisation(t *testing.T) {
 			t.Errorf("resynced %t, offset %d, before %d", got.Resynced, h.offset(), offset)
 		}
 	})
-	runHome(t, "what cannot be committed is an error", func(t *testing.T, h *home) {
+	runHome(t, "what cannot be committed is an error", func(t *testing.T, h *homeNetwork) {
 		sim := alicesSIM()
 		sim.SetSQN(far())
 		a := h.ask("a", nil, nil)
