@@ -67,7 +67,7 @@ func awaitStatus(t *testing.T, c *api.Client, want string) (st api.Status) {
 }
 
 func TestSubscribersAreManagedByTheAdminAPI(t *testing.T) {
-	t.Parallel()
+	// Not parallel: the import takes all processors, and other rings would miss their heartbeats.
 	ctx, ring := t.Context(), newRing(t, 3)
 	c, other := adminOf(t, ring[0]), adminOf(t, ring[2])
 	var rows []api.SubscriberUpdate

@@ -4,45 +4,14 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/merge"
 	"bellwether/cscf/pn"
 )
 
-const (
-	// writeWidth is how many subscribers are written at a time: each takes some round trips.
-	writeWidth = 512
-	// progressStep is the number of subscribers between two reports of an import.
-	progressStep = 1000
-)
-
-// inParallel calls fn for each item until one fails, and counts those that have succeeded.
-func inParallel[T any](ctx context.Context, items []T, fn func(T) error) (int, error) {
-	calls, running := errgroup.WithContext(ctx)
-	calls.SetLimit(writeWidth)
-	var done atomic.Int64
-	for _, item := range items {
-		if running.Err() != nil {
-			break
-		}
-		calls.Go(func() error {
-			err := fn(item)
-			if err == nil {
-				done.Add(1)
-			}
-			return err
-		})
-	}
-	err := calls.Wait()
-	if err == nil && int(done.Load()) < len(items) {
-		err = ctx.Err()
-	}
-	return int(done.Load()), err
-}
+// progressStep is the number of subscribers between two reports of an import.
+const progressStep = 1000
 
 // stored has the users of a ring with their hashes, by IMPI. It is a merge.Store.
 type stored struct {
