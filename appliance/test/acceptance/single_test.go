@@ -4,6 +4,7 @@ package acceptance
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -22,26 +23,26 @@ func TestShapesOfClusters(t *testing.T) {
 		workers   workersOf
 		isolation string
 		children  []string // processes of each node below its first
+		alarms    []string // that the shape itself causes
 	}{
-		{"one node in one process", alone, "none", nil},
-		{"one node, a front and a worker process", alone, "process", []string{"front", "worker"}},
-		{"five controllers, roles apart", workersOf{"n1": {"p1"}, "n2": {"i1"}, "n3": {"s1"}, "n4": nil, "n5": {"p2", "s2"}}, "process", []string{"front"}},
+		{"one node in one process", alone, "none", nil, nil},
+		{"one node, a front and a worker process", alone, "process", []string{"front", "worker"}, nil},
+		{"five controllers, roles apart", workersOf{"n1": {"p1"}, "n2": {"i1"}, "n3": {"s1"}, "n4": nil, "n5": {"p2", "s2"}}, "process", []string{"front"}, []string{"no_standby:i1"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
 			c := start(t, tt.workers, func(s *localcluster.Spec) { s.Isolation = tt.isolation })
-			settle(t, c)
+			settle(t, c, tt.alarms)
 			users := subscribe(t, c, "shape", 4)
 			phones := phonesAt(t, users, c.Nodes...)
 			register(t, phones...)
 			talkInARing(t, phones, users)
-			settle(t, c) // a machine that was busy for a moment may have raised an alarm
+			settle(t, c, tt.alarms) // a machine that was busy for a moment may have raised an alarm
 			for _, n := range c.Nodes {
 				st, err := n.Admin.Status(within(t, 5*time.Second))
 				if err != nil {
 					t.Fatal(err)
 				}
-				if len(st.Nodes) != len(c.Nodes) || st.Users != len(users) || !st.Quorum || len(st.Alarms) > 0 {
+				if len(st.Nodes) != len(c.Nodes) || st.Users != len(users) || !st.Quorum {
 					t.Errorf("node %s: %+v", n.Name, st)
 				}
 				if len(tt.children) == 0 { // it tries the codec process once
@@ -68,17 +69,17 @@ func TestShapesOfClusters(t *testing.T) {
 	}
 }
 
-// settle waits until no node has an alarm: the start of ten processes at once can
-// be one, for a minute, where there are two processors.
-func settle(t testing.TB, c *localcluster.Cluster) {
+// settle waits until no node has other alarms than the expected ones. Where ten processes start on
+// two processors, a link may be relayed, and returns to the direct way within two minutes.
+func settle(t testing.TB, c *localcluster.Cluster, expected []string) {
 	t.Helper()
-	eventually.Empty(t, soak.Timeout(90*time.Second), func() string {
+	eventually.Empty(t, 5*time.Minute, func() string {
 		for _, n := range c.Nodes {
 			st, err := n.Admin.Status(within(t, 5*time.Second))
 			if err != nil {
 				return err.Error()
 			}
-			if len(st.Alarms) > 0 {
+			if !slices.EqualFunc(st.Alarms, expected, func(a api.Alarm, code string) bool { return a.Code == code }) {
 				return fmt.Sprintf("node %s has the alarms %+v", n.Name, st.Alarms)
 			}
 		}
