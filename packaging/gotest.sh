@@ -15,6 +15,13 @@ go=${GO:-go}
 "$go" list -tags integration,soak ${PKG:=./...} >/dev/null || exit
 export GORACE=atexit_sleep_ms=0
 
+# The nodes keep their real timers, and one sync can take longer than a lease while the linker
+# writes to the same disk. So the gate keeps its files in memory, if 4 GB are free there.
+if [ -z "${TMPDIR:-}" ] && [ "$*" != soak ] && grep ' /dev/shm ' /proc/mounts | tail -1 | grep -qv noexec &&
+	[ "$(df -Pk /dev/shm | awk 'END { print $4 }')" -ge 4000000 ]; then
+	export TMPDIR=/dev/shm
+fi
+
 # folders TAGS lists those of PKG that have tests; with and without filter them by their Go files.
 folders() { "$go" list -e -tags "$1" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $PKG | sed -n 's/^bellwether/./p'; }
 with() { while read -r dir; do ! grep -qE "$1" "$dir"/*.go || echo "$dir"; done; }
