@@ -128,7 +128,7 @@ func (s *site) heap(b *testing.B, name string) (total float64) {
 	}
 	for _, process := range []string{api.FrontProcess, api.WorkerProcess} {
 		file := filepath.Join(dir, name+"-"+process)
-		check(0, os.WriteFile(file, check(s.Admin.Profile(b.Context(), api.ProfileQuery{Process: process, Kind: "heap"})).Data, 0o600))
+		check(0, os.WriteFile(file, check(s.Admin.Profile(b.Context(), api.ProfileQuery{Process: process, Kind: "heap", For: time.Second})).Data, 0o600))
 		top := check(exec.Command("go", "tool", "pprof", "-top", "-unit=B", file).Output())
 		total += check(strconv.ParseFloat(string(regexp.MustCompile(`of (\d+)B total`).FindSubmatch(top)[1]), 64))
 	}
@@ -137,7 +137,7 @@ func (s *site) heap(b *testing.B, name string) (total float64) {
 
 // BenchmarkCalls alternates between three nodes, and reports the median CPU of a call at each.
 func BenchmarkCalls(b *testing.B) {
-	const rounds, calls = 7, 200
+	const rounds, calls = 5, 100
 	sites, took := map[string]*site{}, map[string][]float64{}
 	for _, access := range []string{withPassword, withSIM, withIPsec} {
 		sites[access] = newSite(b, access, 2*hosts)
