@@ -43,7 +43,11 @@ func TestRxLeavesFromTheSideOfItsPhone(t *testing.T) {
 		{From: s, To: p, Raw: invite + "2"},
 		{From: p, To: server, Raw: "Diameter/Rx AAR\r\n\r\nSide: callee\r\n"},
 		{From: server, To: p, Raw: "Diameter/Rx ASR\r\n\r\nSide: caller\r\n"},
+		{From: p, To: server, Raw: "Diameter/Rx AAR\r\n\r\nSide: callee\r\n"},
 	}})
+	if l.Rows[4].Again {
+		t.Error("an equal AAR is shown as a retransmission")
+	}
 	aar, asr := l.Rows[2], l.Rows[3]
 	if aar.Text != "AAR" || asr.Text != "ASR" || l.Lanes[aar.Way[1]].Title != "PCRF" || aar.Way[0] != len(l.Lanes)-1 || asr.Way[1] != 0 {
 		t.Errorf("got %s%v and %s%v in the lanes %v", aar.Text, aar.Way, asr.Text, asr.Way, l.Lanes)

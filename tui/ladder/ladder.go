@@ -129,7 +129,7 @@ func (f *fold) message(m api.TraceMessage) {
 		Text: h.text, More: h.more, Status: h.status, Message: m}
 	r.words = strings.ToLower(strings.Join([]string{h.text, h.more, h.callID, h.fromURI, h.toURI, m.From.Worker, m.From.Address, m.To.Worker, m.To.Address}, "\n"))
 	c := copied{from, to, m.Raw}
-	r.Again = f.sent[c]
+	r.Again = f.sent[c] && DiameterSummary(m.Raw) == "" // all AAAs of a session read the same
 	f.sent[c] = true
 	if h.text == "INVITE" {
 		f.invited[h.branch] = true
