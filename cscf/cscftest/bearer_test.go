@@ -178,6 +178,15 @@ func (c *bearerRig) cancelled(p *cscftest.Phone, invite *sipmsg.Message) {
 	p.Answer(invite, 487)
 }
 
+// relayIn returns the end of a line of wantBearers, from relayed SDP.
+func (c *bearerRig) relayIn(m *sipmsg.Message) string {
+	s, err := offer.Parse(m.Body())
+	if err != nil || s.Media[0].Port == 4000 {
+		c.t.Fatalf("not relayed: %v\n%s", err, m.Body())
+	}
+	return fmt.Sprintf("%v:%d enabled", s.Media[0].Addr, s.Media[0].Port)
+}
+
 func withAudioPort(m *sipmsg.Message, p *cscftest.Phone, port string) *sipmsg.Message {
 	m.SetBody("application/sdp", bytes.Replace(withAudio(m, p, "").Body(), []byte("4000"), []byte(port), 1))
 	return m
@@ -226,15 +235,19 @@ func TestBearersFollowOfferAndAnswer(t *testing.T) {
 		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 		c.set(state.MediaRelaySetting, state.RelayAlways)
 		k := c.talk()
-		far := func(m *sipmsg.Message) string {
-			s, err := offer.Parse(m.Body())
-			if err != nil || s.Media[0].Port == 4000 {
-				t.Fatalf("not relayed: %v\n%s", err, m.Body())
-			}
-			return fmt.Sprintf("%v:%d enabled", s.Media[0].Addr, s.Media[0].Port)
-		}
-		c.wantBearers("4:4000 "+far(k.ok), "5:4000 "+far(k.got))
+		c.wantBearers("4:4000 "+c.relayIn(k.ok), "5:4000 "+c.relayIn(k.got))
 		k.end(c.dave, c.erin)
+	})
+	runBearers(t, "a second try with more codecs is the offer", func(t *testing.T, c *bearerRig) {
+		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+		c.set(state.MediaRelaySetting, state.RelayAlways)
+		sent := offers(c.dave, erinsURI)
+		c.erin.Answer(c.erin.Expect(0, "INVITE"), 488)
+		c.erin.Expect(0, "ACK")
+		got, progress := earlyMedia(c.dave, c.erin)
+		c.wantBearers("4:4000 "+c.relayIn(progress), "5:4000 "+c.relayIn(got))
+		c.dave.Cancel(sent)
+		c.cancelled(c.erin, got)
 	})
 	runBearers(t, "the fork that answers keeps its bearer", func(t *testing.T, c *bearerRig) {
 		other := c.handset("erin", 6)
