@@ -40,6 +40,7 @@ uninstall: ## remove what make install put there
 
 deb: have-go ## build the Debian packages in bin, for ARCH (amd64 arm64)
 	@packaging/deb.sh bin $(or $(ARCH),amd64 arm64)
+	@packaging/amr.sh deb bin
 
 test-deb: have-go ## try the package on three machines under systemd; needs root
 	@packaging/test.sh
@@ -64,8 +65,9 @@ soak: have-go deps ## run race-built clusters, random faults, time bounds; root
 # Asterisk comes from Debian sid, which changes daily, so CI does not run this.
 interop: build ## test trunks and web calls with Asterisk, and Rx with a PCRF; needs root
 	@packaging/deps.sh baresip:baresip ip:iproute2 nft:nftables linphonec:linphone-cli chromium:chromium firefox-esr:firefox-esr nginx:nginx-light openssl:openssl
+	@packaging/amr.sh deps
 	root=$$(packaging/asterisk.sh) && ASTERISK_ROOT=$$root E2E_BINARY="$(CURDIR)/bin/bellwether" \
-		$(GO) test -tags integration,interop -count=1 -p 1 -v -timeout 20m -run TestAsterisk $(TESTFLAGS) ./appliance/test/phones ./appliance/test/webcall
+		$(GO) test -tags integration,interop -count=1 -p 1 -v -timeout 20m -run 'TestAsterisk|TestAMR' $(TESTFLAGS) ./appliance/test/phones ./appliance/test/webcall
 	@packaging/deps.sh tcpdump:tcpdump tshark:tshark python3:python3
 	root=$$(packaging/pcrf.sh) && PCRF_ROOT=$$root E2E_BINARY="$(CURDIR)/bin/bellwether" \
 		$(GO) test -tags integration,interop -count=1 -v -run TestPCRF $(TESTFLAGS) ./appliance/test/diameter
@@ -86,6 +88,7 @@ lint: have-go ## run gofmt, go vet, golangci-lint, and check the widget
 	if [ -n "$$unformatted" ]; then echo "not formatted; run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 	GOGC=400 $(GO) vet -tags integration,deb,soak,conformance,interop ./...
 	@packaging/lint.sh
+	@packaging/amr.sh lint
 	@packaging/widget.sh lint
 
 widget: ## build the web-call widget.js from its TypeScript

@@ -25,7 +25,8 @@ again=$(TZ=Asia/Tokyo packaging/deb.sh "$work/again" "$architecture")
 sha256sum "$deb" "$again"
 cmp "$deb" "$again"
 next=$(DEBVERSION="$(dpkg-deb --field "$deb" Version)+next" packaging/deb.sh "$work" "$architecture")
-lintian --allow-root --fail-on error,warning "$deb"
+amr=$(packaging/amr.sh deb "$work")
+lintian --allow-root --fail-on error,warning "$deb" "$amr"
 size=$(dpkg-deb --field "$deb" Installed-Size)
 echo "installed size: $size kB"
 [ "$size" -le $((75000000 / 1024)) ]

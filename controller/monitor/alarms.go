@@ -235,6 +235,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = append(out, applicationServerAlarms(seen.Reports)...)
 	out = withJournalDiskAlarms(out, seen.Reports)
 	out = append(out, callRecordAlarms(mon.cfg.Controller.State())...)
+	out = append(out, amrAlarms(seen.Reports)...)
 	out = append(out, storeLossAlarms(seen.Reports)...)
 	out = append(out, mon.voicemail.alarms(mon.cfg.Controller.State(), seen, now)...)
 	out = append(out, mediaPortAlarms(seen.Reports)...)

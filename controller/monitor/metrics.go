@@ -125,6 +125,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descDelay, r.Delay.Seconds(), node)
 		gauge(descOccupancy, r.Occupancy, node)
 		ch <- prometheus.MustNewConstMetric(descCallers, prometheus.CounterValue, float64(r.CallerRuns), node)
+		collectAMR(ch, descWorkerAMR, r.AMRFailures, node)
 		for class, n := range r.Shed {
 			ch <- prometheus.MustNewConstMetric(descShed, prometheus.CounterValue, float64(n), node, class)
 		}

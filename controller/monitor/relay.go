@@ -52,6 +52,7 @@ func collectRelay(ch chan<- prometheus.Metric, relay Relay) {
 	ch <- prometheus.MustNewConstMetric(descRelayPackets, prometheus.CounterValue, float64(totals.Packets))
 	ch <- prometheus.MustNewConstMetric(descRelayDropped, prometheus.CounterValue, float64(totals.Dropped))
 	gauge(descTranscoded, float64(totals.Transcoded))
+	collectAMR(ch, descRelayAMR, totals.AMRFailures)
 	if totals.CodecsDown {
 		gauge(descCodecsUp, 0)
 	} else {

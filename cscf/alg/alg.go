@@ -102,6 +102,8 @@ type ALG struct {
 	stopped chan struct{}
 	onKey   atomic.Pointer[func(Key)]
 
+	gatewayHasAMR atomic.Bool
+
 	mu       sync.Mutex
 	calls    map[string][]*leg // by Call-ID, with those that ended a moment ago
 	live     map[string]*leg   // by ID

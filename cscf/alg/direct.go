@@ -99,7 +99,7 @@ func (a *ALG) wantsMusic(m *sipmsg.Message, from Direction, e Edge) bool {
 		return false
 	}
 	audio, ok := plainAudio(m)
-	return ok && !audio.direction().Receives() && commonFormat(audio, audio).Rate != 0
+	return ok && !audio.direction().Receives() && commonFormat(audio, audio).Rate != 0 && (a.HasAMR() || !audio.needsAMR())
 }
 
 // passDirect takes a message within a call that is not relayed at this edge, and refuses none.

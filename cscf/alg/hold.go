@@ -117,7 +117,10 @@ var stoppedBy = map[string]codecs.Direction{"sendrecv": 0, "sendonly": codecs.Re
 func commonFormat(m, receiver media) session.Format {
 	for _, f := range m.Formats {
 		for _, own := range receiver.Formats {
-			if own.Name == f.Name && f.Name != codecs.TelephoneEvent {
+			if matches(own, f) && f.Name != codecs.TelephoneEvent {
+				if strings.Contains(f.Params, "mode-set") { // it binds both directions (RFC 4867 §8.3.1)
+					own.Params = f.Params
+				}
 				return own
 			}
 		}

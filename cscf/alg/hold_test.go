@@ -59,7 +59,7 @@ func TestAHeldPartyGetsMusic(t *testing.T) {
 		offer := w.pass(access, 0, "2 INVITE", near("a=inactive", "m=audio 4000 RTP/AVP 0 96", "a=rtpmap:96 opus/48000/2", video))
 		w.has(offer, "a=sendonly\r\nm=video", "96\r\na=inactive")
 		w.pass(core, 200, "2 INVITE", far("m=audio 4000 RTP/AVP 18 111 0", "a=rtpmap:111 OPUS/48000/2", "a=recvonly", video, "a=inactive"))
-		w.equal(w.stream(0).Core.Play, "{music {111 opus 48000} false}")
+		w.equal(w.stream(0).Core.Play, "{music {111 opus 48000 } false}")
 	})
 }
 

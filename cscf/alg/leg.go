@@ -46,6 +46,7 @@ type leg struct {
 	Transcodes bool           `json:",omitempty"` // where the sides have no common codec
 	shares     [2]codec.Share // see charge
 	Retried    uint32         `json:",omitempty"` // the caller's CSeq of the INVITE that the phone got twice
+	AMR        bool           `json:",omitempty"` // see amr.go
 
 	Ports  session.PortRange
 	Local  [2]netip.Addr
@@ -130,7 +131,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 	if e.Transit {
 		return g
 	}
-	g.Plays = st.Schema() >= playVersion
+	g.Plays, g.AMR = st.Schema() >= playVersion, a.HasAMR()
 	srtp := srtpSetting(st)
 	g.Terminates = e.webRTC() || e.SDES || e.Trunk != "" || srtp != state.SRTPEndToEnd
 	switch {

@@ -130,6 +130,9 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 	if a.cfg.State().Schema() < mkiVersion {
 		withoutMKI(described)
 	}
+	if !g.AMR {
+		withoutAMR(described)
+	}
 	switch o := d.Offers[to]; {
 	case o.isAnsweredBy(m):
 		offered, answered := g.agree(d, o.Media, described, from)

@@ -78,6 +78,7 @@ func (a *ALG) receive(p control.Poll) <-chan struct{} {
 	defer a.mu.Unlock()
 	a.wakePolls() // the gateway has given up an earlier one
 	a.codecsDown = p.CodecsDown
+	a.gatewayHasAMR.Store(p.AMR)
 	if p.Scanned {
 		a.ports.busy = map[uint16]bool{}
 		for _, port := range p.Busy {

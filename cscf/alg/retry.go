@@ -39,6 +39,8 @@ func OfferOf(m *sipmsg.Message) Offer {
 // cannot transcode at present, the refusal gets a Warning with the cause.
 func (a *ALG) Retry(r *transaction.Request, sent, refusal *sipmsg.Message, o Offer, e Edge) *sipmsg.Message {
 	switch number, _ := sent.CSeq(); {
+	case a.ExplainRefusal(sent, refusal):
+		return nil
 	case !RefusesMedia(refusal.Status()), number == 0, len(o.body) == 0, e.webRTC(), a.cfg.State().Schema() < playVersion:
 		return nil
 	case o.trunk && o.relayed && !e.Emergency: // the IBCF tries again, and may find a common codec
@@ -54,12 +56,12 @@ func (a *ALG) Retry(r *transaction.Request, sent, refusal *sipmsg.Message, o Off
 	return m
 }
 
-// admitRetry begins a session if only the caller has one.
+// admitRetry begins a session if only the caller has one, or if either party may be a handset.
 func (a *ALG) admitRetry(l *transaction.Layer, m, refusal *sipmsg.Message, o Offer, e Edge) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	g, _ := a.find(m, core, e)
-	if policy, _ := a.cfg.State().Setting(state.MediaRelaySetting); g == nil && o.relayed && policy != state.RelayNever {
+	if policy, _ := a.cfg.State().Setting(state.MediaRelaySetting); g == nil && (o.relayed || a.HasAMR()) && policy != state.RelayNever {
 		a.begin(l, m.Clone(), core, e)
 		g, _ = a.find(m, core, e)
 	}

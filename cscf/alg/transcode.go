@@ -65,7 +65,7 @@ func (a *ALG) CanTranscode(callID string, e Edge) bool {
 func (g *leg) mayHaveLackedCodec() bool {
 	d := cmp.Or(g.confirmed(), g.Dialogs[0])
 	for from, o := range d.Offers {
-		if g.Plays && o != nil && !o.Answered && d.lacksCodec(o.Media, Direction(from)) {
+		if g.Plays && o != nil && !o.Answered && g.lacksCodec(d, o.Media, Direction(from)) {
 			return true
 		}
 	}

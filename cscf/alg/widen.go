@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"bellwether/cscf/sipmsg/sdp"
+	"bellwether/media/codec/amr"
 	codecs "bellwether/media/offer"
 	"bellwether/media/relay/session"
 )
@@ -23,7 +24,11 @@ var (
 const firstDynamicPT, lastPT = 96, 127
 
 func has(list []session.Format, f session.Format) bool {
-	return slices.ContainsFunc(list, func(other session.Format) bool { return other.Name == f.Name && other.Rate == f.Rate })
+	return slices.ContainsFunc(list, func(other session.Format) bool { return matches(other, f) })
+}
+
+func matches(f, other session.Format) bool {
+	return codecs.Codec{Name: f.Name, Rate: f.Rate, Fmtp: f.Params}.Matches(codecs.Codec{Name: other.Name, Rate: other.Rate, Fmtp: other.Params})
 }
 
 func payloadType(f session.Format) string { return strconv.Itoa(int(f.PT)) }
@@ -33,10 +38,11 @@ func (m media) convertible() bool {
 }
 
 // lacksCodec reports whether the relay has codecs to add to an offer, which has none that its receiver uses.
-func (d *dialog) lacksCodec(offered []media, from Direction) bool {
+func (g *leg) lacksCodec(d *dialog, offered []media, from Direction) bool {
+	audio, _ := g.converts()
 	i, before := voice(offered), d.Agreed[from.other()]
 	return i >= 0 && offered[i].convertible() && (i >= len(before) || commonFormat(offered[i], before[i]).Rate == 0) &&
-		slices.ContainsFunc(relayCodecs, func(f session.Format) bool { return !has(offered[i].Formats, f) })
+		slices.ContainsFunc(audio, func(f session.Format) bool { return !has(offered[i].Formats, f) })
 }
 
 // planCodecs takes a new offer.
@@ -44,7 +50,7 @@ func (g *leg) planCodecs(d *dialog, offered []media, from Direction) {
 	if !g.Transcodes {
 		return
 	}
-	if d.lacksCodec(offered, from) {
+	if g.lacksCodec(d, offered, from) {
 		offered[voice(offered)].Widened = true
 	}
 	if d.Tag != "" { // what a side gets may change though the other's description does not
@@ -64,7 +70,7 @@ func (g *leg) withCodecs(d *dialog, parsed sdp.Description, described, offered [
 		m := &described[i]
 		if m.Added == nil { // else it is a retransmission
 			sides, _, _ := d.voice()
-			m.Added = missingFormats(parsed.Sections[i], *m, sides[from.other()].Formats)
+			m.Added = g.missingFormats(parsed.Sections[i], *m, sides[from.other()].Formats)
 		}
 		addFormats(&parsed.Sections[i], m.Added...)
 	}
@@ -72,10 +78,11 @@ func (g *leg) withCodecs(d *dialog, parsed sdp.Description, described, offered [
 }
 
 // missingFormats begins with those that the receiver uses, which keep their payload types if those are free.
-func missingFormats(s sdp.Section, m media, inUse []session.Format) (added []session.Format) {
+func (g *leg) missingFormats(s sdp.Section, m media, inUse []session.Format) (added []session.Format) {
 	own, taken := audioFormats(s), slices.Clone(s.Fields[3:])
 	hasEvents := m.AddedEvents != 0 || m.events(0).Rate != 0
-	for _, f := range slices.Concat(inUse, relayCodecs, relayEvents) {
+	audio, events := g.converts()
+	for _, f := range slices.Concat(inUse, audio, events) {
 		if has(own, f) || has(added, f) || f.Name == codecs.TelephoneEvent && !hasEvents {
 			continue
 		}
@@ -108,6 +115,7 @@ func narrow(s *sdp.Section, answer, offer *media) {
 			answer.AddedEvents = events.PT
 		}
 	}
+	addBandwidth(s, offer.Codec)
 }
 
 func removeFormats(s *sdp.Section, unwanted func(pt string) bool) {
@@ -127,6 +135,9 @@ func addFormats(s *sdp.Section, formats ...session.Format) {
 		switch line := fmt.Sprintf("a=rtpmap:%d %s/%d", f.PT, f.Name, f.Rate); f.Name {
 		case codecs.Opus:
 			s.Lines = append(s.Lines, line+"/2") // also for mono (RFC 7587 §7)
+		case codecs.AMR, codecs.AMRWB:
+			format, _ := amr.Parse(f.Encoding())
+			s.Lines = append(s.Lines, line+"/1", "a=fmtp:"+payloadType(f)+" "+format.OwnParams())
 		case codecs.TelephoneEvent:
 			s.Lines = append(s.Lines, line, "a=fmtp:"+payloadType(f)+" 0-15")
 		default:
@@ -135,9 +146,11 @@ func addFormats(s *sdp.Section, formats ...session.Format) {
 	}
 }
 
-func audioFormats(s sdp.Section) (formats []session.Format) {
-	for _, c := range codecs.AudioFormats(s) {
-		formats = append(formats, session.Format{PT: c.PT, Name: c.Name, Rate: c.Rate})
+func audioFormats(s sdp.Section) []session.Format { return formatsOf(codecs.AudioFormats(s)) }
+
+func formatsOf(list []codecs.Codec) (formats []session.Format) {
+	for _, c := range list {
+		formats = append(formats, session.Format{PT: c.PT, Name: c.Name, Rate: c.Rate, Params: c.Fmtp})
 	}
 	return formats
 }

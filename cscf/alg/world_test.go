@@ -159,6 +159,8 @@ func (w *world) Report(id string) (r session.Report, ok bool) {
 
 func (*world) KeepAlive(string) {}
 
+func (w *world) HasAMR() bool { return false }
+
 func (w *world) CodecsDown() (down bool) {
 	w.locked(func() { down = w.totals.CodecsDown })
 	return down

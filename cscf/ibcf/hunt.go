@@ -325,6 +325,7 @@ func (h *hunt) refuse(m *sipmsg.Message) {
 	}
 	resp := c.caller().response(h.r.Message, m)
 	if h.outgoing() && c.Channel.Trunk != "" {
+		h.alg.ExplainRefusal(h.r.Message, resp)
 		h.enterCore(c, c.Channel.Trunk, resp)
 	}
 	c.Status = resp.Status()

@@ -25,6 +25,7 @@ type target struct {
 	ReferredBy string `cbor:",omitempty"`
 	G711       bool   `cbor:",omitempty"` // is offered though the trunk has not named it
 	Wideband   bool   `cbor:",omitempty"` // so are G.722 and Opus
+	AMR        bool   `cbor:",omitempty"` // and with those, AMR
 	Recall     bool   `cbor:",omitempty"` // it is the transferor
 }
 
@@ -94,7 +95,7 @@ func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int)
 	case (status == 488 || status == 606) && !t.To.G711 && !slices.Equal(outside.fullOffer(true), outside.fullOffer(false)):
 		t.To.G711 = true
 	case alg.RefusesMedia(status) && b.mayOfferWideband(c, t):
-		t.To.G711, t.To.Wideband = true, true
+		t.To.G711, t.To.Wideband, t.To.AMR = true, true, b.alg.HasAMR()
 	default:
 		return false
 	}

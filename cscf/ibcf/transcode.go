@@ -14,6 +14,7 @@ import (
 const (
 	g722 = "v=0\r\nm=audio 9 RTP/AVP 9\r\na=rtpmap:9 G722/8000\r\n"
 	opus = "v=0\r\nm=audio 9 RTP/AVP 119 120\r\na=rtpmap:119 opus/48000/2\r\na=rtpmap:120 telephone-event/48000\r\n"
+	amr  = "v=0\r\nm=audio 9 RTP/AVP 121 122\r\na=rtpmap:121 AMR/8000/1\r\na=rtpmap:122 AMR/8000/1\r\na=fmtp:122 octet-align=1\r\n"
 )
 
 // widen reports whether the current attempt is to be sent again with more codecs.
@@ -63,6 +64,9 @@ func (g *leg) offerFor(to target) []byte {
 		return g.fullOffer(to.G711)
 	}
 	offer := withCodecs(g.fullOffer(true), g722)
+	if to.AMR {
+		offer = withCodecs(offer, amr)
+	}
 	if bytes.Contains(bytes.ToLower(offer), []byte(" opus/")) {
 		return offer
 	}
@@ -72,5 +76,5 @@ func (g *leg) offerFor(to target) []byte {
 // mayOfferWideband reports whether a target that has refused an offer can be given more codecs.
 func (b *IBCF) mayOfferWideband(c *call, t *transfer) bool {
 	outside := c.Legs[t.Transferee]
-	return !slices.Equal(outside.offerFor(t.To), outside.offerFor(target{Wideband: true})) && b.alg.CanTranscode(c.CallID, b.channelEdge(c))
+	return !slices.Equal(outside.offerFor(t.To), outside.offerFor(target{Wideband: true, AMR: b.alg.HasAMR()})) && b.alg.CanTranscode(c.CallID, b.channelEdge(c))
 }

@@ -76,7 +76,7 @@ func (s *Session) describe(r dialog.Request, response *sipmsg.Message) (refusal 
 	case errors.Is(err, ErrPending):
 		refusal = r.Response(491, "", s.state.Dialog.LocalTag)
 	case err != nil:
-		refusal = r.Response(488, "", s.state.Dialog.LocalTag)
+		refusal = r.Response(488, phraseOf(err), s.state.Dialog.LocalTag)
 		refusal.Add(sipmsg.Warning, "305 bellwether "+sipmsg.Quote(err.Error()))
 	default:
 		s.local = local

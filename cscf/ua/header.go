@@ -1,6 +1,7 @@
 package ua
 
 import (
+	"errors"
 	"iter"
 	"net/netip"
 	"strings"
@@ -28,6 +29,15 @@ func Supports(m *sipmsg.Message, option string) bool {
 func named(m *sipmsg.Message, name string) string {
 	for value := range m.Named(name) {
 		return value
+	}
+	return ""
+}
+
+// phraseOf returns the reason phrase that an error of Media asks for, or "".
+func phraseOf(err error) string {
+	var phrased interface{ ReasonPhrase() string }
+	if errors.As(err, &phrased) {
+		return phrased.ReasonPhrase()
 	}
 	return ""
 }

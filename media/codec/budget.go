@@ -14,6 +14,10 @@ func Cost(name string) int {
 	switch strings.ToLower(name) {
 	case "opus":
 		return Core / 70
+	case "amr":
+		return Core / 40
+	case "amr-wb":
+		return Core / 20
 	case "g722":
 		return Core / 200
 	}

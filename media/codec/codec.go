@@ -1,4 +1,5 @@
-// Package codec converts between mono 16-bit PCM and the RTP payloads of PCMU, PCMA, G722 and opus.
+// Package codec converts between mono 16-bit PCM and the RTP payloads of PCMU, PCMA, G722, opus,
+// AMR and AMR-WB. The names of the last two may have parameters; see amr.Parse.
 //
 // The caller chooses the rate of the PCM, whatever the codec's own. An Encoder or Decoder
 // serves one stream, on one goroutine at a time; its state need not be replicated, since a new
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/media/codec/amr"
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/g722"
 )
@@ -71,7 +73,10 @@ func newCoder(name string, rate int) (coder, error) {
 	case "opus":
 		return &opus{rate: rate}, nil
 	}
-	return nil, fmt.Errorf("open a codec: %q is not PCMU, PCMA, G722 or opus", name)
+	if f, ok := amr.Parse(name); ok {
+		return &adaptive{rate: rate, native: f.Rate(), stream: amr.NewStream(f)}, nil
+	}
+	return nil, fmt.Errorf("open a codec: %q is not PCMU, PCMA, G722, opus, AMR or AMR-WB", name)
 }
 
 // waveform is a codec with a fixed rate, for which every payload is valid.

@@ -217,6 +217,9 @@ func (v *venue) dialFrom(addr netip.AddrPort, room, identity, codecName string) 
 		dialog: desk.New(fmt.Sprint("guest", v.dialled), "", service.RoomURI(domain, room)), decoder: must(codec.NewDecoder(codecName, tone.Rate)),
 	}
 	g.codec, _ = offer.Lookup(codecName)
+	if i := slices.IndexFunc(offer.AMRCodecs, func(c offer.Codec) bool { return c.Name == codecName }); i >= 0 {
+		g.codec = offer.AMRCodecs[i]
+	}
 	v.guests.Store(g.addr, g)
 	v.guests.Store(g.dialog.CallID, g)
 	invite := desk.Request(&g.dialog, "INVITE")

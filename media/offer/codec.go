@@ -78,9 +78,13 @@ func (c Codec) Valid() bool {
 // not matter. H.264 also needs the same packetization mode and profile
 // (RFC 6184 §8.2.2). Baseline and Constrained Baseline count as one profile,
 // because phones answer one with the other and encode the constrained subset.
+// AMR needs the same payload format.
 func (c Codec) Matches(d Codec) bool {
 	if c.Name != d.Name || c.Rate != d.Rate {
 		return false
+	}
+	if c.isAMR() {
+		return c.samePayloadFormat(d)
 	}
 	return c.Name != H264 || c.packetizationMode() == d.packetizationMode() && c.profile() == d.profile()
 }
@@ -192,6 +196,7 @@ func cleanFmtp(s string) string {
 		p = strings.TrimSpace(p)
 		name, value, assigns := strings.Cut(p, "=")
 		valid := isToken(name) && isToken(value) || !assigns && consistsOf(p, "-,", maxToken)
+		valid = valid || strings.EqualFold(name, "mode-set") && consistsOf(value, ", ", maxToken)
 		if valid && size+len(p) <= maxFmtp {
 			kept = append(kept, p)
 			size += len(p) + 1

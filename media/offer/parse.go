@@ -165,6 +165,10 @@ func (c *Codec) parseRTPMap(value string) {
 		c.Name = k.Name
 	} else if strings.EqualFold(name, TelephoneEvent) {
 		c.Name = TelephoneEvent
+	} else if strings.EqualFold(name, AMR) {
+		c.Name = AMR
+	} else if strings.EqualFold(name, AMRWB) {
+		c.Name = AMRWB
 	}
 	switch {
 	case c.Name != Opus && channels != "" && channels != "1":

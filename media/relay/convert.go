@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/media/codec/amr"
 	"bellwether/media/relay/session"
 	"bellwether/media/relay/transcode"
 	"bellwether/media/stream/reception"
@@ -26,6 +27,8 @@ type converter struct {
 	codec transcode.Codec
 	ssrc  uint32
 	seq   uint16
+
+	request amr.Request // of the side's own peer
 
 	audio    arrival
 	position int64 // of audio, at commonRate
@@ -74,6 +77,9 @@ func (g *Gateway) CodecsDown() bool {
 	return g.transcoder.Down()
 }
 
+// HasAMR reports whether the AMR program is installed.
+func (g *Gateway) HasAMR() bool { return amr.Installed() }
+
 // CountRefusals adds those of an ALG to the Totals.
 func (g *Gateway) CountRefusals(more session.Refusals) {
 	g.mu.Lock()
@@ -91,7 +97,7 @@ func (g *Gateway) openTranscoder() {
 // configureConverter follows configure.
 func (s *side) configureConverter(now time.Time) {
 	g := s.call.gateway
-	codec, wanted := transcode.Lookup(s.Codec.Name)
+	codec, wanted := transcode.Lookup(s.Codec.Encoding())
 	if !wanted {
 		if s.converter != nil {
 			delete(g.converting, s.converter.id)
@@ -105,7 +111,7 @@ func (s *side) configureConverter(now time.Time) {
 		g.converting[s.converter.id] = s
 	}
 	if c := s.converter; c.ssrc == 0 || c.codec != codec { // a new source, since the clock may differ
-		c.codec, c.ssrc = codec, rand.Uint32()|1
+		c.codec, c.ssrc, c.request = codec, rand.Uint32()|1, 0
 	}
 }
 
@@ -136,7 +142,7 @@ func (s *side) convert(packet []byte, now time.Time) bool {
 		return true
 	}
 	a := arrival{binary.BigEndian.Uint32(packet[8:]), binary.BigEndian.Uint32(packet[4:]), binary.BigEndian.Uint16(packet[2:]), now}
-	from, isAudio := transcode.Lookup(s.Sends[i].Name)
+	from, isAudio := transcode.Lookup(s.Sends[i].Encoding())
 	switch {
 	case !isAudio:
 		return to.convertEvent(a, packet, s.Sends[i].Rate)
@@ -148,8 +154,12 @@ func (s *side) convert(packet []byte, now time.Time) bool {
 		c.position = c.positionAt(now)
 	}
 	c.audio = a
+	payload := payloadOf(packet)
+	if format, ok := from.AMRFormat(); ok && s.converter != nil {
+		s.converter.request = format.RequestIn(payload, s.converter.request)
+	}
 	return s.call.gateway.transcoder.Convert(transcode.Frame{
-		Stream: c.id, From: from, To: c.codec, Timestamp: to.timestampOf(c.position), Payload: payloadOf(packet),
+		Stream: c.id, From: from, To: c.codec, Timestamp: to.timestampOf(c.position), Payload: payload, Request: c.request,
 	})
 }
 

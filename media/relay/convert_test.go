@@ -44,8 +44,8 @@ func (s *speaker) sends(to *speaker, pt uint8, payload []byte, gap uint16) (got 
 
 func (s *speaker) isHeard(n *node, to *speaker, gap uint16) {
 	s.t.Helper()
-	encoder, _ := codec.NewEncoder(s.format.Name, codec.Narrowband)
-	decoder, _ := codec.NewDecoder(to.format.Name, codec.Narrowband)
+	encoder, _ := codec.NewEncoder(s.format.Encoding(), codec.Narrowband)
+	decoder, _ := codec.NewDecoder(to.format.Encoding(), codec.Narrowband)
 	voice, frame := tone.NewGenerator(440, 8000), make([]int16, 160)
 	var heard []int16
 	for i := range 15 {

@@ -242,5 +242,6 @@ func (g *Gateway) Totals() (t session.Totals) {
 	defer g.mu.Unlock()
 	t.Packets, t.Dropped = g.packets, g.dropped
 	t.Transcoded, t.CodecsDown, t.Refused = len(g.converting)/2, g.transcoder.Down(), g.refused
+	t.AMRFailures = g.transcoder.AMRFailures()
 	return t
 }

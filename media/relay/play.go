@@ -8,6 +8,7 @@ import (
 
 	"github.com/pion/rtp"
 
+	"bellwether/media/codec/amr"
 	"bellwether/media/relay/session"
 )
 
@@ -127,7 +128,7 @@ func (s *side) sendFrame(now time.Time) {
 		return
 	}
 	if p.frames == nil {
-		if p.frames = s.call.gateway.config.Sounds(s.Play.Sound, format.Name); p.frames == nil {
+		if p.frames = s.call.gateway.config.Sounds(s.Play.Sound, amr.SingleMode(format.Encoding(), 0)); p.frames == nil {
 			return
 		}
 		if p.position = 0; s.Play.Sound == session.Music { // by the clock, so that the next gateway goes on from here

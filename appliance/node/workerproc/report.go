@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/machine/cadence"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/codec/amr"
 )
 
 const (
@@ -36,6 +37,7 @@ func (p *Process) report(ctx context.Context) {
 		nextCPU, now := cpuTime(), time.Now()
 		m := rpc.LoadMsg{CPU: (nextCPU - cpu).Seconds() / now.Sub(at).Seconds()}
 		m.Uptime, m.Setups = now.Sub(started), p.setups.Histogram()
+		m.AMR, m.AMRFailures = amr.Installed(), amr.Failed()
 		for class := range m.Responses {
 			m.Responses[class] = p.responses[class].Load()
 		}

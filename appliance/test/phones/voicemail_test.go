@@ -67,12 +67,17 @@ func listenerConfig(recordings, microphone string) string {
 // place dials a number. What the phone heard in earlier calls is deleted.
 func (l listener) place(t *testing.T, number string) {
 	t.Helper()
+	l.deleteRecordings(t)
+	l.forget(number)
+	l.dial(t, number)
+}
+
+func (l listener) deleteRecordings(t *testing.T) {
+	t.Helper()
 	dumps, _ := filepath.Glob(filepath.Join(l.recordings, "dump-*"))
 	for _, dump := range dumps {
 		must(t, os.Remove(dump))
 	}
-	l.forget(number)
-	l.dial(t, number)
 }
 
 // heard returns the audio of the current call so far.

@@ -55,7 +55,7 @@ var imports = map[string][]string{
 
 	// The worker process knows kinds only through cscf/role.
 	"appliance/node/workerproc": {
-		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/ipsec", "cscf/role",
+		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/ipsec", "cscf/role", "media/codec/amr",
 		"cscf/eventrouter/admission", "cscf/report/cdr/...", "cscf/eventrouter", "cscf/report/failure", "cscf/routing/home", "cscf/sipmsg", "cscf/eventrouter/timers", "cscf/routing/token", "cscf/report/trace", "cscf/transaction",
 	},
 
@@ -83,7 +83,7 @@ var imports = map[string][]string{
 	"controller/state":        {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
 
 	"cscf/...":             role(),
-	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/codec", "media/offer", "media/relay/control", "media/relay/session", "media/stream"),
+	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/codec", "media/codec/amr", "media/offer", "media/relay/control", "media/relay/session", "media/stream"),
 	"cscf/cx/...":          role("cscf/cx/...", "cscf/diameter", "cscf/icscf", "controller/api"),
 	"cscf/diameter/...":    {},
 	"cscf/encoding/...":    {"cscf/sipmsg"},

@@ -299,6 +299,9 @@ type LoadMsg struct {
 
 	StoreLoss *StoreLoss `cbor:"30,keyasint,omitempty"`
 
+	AMR         bool                                `cbor:"57,keyasint,omitempty"` // the node has the AMR program
+	AMRFailures struct{ Start, Crash, Hang uint64 } `cbor:"58,keyasint,omitzero"`  // see amr.Failures
+
 	DiskLow  string `cbor:"31,keyasint,omitempty"` // what is left on the journal's disk, if that is little
 	DiskFull string `cbor:"32,keyasint,omitempty"` // the same, while the journal is not written there
 

@@ -42,6 +42,9 @@ func Cause(r Record) (code, text string) {
 	if r.Trunk != "" {
 		return "trunk", "trunk " + r.Trunk + ": " + r.Reason
 	}
+	if strings.HasSuffix(r.Reason, " bellwether-amr") {
+		return "rejected", "no common codec; install the package bellwether-amr on each node"
+	}
 	worker, next := r.Worker.String(), r.Next.String()
 	// An S-CSCF reaches phones through a P-CSCF, so an address beyond it is a server.
 	server := r.Worker.Kind == state.SCSCF && r.Next.Group == 0 && r.Next.Name != ""

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"bellwether/media/codec"
+	"bellwether/media/codec/amr"
 )
 
 // Leg is the audio of a call as a mixer uses it. A Session is one.
@@ -12,7 +13,7 @@ type Leg interface {
 	// what the caller says at codec.Wideband, and nothing while the caller holds the call. It
 	// must not block or use the Leg.
 	Bridge(hear func(Sound))
-	// Codec returns the encoding name in use; "" while the caller holds the call.
+	// Codec returns package codec's name for what the caller gets; "" while the caller holds the call.
 	Codec() string
 	// Send follows Bridge once for each frame. Without a payload, or with one of a codec that
 	// is no longer in use, only the frame's time passes.
@@ -35,15 +36,17 @@ func (s *rtpSession) Codec() string {
 	if !s.media.sends {
 		return ""
 	}
-	return s.media.audio.Name
+	return s.encoding()
 }
+
+func (s *rtpSession) encoding() string { return amr.SingleMode(s.media.audio.Encoding(), s.request) }
 
 // Send implements Leg.
 func (s *Session) Send(codec string, payload []byte) {
 	serving := s.call.Err() == nil && s.endpoint.Serving()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !serving || !s.media.sends || codec != s.media.audio.Name {
+	if !serving || !s.media.sends || codec != s.encoding() {
 		payload = nil
 	}
 	s.transmit(payload)

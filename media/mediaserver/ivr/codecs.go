@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"bellwether/media/codec"
+	"bellwether/media/codec/amr"
 	"bellwether/media/codec/g711"
 	"bellwether/media/offer"
 )
@@ -19,12 +20,18 @@ var (
 		{PT: 111, Name: offer.Opus, Rate: 48000, Fmtp: "maxplaybackrate=16000"},
 	}
 	g711Codecs = ownCodecs[:2]
+	// acceptedCodecs also has those that are offered only once a phone uses them.
+	acceptedCodecs = slices.Concat(ownCodecs, offer.AMRCodecs)
 )
 
 func isG711(c offer.Codec) bool { return slices.ContainsFunc(g711Codecs, c.Matches) }
 
-// asOwn returns one of ownCodecs with the payload type that the phone has for it.
+// asOwn returns one of acceptedCodecs with the payload type that the phone has for it.
 func asOwn(c offer.Codec) offer.Codec {
+	if f, ok := c.AMRFormat(); ok {
+		c.Fmtp = f.OwnParams()
+		return c
+	}
 	own, _ := offer.Find(ownCodecs, c)
 	own.PT = c.PT
 	return own
@@ -55,16 +62,24 @@ func eventTypes(list []offer.Codec) (types []uint8) {
 	return types
 }
 
-// choose admits the cheapest codec of an offer that has one of ownCodecs; with wideband, G.722
-// before all others.
+// choose admits the cheapest codec of an offer that has one of acceptedCodecs; with wideband, G.722
+// before all others, and AMR-WB before AMR.
 func (n *negotiation) choose(offered []offer.Codec) (offer.Codec, error) {
 	rank := func(c offer.Codec) int {
 		if n.wideband && c.Name == offer.G722 {
 			return -1
 		}
+		if n.wideband && c.Name == offer.AMRWB {
+			return codec.Cost(offer.AMR) - 1
+		}
 		return codec.Cost(c.Name)
 	}
-	common := offer.Common(offered, ownCodecs)
+	common := offer.Common(offered, acceptedCodecs)
+	if !amr.Installed() {
+		if common = offer.Common(common, ownCodecs); len(common) == 0 {
+			return offer.Codec{}, amr.MissingError{}
+		}
+	}
 	slices.SortStableFunc(common, func(a, b offer.Codec) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, c := range common {
 		if n.share.Take(c.Name) {

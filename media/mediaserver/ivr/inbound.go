@@ -23,7 +23,7 @@ type Sound struct {
 	PCM       []int16 // valid until the function that gets it returns
 }
 
-// inbound decodes the caller's packets. Each of G.722 and Opus builds on the one before, so
+// inbound decodes the caller's packets. Each of G.722, Opus and AMR builds on the one before, so
 // duplicates are dropped, and two that were swapped are put in order.
 type inbound struct {
 	rate int // of the PCM
@@ -45,7 +45,7 @@ func (in *inbound) receive(c offer.Codec, p *rtp.Packet, now time.Time) {
 		return
 	}
 	if !c.Matches(in.codec) || p.SSRC != in.last.SSRC {
-		in.decoder, _ = codec.NewDecoder(c.Name, in.rate) // it knows ownCodecs
+		in.decoder, _ = codec.NewDecoder(c.Encoding(), in.rate) // it knows acceptedCodecs
 		in.codec, in.early, in.clock = c, nil, int64(p.Timestamp)
 		in.busyUntil = in.busyUntil.Add(5 * frameTime) // a new decoder is costly too
 		in.decode(p)

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	errNoCodec = errors.New("no audio with PCMU, PCMA, G722 or opus over RTP, or SRTP with SDES")
+	errNoCodec = errors.New("no audio with PCMU, PCMA, G722, opus, AMR or AMR-WB over RTP, or SRTP with SDES")
 	errKeys    = errors.New("the encryption is not the one offered")
 )
 
@@ -74,7 +74,7 @@ func usable(text []byte) (*offer.Session, int, media, error) {
 		return nil, 0, media{}, err
 	}
 	for i, m := range remote.Media {
-		codecs := offer.Common(m.Codecs, ownCodecs)
+		codecs := offer.Common(m.Codecs, acceptedCodecs)
 		if m.Kind == offer.Audio && m.Port != 0 && m.Addr.IsValid() && len(codecs) > 0 && m.IsRTP() {
 			result := media{remote: netip.AddrPortFrom(m.Addr, m.Port), version: remote.Version, audio: codecs[0], sends: m.Direction.Receives(), theirs: m.Crypto}
 			result.events = eventTypes(m.Codecs)
@@ -108,6 +108,9 @@ func (n *negotiation) Answer(d ua.Description) ([]byte, error) {
 		return nil, err
 	}
 	m := n.describe(remote, i, asOwn(result.audio))
+	if f, ok := result.audio.AMRFormat(); ok {
+		m.Bandwidth = uint32(f.Bandwidth())
+	}
 	if event, ok := eventFor(remote.Media[i].Codecs, result.audio); ok {
 		m.Codecs = append(m.Codecs, event)
 	}
@@ -125,7 +128,7 @@ func (n *negotiation) Offer() ([]byte, error) {
 		n.local.Media = []offer.Media{{Kind: offer.Audio, Proto: "RTP/AVP", Port: n.port}}
 	}
 	m := &n.local.Media[n.audio]
-	m.Codecs, m.Direction = n.codecsToOffer(m.Codecs), offer.SendRecv
+	m.Codecs, m.Direction, m.Bandwidth = n.codecsToOffer(m.Codecs), offer.SendRecv, 0
 	return n.marshal(), nil
 }
 
@@ -145,7 +148,7 @@ func (n *negotiation) accept(answer []byte, source netip.Addr) error {
 	if !source.IsValid() && result.remote == n.agreed.remote { // an older P-CSCF states none
 		source = sdp.Address(n.Source)
 	}
-	offered, answered := n.local.Media[n.audio].Codecs, offer.Common(remote.Media[i].Codecs, ownCodecs)
+	offered, answered := n.local.Media[n.audio].Codecs, offer.Common(remote.Media[i].Codecs, acceptedCodecs)
 	common := append(offer.Common(answered, offered), offer.Common(answered, g711Codecs)...)
 	if len(common) == 0 {
 		return errNoCodec

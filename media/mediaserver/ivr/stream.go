@@ -10,6 +10,7 @@ import (
 	"github.com/pion/rtp"
 
 	"bellwether/media/codec"
+	"bellwether/media/codec/amr"
 	"bellwether/media/codec/g711"
 	"bellwether/media/stream"
 	"bellwether/media/stream/secure"
@@ -52,6 +53,7 @@ type rtpSession struct {
 	encoder   codec.Encoder // nil until the codec's first frame
 	frame     uint32        // the number of the last one
 	bridged   bool
+	request   amr.Request
 
 	// Buffers of the frame that is being sent.
 	pcm             [frameSamples]int16
@@ -81,8 +83,8 @@ func (s *rtpSession) configure(m media, signalling netip.Addr) {
 	defer s.mu.Unlock()
 	s.peer.Signal(stream.Remote(m.remote, signalling), signalling, m.version != s.media.version, time.Now())
 	s.srtp.SetKeys(m.ours, m.theirs)
-	if m.audio.Name != s.media.audio.Name {
-		s.encoder, s.header.Marker = nil, true
+	if m.audio.Encoding() != s.media.audio.Encoding() {
+		s.encoder, s.header.Marker, s.request = nil, true, 0
 	}
 	s.media = m
 }
@@ -163,8 +165,9 @@ func (s *rtpSession) nextPayload() []byte {
 		}
 	}
 	if s.encoder == nil {
-		s.encoder, _ = codec.NewEncoder(s.media.audio.Name, codec.Narrowband) // it knows ownCodecs
+		s.encoder, _ = codec.NewEncoder(s.media.audio.Encoding(), codec.Narrowband) // it knows acceptedCodecs
 	}
+	codec.RequestMode(s.encoder, s.request)
 	s.payload, _ = s.encoder.Encode(s.payload[:0], pcm) // an error is a lost packet
 	return s.payload
 }
@@ -207,6 +210,9 @@ func (s *rtpSession) receive(datagram []byte, from netip.AddrPort) {
 			s.press(pressed{key: key, at: now})
 		}
 	case isAudio && s.media.sends: // music on hold is no message, and stays out of a room
+		if f, ok := audio.AMRFormat(); ok {
+			s.request = f.RequestIn(p.Payload, s.request)
+		}
 		s.inbound.receive(audio, &p, now)
 	}
 }

@@ -45,6 +45,7 @@ type Poll struct {
 	Keys map[string][]session.Key `json:",omitempty"` // DTMF, of the sessions in Resume
 
 	CodecsDown bool `json:",omitempty"` // the gateway cannot transcode
+	AMR        bool `json:",omitempty"` // its node has the AMR program
 }
 
 // Update leads from the position of a Poll to the current one.

@@ -37,6 +37,7 @@ type Gateway interface {
 	Keyed() <-chan struct{}
 	Stored(id string, resume []byte)
 	CodecsDown() bool
+	HasAMR() bool
 	CountRefusals(session.Refusals)
 }
 
@@ -208,7 +209,7 @@ func (f *follower) countRefusals(u Update) {
 
 func (f *follower) nextPoll(now time.Time) Poll {
 	f.polls++
-	p := Poll{Position: f.position, Node: f.Node, Gateway: f.id, Number: f.polls, Wait: idleWait, CodecsDown: f.Gateway.CodecsDown()}
+	p := Poll{Position: f.position, Node: f.Node, Gateway: f.id, Number: f.polls, Wait: idleWait, CodecsDown: f.Gateway.CodecsDown(), AMR: f.Gateway.HasAMR()}
 	if now.Sub(f.scanned) >= scanInterval && f.position.Instance != 0 && !f.urgent { // the sound comes first
 		f.scanned, p.Scanned, p.Busy = now, true, f.busyPorts()
 	}

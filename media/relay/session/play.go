@@ -19,6 +19,16 @@ type Format struct {
 	PT   uint8  `cbor:"1,keyasint"`
 	Name string `cbor:"2,keyasint"`
 	Rate uint32 `cbor:"3,keyasint"` // of the RTP clock, in Hz; 0: no format
+
+	Params string `cbor:"4,keyasint,omitempty" json:",omitempty"` // of AMR, as in a=fmtp
+}
+
+// Encoding returns the name of f for package codec.
+func (f Format) Encoding() string {
+	if f.Params == "" {
+		return f.Name
+	}
+	return f.Name + ";" + f.Params
 }
 
 // Play is a sound that a peer gets in place of the other peer's audio.

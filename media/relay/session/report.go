@@ -49,6 +49,8 @@ type Totals struct {
 	Transcoded int  // sessions at present
 	CodecsDown bool // the codec process cannot start
 	Refused    Refusals
+
+	AMRFailures struct{ Start, Crash, Hang uint64 } // see amr.Failures
 }
 
 // Refusals counts the calls that were not admitted for transcoding, by what was lacking.

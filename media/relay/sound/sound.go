@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"bellwether/media/codec"
 	"bellwether/media/relay/session"
@@ -17,6 +18,9 @@ import (
 
 // MusicDir is where Debian's packages asterisk-moh-opsound-* put their recordings.
 const MusicDir = "/usr/share/asterisk/moh"
+
+// retryInterval follows a loop that could not be encoded, as when the AMR program has failed.
+const retryInterval = 30 * time.Second
 
 // Library keeps the loops. It is safe for concurrent use.
 type Library struct {
@@ -53,6 +57,7 @@ func (l *Library) load(key loop) {
 	frames, err := encode(l.samples(key.sound), key.codec)
 	if err != nil {
 		l.log.Warn("prepare a sound of the media relay", "sound", key.sound, "err", err)
+		time.AfterFunc(retryInterval, func() { l.loops.Delete(key) })
 	}
 	l.loops.Store(key, frames)
 }

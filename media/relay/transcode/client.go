@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"bellwether/media/codec/amr"
 )
 
 const (
@@ -27,8 +29,9 @@ type Client struct {
 	wg      sync.WaitGroup
 	queued  chan struct{}
 
-	mu    sync.Mutex
-	queue []byte
+	mu       sync.Mutex
+	queue    []byte
+	failures amr.Failures
 }
 
 // New returns a client, which gives the results to deliver on a goroutine of its own, those of
@@ -122,7 +125,7 @@ func (c *Client) runChild(ctx context.Context) (started bool, err error) {
 		if batch, err = child.exchange(c.take(batch)); err != nil {
 			return true, err
 		}
-		for f := range frames(batch) {
+		for f := range frames(c.countFailures(batch)) {
 			c.deliver(f)
 		}
 		time.Sleep(batchInterval - time.Since(began))

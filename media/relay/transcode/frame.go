@@ -1,4 +1,4 @@
-// Package transcode converts the audio of the relay between PCMU, PCMA, G722 and opus, in a
+// Package transcode converts the audio of the relay between PCMU, PCMA, G722, opus and AMR, in a
 // child process, so that the codecs can neither stall nor crash the relay's own.
 //
 // It knows no RTP, has no jitter buffer, and admits no calls; the ALG does that. The child starts
@@ -15,23 +15,28 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"bellwether/media/codec/amr"
 )
 
-// Codec is one of the four.
-type Codec uint8
+// Codec is one of codecs, with its parameters.
+type Codec uint16
 
 var codecs = [...]struct {
 	name     string
 	clock    int // of RTP, in Hz
 	wideband bool
-}{{"PCMU", 8000, false}, {"PCMA", 8000, false}, {"G722", 8000, true}, {"opus", 48000, true}}
+}{{"PCMU", 8000, false}, {"PCMA", 8000, false}, {"G722", 8000, true}, {"opus", 48000, true}, {amr.Name, 8000, false}, {amr.WidebandName, 16000, true}}
 
-// Lookup returns the codec with an RTP encoding name.
+// Lookup returns the codec with a name of package codec.
 func Lookup(name string) (Codec, bool) {
 	for i, c := range &codecs {
 		if strings.EqualFold(c.name, name) {
 			return Codec(i), true
 		}
+	}
+	if f, ok := amr.Parse(name); ok {
+		return amrCodec(f), true
 	}
 	return 0, false
 }
@@ -42,22 +47,24 @@ type Frame struct {
 	From, To  Codec
 	Timestamp uint32 // of the first sample, by the RTP clock of To
 	Payload   []byte
+	Request   amr.Request // of the peer that gets the result
 }
 
 // In each direction the pipes carry batches: a length, and then frames. All sizes are bytes.
 const (
 	lengthSize = 4
-	headerSize = 12
+	headerSize = 15
 	maxPayload = 2048
 	maxQueue   = 256 << 10 // of a batch for the child
-	maxBatch   = 32 << 20  // a few bytes of Opus can be six frames of G.711
+	maxBatch   = 32 << 20  // a few bytes of AMR can be twelve frames of G.711
 )
 
 var errBatch = errors.New("read frames: the batch is too long")
 
 func (f Frame) appendTo(batch []byte) []byte {
 	batch = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(batch, f.Stream), f.Timestamp)
-	batch = binary.BigEndian.AppendUint16(append(batch, byte(f.From), byte(f.To)), uint16(len(f.Payload)))
+	batch = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(batch, uint16(f.From)), uint16(f.To))
+	batch = binary.BigEndian.AppendUint16(append(batch, byte(f.Request)), uint16(len(f.Payload)))
 	return append(batch, f.Payload...)
 }
 
@@ -65,9 +72,10 @@ func (f Frame) appendTo(batch []byte) []byte {
 func frames(batch []byte) iter.Seq[Frame] {
 	return func(yield func(Frame) bool) {
 		for b := batch; len(b) >= headerSize; {
-			end := headerSize + int(binary.BigEndian.Uint16(b[10:]))
-			if end > len(b) || int(max(b[8], b[9])) >= len(codecs) || !yield(Frame{
-				Stream: binary.BigEndian.Uint32(b), Timestamp: binary.BigEndian.Uint32(b[4:]), From: Codec(b[8]), To: Codec(b[9]), Payload: b[headerSize:end],
+			end := headerSize + int(binary.BigEndian.Uint16(b[13:]))
+			from, to := Codec(binary.BigEndian.Uint16(b[8:])), Codec(binary.BigEndian.Uint16(b[10:]))
+			if end > len(b) || max(from.index(), to.index()) >= len(codecs) || !yield(Frame{
+				Stream: binary.BigEndian.Uint32(b), Timestamp: binary.BigEndian.Uint32(b[4:]), From: from, To: to, Request: amr.Request(b[12]), Payload: b[headerSize:end],
 			}) {
 				return
 			}

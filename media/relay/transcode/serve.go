@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/media/codec"
+	"bellwether/media/codec/amr"
 )
 
 const (
@@ -20,6 +21,7 @@ const (
 func serve(r io.Reader, w io.Writer) (err error) {
 	lanes := make([]lane, runtime.GOMAXPROCS(0)*3/4+1) // more than codec.ProcessBudget fills
 	var in, results, out []byte
+	reported := amr.Failed()
 	for r = bufio.NewReaderSize(r, maxQueue); err == nil; {
 		if in, err = readBatch(r, in); err != nil {
 			break
@@ -38,7 +40,8 @@ func serve(r io.Reader, w io.Writer) (err error) {
 			}
 		}
 		wg.Wait()
-		results = results[:0]
+		failed := amr.Failed()
+		results, reported = appendFailures(results[:0], failed, reported), failed
 		for i := range lanes {
 			results = append(results, lanes[i].out...)
 		}
@@ -85,6 +88,7 @@ type stream struct {
 	rate     int // of pcm
 	encoder  codec.Encoder
 	decoders [len(codecs)]codec.Decoder // a peer may change between the codecs of its answer
+	decodes  [len(codecs)]Codec
 
 	pcm       []int16 // less than a frame
 	timestamp uint32  // of pcm
@@ -103,11 +107,12 @@ func (s *stream) convert(batch []byte, f Frame, now time.Time) []byte {
 		return batch
 	}
 	s.open(f)
-	clock, size := codecs[f.To].clock, codec.FrameSamples(s.rate)
+	codec.RequestMode(s.encoder, f.Request)
+	clock, size := codecs[f.To.index()].clock, codec.FrameSamples(s.rate)
 	if f.Timestamp != s.timestamp+uint32(len(s.pcm)*clock/s.rate) { // after a loss or a pause
 		s.pcm, s.timestamp = s.pcm[:0], f.Timestamp
 	}
-	pcm, err := s.decoders[f.From].Decode(s.pcm, f.Payload)
+	pcm, err := s.decoders[f.From.index()].Decode(s.pcm, f.Payload)
 	if err != nil {
 		s.frames++
 		return batch
@@ -129,12 +134,13 @@ func (s *stream) convert(batch []byte, f Frame, now time.Time) []byte {
 func (s *stream) open(f Frame) {
 	if s.encoder == nil || s.to != f.To {
 		*s = stream{to: f.To, rate: codec.Narrowband, second: s.second, frames: s.frames}
-		if codecs[f.From].wideband && codecs[f.To].wideband {
+		if codecs[f.From.index()].wideband && codecs[f.To.index()].wideband {
 			s.rate = codec.Wideband
 		}
-		s.encoder, _ = codec.NewEncoder(codecs[f.To].name, s.rate)
+		s.encoder, _ = codec.NewEncoder(f.To.encoding(), s.rate)
 	}
-	if s.decoders[f.From] == nil {
-		s.decoders[f.From], _ = codec.NewDecoder(codecs[f.From].name, s.rate)
+	if i := f.From.index(); s.decoders[i] == nil || s.decodes[i] != f.From {
+		s.decoders[i], _ = codec.NewDecoder(f.From.encoding(), s.rate)
+		s.decodes[i] = f.From
 	}
 }

@@ -201,26 +201,32 @@ func cpuTime() (sum time.Duration) {
 
 // BenchmarkCalls converts speech both ways in real time, for as many calls as codec.Cost gives half a
 // core. It counts the processor time of both processes.
-func BenchmarkCalls(b *testing.B) {
+func BenchmarkCalls(b *testing.B) { benchmarkCalls(b, opus, g722) }
+
+func benchmarkCalls(b *testing.B, all ...Codec) {
 	speech := new(codec.Resampler).Convert(nil, g711.PCMU.Decode(nil, prompt.MessageMenu.Audio()[:4*g711.Rate]), codec.Narrowband, codec.Wideband)
-	for _, wide := range []Codec{opus, g722} {
+	for _, wide := range all {
 		b.Run(codecs[wide].name+" with PCMA", func(b *testing.B) {
 			pair, said := [2]Codec{wide, pcma}, [2][][]byte{encode(wide, codec.Wideband, speech), encode(pcma, codec.Wideband, speech)}
-			streams, sent, got := 2*(codec.Core/2/codec.Cost(codecs[wide].name)), 0, 0
+			streams, sent, got := 2*(codec.Core/2/codec.Cost(codecs[wide].name)), 0, new(atomic.Int64)
 			before, began := cpuTime(), time.Now()
-			c := New(func(Frame) { got++ }, quiet)
+			c := New(func(Frame) { got.Add(1) }, quiet)
 			for n := 0; b.Loop(); n++ {
 				for i := range streams {
 					time.Sleep(time.Until(began.Add((time.Duration(sent) * codec.FrameTime / time.Duration(streams)).Truncate(time.Millisecond))))
 					to, payloads := pair[1-i%2], said[i%2]
-					c.Convert(Frame{uint32(i/2 + i%2*streams), pair[i%2], to, uint32(n * codec.FrameSamples(codecs[to].clock)), payloads[(n+i)%len(payloads)]})
+					c.Convert(Frame{uint32(i/2 + i%2*streams), pair[i%2], to, uint32(n * codec.FrameSamples(codecs[to].clock)), payloads[(n+i)%len(payloads)], 0})
 					sent++
 				}
 			}
 			time.Sleep(10 * codec.FrameTime)
+			lost := sent - int(got.Load())
+			for wait := 0; wait < 250 && int(got.Load()) < sent; wait++ { // on a busy machine, late frames have cost time too
+				time.Sleep(codec.FrameTime)
+			}
 			c.Close()
-			b.ReportMetric(float64(got)/2*codec.FrameTime.Seconds()/(cpuTime()-before).Seconds(), "calls/core")
-			b.ReportMetric(float64(sent-got), "lost")
+			b.ReportMetric(float64(got.Load())/2*codec.FrameTime.Seconds()/(cpuTime()-before).Seconds(), "calls/core")
+			b.ReportMetric(float64(lost), "lost")
 		})
 	}
 }
