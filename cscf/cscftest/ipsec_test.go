@@ -351,11 +351,14 @@ func TestSecurityAgreementRefuses(t *testing.T) {
 		h.setsLeft(0)
 	})
 	runVoLTE(t, "nobody learns who is a subscriber", func(t *testing.T, _ *ims, h *volte) {
-		h.IMPI, h.AOR = "nobody", "sip:nobody@ims.test"
-		h.forgetCredentials()
-		if _, ok := h.exchange(h.offer(), 401).Value(sipmsg.SecurityServer); !ok {
-			t.Error("the challenge has no Security-Server")
+		for _, h.IMPI = range []string{"nobody", "alice"} {
+			h.AOR = "sip:" + h.IMPI + "@ims.test"
+			h.forgetCredentials()
+			if _, ok := h.exchange(h.offer(), 401).Value(sipmsg.SecurityServer); !ok {
+				t.Error("the challenge has no Security-Server")
+			}
 		}
+		h.diagnosed("no SIM keys")
 	})
 }
 

@@ -62,11 +62,17 @@ func Stranger(st *state.State, realm, impu string) MultimediaAuthAnswer {
 		a.HA1["SHA-256"] = "unknown"
 	}
 	if set&state.AKAv1 != 0 {
-		a.Vector = new(aka.Vector)
-		for _, b := range [][]byte{a.Vector.RAND[:], a.Vector.AUTN[:], a.Vector.CK[:], a.Vector.IK[:]} {
-			_, _ = rand.Read(b) // never fails
-		}
-		a.Vector.AUTN[6], a.Vector.AUTN[7] = 0x80, 0x00 // the AMF is not encrypted; this is the usual one
+		a.Vector = DecoyVector()
 	}
 	return a
+}
+
+// DecoyVector returns a vector that no SIM accepts.
+func DecoyVector() *aka.Vector {
+	v := new(aka.Vector)
+	for _, b := range [][]byte{v.RAND[:], v.AUTN[:], v.CK[:], v.IK[:]} {
+		_, _ = rand.Read(b) // never fails
+	}
+	v.AUTN[6], v.AUTN[7] = 0x80, 0x00 // the AMF is not encrypted; this is the usual one
+	return v
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/ipsec"
 	"bellwether/cscf/role"
@@ -42,11 +43,12 @@ var dropCauses = map[ipsec.Drop]string{
 }
 
 // noteHandset is noteRefusal that also serves for a subscriber whom only an outside HSS knows.
-func (c *CSCF) noteHandset(aor, impi string, at time.Time, why string) {
+func (c *CSCF) noteHandset(aor, username string, at time.Time, why string) {
+	impi := hss.ClaimedIMPI(username, aor, c.cfg.Domain)
 	if sub, ok := c.core.State().SubscriptionByIdentity(aor); ok {
 		impi = sub.IMPI
 	}
-	if impi != "" && !c.refusals.Refused(impi).At.After(at) {
+	if !c.refusals.Refused(impi).At.After(at) {
 		c.refusals.Put(impi, role.Refusal{At: at, Why: why})
 	}
 }
@@ -200,23 +202,24 @@ func setAuthorization(m *sipmsg.Message, value string, withResponse, protected b
 func (c *CSCF) offerIPsec(r *transaction.Request, m *sipmsg.Message, reg *registration) {
 	a := reg.offer
 	reg.offer = nil
-	for v := range m.Values(sipmsg.WWWAuthenticate) {
-		if !a.takeKeys(v) {
-			continue
-		}
-		if reg.requiresIPsec {
-			m.Set(sipmsg.WWWAuthenticate, v) // a password makes no keys
-		}
-		m.Set(sipmsg.SecurityServer, c.sas.addTemporary(a, time.Now()).SecurityServer())
-		r.Follow(func(p transaction.Peer) transaction.Peer { // behind the set through the front, not by the fast path
-			p.Flow = mixingTransports(p.Flow)
-			return p
-		})
+	values := slices.Collect(m.Values(sipmsg.WWWAuthenticate))
+	switch i := slices.IndexFunc(values, a.takeKeys); {
+	case i < 0 && !reg.requiresIPsec:
 		return
-	}
-	if reg.requiresIPsec {
+	case i < 0: // nobody learns who has a SIM
+		v := hss.DecoyVector()
+		decoy := digest.AKAChallenge(c.realm(a.AOR), v.RAND, v.AUTN, v.CK, v.IK, false)
+		a.temporary.heard = a.takeKeys(decoy)
+		m.Set(sipmsg.WWWAuthenticate, decoy)
 		c.noteHandset(a.AOR, a.Username, a.temporary.arrived, "it requires IPsec, and the HSS has no SIM keys for it; enter its K and OPc")
+	case reg.requiresIPsec:
+		m.Set(sipmsg.WWWAuthenticate, values[i]) // a password makes no keys
 	}
+	m.Set(sipmsg.SecurityServer, c.sas.addTemporary(a, time.Now()).SecurityServer())
+	r.Follow(func(p transaction.Peer) transaction.Peer { // behind the set through the front, not by the fast path
+		p.Flow = mixingTransports(p.Flow)
+		return p
+	})
 }
 
 // takeKeys reads an AKA challenge, and reports whether it is one.
