@@ -87,6 +87,7 @@ func runBearers(t *testing.T, name string, test func(t *testing.T, c *bearerRig)
 
 func (c *bearerRig) handset(user string, host int) *cscftest.Phone {
 	if c.sims[user] == nil {
+		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 		c.sims[user] = c.card(user)
 	}
 	p := c.NewPhone("a", fmt.Sprintf("192.0.2.%d:5060", host), user, "sip:"+user+"@ims.test")
@@ -209,7 +210,20 @@ func TestBearersFollowOfferAndAnswer(t *testing.T) {
 			t.Errorf("got %d requests, want three AARs and an STR for each side", n)
 		}
 	})
-	runBearers(t, "hold and resume", func(t *testing.T, c *bearerRig) {
+	runBearers(t, "a hold with music leads the bearers to the relay and back", func(t *testing.T, c *bearerRig) {
+		k := c.talk()
+		hold := withAudio(c.dave.InDialog("INVITE", k.sent, k.ok), c.dave, "a=sendonly\r\n")
+		c.dave.Send(hold)
+		got := c.erin.Expect(0, "INVITE")
+		c.erin.Send(withAudio(c.erin.Response(got, 200), c.erin, "a=recvonly\r\n"))
+		ok := c.dave.Expect(200, "INVITE")
+		c.wantBearers("4:4000 "+strings.Replace(c.relayIn(ok), "enabled", "uplink", 1), "5:4000 "+strings.Replace(c.relayIn(got), "enabled", "downlink", 1))
+		c.reoffer(withAudio(c.dave.InDialog("INVITE", k.sent, k.ok), c.dave, ""), 200, "")
+		c.wantBoth()
+		k.end(c.dave, c.erin)
+	})
+	runBearers(t, "hold and resume without the relay", func(t *testing.T, c *bearerRig) {
+		c.set(state.MediaRelaySetting, state.RelayNever)
 		k := c.talk()
 		c.reoffer(withAudio(c.dave.InDialog("INVITE", k.sent, k.ok), c.dave, "a=inactive\r\n"), 200, "a=inactive\r\n")
 		c.wantBearers("4:4000 5:4000 disabled", "5:4000 4:4000 disabled")
@@ -232,14 +246,12 @@ func TestBearersFollowOfferAndAnswer(t *testing.T) {
 		})
 	}
 	runBearers(t, "the far end is the relay", func(t *testing.T, c *bearerRig) {
-		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 		c.set(state.MediaRelaySetting, state.RelayAlways)
 		k := c.talk()
 		c.wantBearers("4:4000 "+c.relayIn(k.ok), "5:4000 "+c.relayIn(k.got))
 		k.end(c.dave, c.erin)
 	})
 	runBearers(t, "a second try with more codecs is the offer", func(t *testing.T, c *bearerRig) {
-		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 		c.set(state.MediaRelaySetting, state.RelayAlways)
 		sent := offers(c.dave, erinsURI)
 		c.erin.Answer(c.erin.Expect(0, "INVITE"), 488)

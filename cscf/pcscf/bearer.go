@@ -2,10 +2,7 @@ package pcscf
 
 import (
 	"slices"
-	"strings"
-	"time"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/role"
 	"bellwether/cscf/rx"
@@ -55,15 +52,12 @@ func (c *CSCF) passSDP(l *transaction.Layer, m *sipmsg.Message, from alg.Directi
 
 // beginBearer follows the call of an initial INVITE, if its phone is a handset. m is the outgoing form of r.
 func (c *CSCF) beginBearer(r *transaction.Request, m *sipmsg.Message, from alg.Direction, b *binding, e alg.Edge) {
-	if c.bearers == nil || b == nil || m.Method() != "INVITE" || m.ToTag() != "" {
+	if c.bearers == nil || b == nil || !b.SIM || m.Method() != "INVITE" || m.ToTag() != "" {
 		return
 	}
-	// A binding that is gone stands for a flow that has answered a digest challenge.
-	switch sim, password := c.schemes(b.AOR); {
-	case !sim || password && (b.Gone || c.bearers.UsesPassword(b.ID)):
-	case from == alg.FromAccess:
+	if from == alg.FromAccess {
 		c.bearers.Begin(r.Layer(), r.Message, rx.Phone, handsetAt(e))
-	default:
+	} else {
 		c.bearers.Begin(r.Layer(), m, rx.Far, handsetAt(e))
 	}
 }
@@ -76,18 +70,8 @@ func (c *CSCF) reofferBearer(l *transaction.Layer, m *sipmsg.Message, e alg.Edge
 	return m
 }
 
-// schemes says what the phones of a user may register with.
-func (c *CSCF) schemes(aor string) (sim, password bool) {
-	st := c.core.State()
-	sub, known := st.SubscriberByIdentity(aor)
-	if !known || st.External(sub.IMPI) {
-		return true, true
-	}
-	return sub.Schemes()&state.AKAv1 != 0, sub.Schemes()&^state.AKAv1 != 0
-}
-
 // registeredForBearers follows an accepted REGISTER, once the table has its result.
-func (c *CSCF) registeredForBearers(register *sipmsg.Message, reg *registration) {
+func (c *CSCF) registeredForBearers(reg *registration) {
 	if c.bearers == nil {
 		return
 	}
@@ -95,21 +79,4 @@ func (c *CSCF) registeredForBearers(register *sipmsg.Message, reg *registration)
 	if len(reg.removes) > 0 && !slices.ContainsFunc(c.Lookup(reg.aor), func(b role.Binding) bool { return b.Flow.Remote.Addr() == reg.flow.Remote.Addr() }) {
 		c.bearers.Deregistered(reg.aor, addr)
 	}
-	b := c.table.binding(reg.id)
-	if sim, password := c.schemes(reg.aor); !sim || !password {
-		return
-	}
-	if b == nil || b.Gone {
-		c.bearers.NoteScheme(reg.id, false, time.Time{})
-		return
-	}
-	password := c.bearers.UsesPassword(b.ID) // an unchallenged refresh may show neither
-	for v := range register.Values(sipmsg.Authorization) {
-		_, params, _ := sipmsg.ParseAuth(v)
-		if response, _ := params.Value("response"); response != "" {
-			algorithm, _ := params.Value("algorithm")
-			password = !strings.HasPrefix(strings.ToUpper(algorithm), "AKA")
-		}
-	}
-	c.bearers.NoteScheme(b.ID, password, b.Expires)
 }

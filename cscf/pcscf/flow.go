@@ -137,6 +137,7 @@ func (t *table) succeed(b *binding, flow sipmsg.Flow, now time.Time) {
 func (t *table) dialogBinding(user *binding, m *sipmsg.Message, flow sipmsg.Flow, now time.Time) *binding {
 	b := *user
 	b.ID, b.Flow, b.Phone, b.Contacts = idOf(b.AOR, "flow "+source(flow)), flow, 0, nil
+	b.SIM = false
 	if contact, ok := contactOf(m); ok {
 		b.Contacts = []string{strings.Clone(contact.URI)}
 	}

@@ -138,7 +138,7 @@ func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipm
 			r.Reply(500, "Registration Could Not Be Stored", nil)
 		})
 	})
-	c.registeredForBearers(r.Message, &reg)
+	c.registeredForBearers(&reg)
 	return transaction.Hold
 }
 

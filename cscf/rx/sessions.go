@@ -77,8 +77,6 @@ type Sessions struct {
 	queue     []*session
 	workers   int
 	auditing  bool
-	passwords map[uint64]time.Time // see NoteScheme
-	pruneAt   int                  // size of passwords
 }
 
 // Start loads the sessions of a group, and repeats their AARs so that the PCRF turns to this
@@ -86,7 +84,7 @@ type Sessions struct {
 func (c *Client) Start(env role.Env, counters *role.Counters, refused func(user, why string)) *Sessions {
 	t := &Sessions{
 		client: c, env: env, counters: counters, refused: refused,
-		byID: map[string]*session{}, byCall: map[string][]*session{}, byAddress: map[netip.Addr][]*session{}, passwords: map[uint64]time.Time{},
+		byID: map[string]*session{}, byCall: map[string][]*session{}, byAddress: map[netip.Addr][]*session{},
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.load()

@@ -3,8 +3,6 @@ package rx
 import (
 	"bytes"
 	"errors"
-	"maps"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,7 +14,6 @@ import (
 
 const (
 	sessionPrefix  = "rx/session/"
-	passwordPrefix = "rx/password/"
 	recordLifetime = 24 * time.Hour // renewed after half
 )
 
@@ -33,10 +30,7 @@ func (t *Sessions) load() {
 	defer t.mu.Unlock()
 	now := time.Now()
 	t.env.Store.Range(t.env.Group.ID, func(r ha.Record) bool {
-		if hex, ok := strings.CutPrefix(r.Key, passwordPrefix); ok {
-			id, _ := strconv.ParseUint(hex, 16, 64)
-			t.passwords[id] = r.Expires
-		} else if strings.HasPrefix(r.Key, sessionPrefix) && !r.Expired(now) {
+		if strings.HasPrefix(r.Key, sessionPrefix) && !r.Expired(now) {
 			s := &session{stored: bytes.Clone(r.Value), storedAt: r.Expires.Add(-recordLifetime)}
 			if err := decoder.Unmarshal(r.Value, s); err != nil || s.Call.Caller > Far {
 				t.env.Log.Error("skip an Rx session that cannot be read", "key", r.Key, "err", err)
@@ -100,31 +94,4 @@ func hold(l *transaction.Layer, callID string) (resume func(error)) {
 		}
 		env.Post(func() { release(err) })
 	}
-}
-
-// NoteScheme records whether a binding of a subscriber who may have a SIM has registered with a
-// password, until its expiry. Those are the exception, so handsets cost no record.
-func (t *Sessions) NoteScheme(binding uint64, password bool, expires time.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	key := passwordPrefix + strconv.FormatUint(binding, 16)
-	if _, noted := t.passwords[binding]; password {
-		t.passwords[binding] = expires
-		t.env.Store.Put(t.env.Group.ID, key, []byte{1}, expires, nil)
-	} else if noted {
-		delete(t.passwords, binding)
-		t.env.Store.Delete(t.env.Group.ID, key, nil)
-	}
-	if now := time.Now(); len(t.passwords) > t.pruneAt {
-		maps.DeleteFunc(t.passwords, func(_ uint64, expires time.Time) bool { return expires.Before(now) })
-		t.pruneAt = 2 * len(t.passwords)
-	}
-}
-
-// UsesPassword returns what NoteScheme has recorded.
-func (t *Sessions) UsesPassword(binding uint64) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	_, noted := t.passwords[binding]
-	return noted
 }
