@@ -44,7 +44,7 @@ func TestALifeOfThreeMachines(t *testing.T) {
 		{"full disk", l.fullDisk}, {"install", l.install}, {"unconfigured", l.unconfigured}, {"web calls", l.webCalls}, {"ring", l.ring}, {"rolled back", l.takenBack}, {"wizard", l.wizard},
 		{"bad answers", l.badAnswers}, {"join", l.join}, {"first call", l.firstCall}, {"tools", l.tools},
 		{"power cut", l.powerCut}, {"new package", l.newPackage}, {"refused upgrade", l.refusedUpgrade}, {"upgrade", l.upgrade}, {"downgrade", l.downgrade},
-		{"backup and purge", l.purge}, {"restore", l.restore}, {"stale lease", l.staleLease}, {"hung helper", l.hungHelper},
+		{"backup and purge", l.purge}, {"esp", l.esp}, {"restore", l.restore}, {"stale lease", l.staleLease}, {"hung helper", l.hungHelper},
 		{"scripted", l.scripted}, {"idle", l.idle}, {"address hook", l.addressHook},
 		{"lost founder", l.lostFounder}, {"old log", l.oldLog}, {"address twice", l.addressTwice}, {"no helper", l.noHelper},
 		{"grow", l.grow},
