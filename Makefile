@@ -63,7 +63,7 @@ soak: have-go deps ## run race-built clusters, random faults, time bounds; root
 	@packaging/gotest.sh soak
 
 # Asterisk comes from Debian sid, which changes daily, so CI does not run this.
-interop: build ## test trunks and web calls with Asterisk, and Rx with a PCRF; needs root
+interop: build ## test trunks and web calls with Asterisk, Rx with a PCRF, IPsec with Linux; root
 	@packaging/deps.sh baresip:baresip ip:iproute2 nft:nftables linphonec:linphone-cli chromium:chromium firefox-esr:firefox-esr nginx:nginx-light openssl:openssl
 	@packaging/amr.sh deps
 	root=$$(packaging/asterisk.sh) && ASTERISK_ROOT=$$root E2E_BINARY="$(CURDIR)/bin/bellwether" \
@@ -71,6 +71,8 @@ interop: build ## test trunks and web calls with Asterisk, and Rx with a PCRF; n
 	@packaging/deps.sh tcpdump:tcpdump tshark:tshark python3:python3
 	root=$$(packaging/pcrf.sh) && PCRF_ROOT=$$root E2E_BINARY="$(CURDIR)/bin/bellwether" \
 		$(GO) test -tags integration,interop -count=1 -v -run TestPCRF $(TESTFLAGS) ./appliance/test/diameter
+	@packaging/deps.sh qemu-system-x86_64:qemu-system-x86 xz:xz-utils tcpdump:tcpdump tshark:tshark
+	E2E_BINARY="$(CURDIR)/bin/bellwether" $(GO) test -tags integration,interop -count=1 -v -timeout 20m -run TestHandsets $(TESTFLAGS) ./appliance/test/volte
 
 chaos: have-go ## break a cluster for CHAOS (10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos

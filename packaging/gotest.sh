@@ -66,6 +66,10 @@ clusters() {
 		case $dir in
 		*/lab/*) lab="$lab $dir" ;;
 		*/acceptance) acceptance=$dir ;;
+		*/volte) # its guest is unpacked and compiled before any node runs; the test reports a failure
+			packaging/kernel.sh >/dev/null && compile "the handset" ./appliance/test/e2e/handset/agent/guestinit
+			others="$others $dir"
+			;;
 		*) others="$others $dir" ;;
 		esac
 	done

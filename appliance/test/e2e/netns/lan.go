@@ -59,3 +59,11 @@ func (l LAN) Plug(t testing.TB, host int) {
 	t.Helper()
 	l.ns.Run(t, "ip link set port%d up", host)
 }
+
+// NewTap adds a tap device for a virtual machine, which must run in the returned namespace.
+func (l LAN) NewTap(t testing.TB, device string, mtu int) Namespace {
+	t.Helper()
+	l.ns.Run(t, "ip tuntap add %s mode tap", device)
+	l.ns.Run(t, "ip link set %s mtu %d master br0 up", device, mtu)
+	return l.ns
+}
