@@ -245,6 +245,14 @@ func TestSecurityAgreement(t *testing.T) {
 		c.Sleep(34 * time.Second)
 		h.setsLeft(1)
 	})
+	runVoLTE(t, "a retransmitted REGISTER makes no second set", func(_ *testing.T, c *ims, h *volte) {
+		first := h.offer()
+		challenge := h.exchange(first, 401)
+		c.Sleep(2 * time.Second)
+		h.exchange(first, 401)
+		h.setsLeft(1)
+		h.exchange(h.accept(challenge), 200)
+	})
 	runVoLTE(t, "a set ends with its registration", func(_ *testing.T, c *ims, h *volte) {
 		h.authenticate()
 		h.exchange(h.offer("Expires: 600"), 200)
@@ -303,6 +311,10 @@ func TestSecurityAgreementRefuses(t *testing.T) {
 		h.diagnosed("401 sent, no ESP came")
 		reportESP(t, c, ipsec.Report{ID: ipsec.IDOf(h.Flow), Dropped: ipsec.WrongICV})
 		h.diagnosed("wrong ICV")
+	})
+	runVoLTE(t, "a SIM that rejects the MAC and names no algorithm", func(_ *testing.T, _ *ims, h *volte) {
+		nonce := regexp.MustCompile(`nonce="[^"]+"`).Find(h.exchange(h.offer(), 401).Bytes())
+		h.exchange(replace(h.offer(), sipmsg.Authorization, `nonce=""`, string(nonce)), 403)
 	})
 	runVoLTE(t, "the right response in clear, and a wrong one over the set", func(_ *testing.T, _ *ims, h *volte) {
 		h.authenticate()

@@ -152,6 +152,8 @@ func (c *CSCF) agree(r *transaction.Request, m *sipmsg.Message, reg *registratio
 	}
 	if simRefuses {
 		c.sas.rejected(flow.Remote.Addr(), cred.Nonce)
+		// TS 24.229 §5.1.1.5.3 asks for no algorithm, without which this would be a wrong password.
+		authorization = dropAuthParams(authorization, "algorithm") + ", algorithm=" + string(digest.AKAv1MD5)
 	}
 	answers := protected && a.temporary != nil
 	setAuthorization(m, authorization, answers || simRefuses, protected)
