@@ -180,6 +180,7 @@ func (c *Cluster) Apply(cmd state.Command) state.Result {
 }
 
 func (c *Cluster) apply(cmd state.Command) state.Result {
+	defer c.tellWatchers()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if a := cmd.Assign; a != nil {

@@ -3,6 +3,7 @@ package cscftest
 import (
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	"bellwether/controller/state"
@@ -16,6 +17,17 @@ import (
 
 // State is the current state.
 func (e *Engine) State() *state.State { return e.c.State() }
+
+func (c *Cluster) tellWatchers() {
+	c.mu.Lock()
+	engines := maps.Clone(c.engines)
+	c.mu.Unlock()
+	for _, e := range engines {
+		if w, ok := e.user.(role.StateWatcher); ok {
+			w.StateChanged()
+		}
+	}
+}
 
 // Propose applies a command on a goroutine of its own, after the engine's earlier ones.
 func (e *Engine) Propose(cmd state.Command, done func(state.Result, error)) {

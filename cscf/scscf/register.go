@@ -235,6 +235,7 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 		}
 	})
 	c.notifyRegistered(m, p, did)
+	c.sms.Registered(p.IMPI)
 	if did.left && !c.users.holds(p.IMPI) {
 		q := hss.ServerAssignment{IMPI: p.IMPI, IMPU: p.Associated(set)[0], Server: c.cfg.Group, Type: hss.UserDeregistration, CallID: m.CallID()}
 		c.cfg.HSS.ServerAssignment(q, func(hss.ServerAssignmentAnswer, error) {})

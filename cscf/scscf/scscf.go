@@ -57,6 +57,7 @@ import (
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/service/reach"
+	"bellwether/cscf/service/sms"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -166,6 +167,7 @@ type CSCF struct {
 	thirdParty thirdPartyQueue
 	notifier   *notifier.Notifier
 	summaries  *mwi.Replica
+	sms        *sms.Centre
 	counters   role.Counters
 
 	rejected, registered, started atomic.Uint64 // see Figures
@@ -203,6 +205,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c.attempts = newAttempts()
 	c.notifier = newNotifier(c)
 	c.summaries = newSummaries(c)
+	c.sms = newSMSCentre(c)
 	return c
 }
 
@@ -218,6 +221,7 @@ func (c *CSCF) Stop() {
 	c.dialogs.stop()
 	c.notifier.Stop()
 	c.summaries.Stop()
+	c.sms.Stop()
 }
 
 // Load takes the group's records from the store, when the worker begins to
@@ -247,6 +251,7 @@ func (c *CSCF) Load() {
 	})
 	c.users.releaseRung()
 	c.notifier.Start()
+	c.sms.Start()
 	c.assigned.Reconcile(c.cfg.Doubted, c.users.needs, c.users.lose)
 }
 

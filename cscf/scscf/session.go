@@ -64,7 +64,9 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 		m.Add(sipmsg.PAssertedIdentity, "<"+second+">")
 	}
 	m.Remove(sipmsg.Route)
-	if !c.applyCriteria(r, m, at, Originating, s.profile.IMPI) {
+	if c.sms.IsAnswer(m) {
+		c.sms.Relay(r, caller)
+	} else if !c.applyCriteria(r, m, at, Originating, s.profile.IMPI) {
 		c.routeOn(r, m, caller, caller, Originating, s.profile.IMPI)
 	}
 }
@@ -72,6 +74,9 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 // routeOn sends m, the copy of r that has had its originating services, to its target.
 // user is the served user, who may have diverted the caller. half and impi are those of follow.
 func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, half, impi string) {
+	if caller == user && c.takesSMS(r, m, caller) {
+		return
+	}
 	if code := reach.DialledCode(c.core.State(), c.cfg.Domain, m); code != "" && caller == user && c.home(m.RequestURI()) && !reach.WithholdOnce(m, code) {
 		c.applyCode(r, m, code, half, impi)
 		return
@@ -102,7 +107,7 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, 
 	if call := c.dialled(r, m, caller); call != nil {
 		call.send(follow, done)
 	} else {
-		c.send(r, m, state.ICSCF, follow, done)
+		c.send(r, m, state.ICSCF, c.keepingText(m, caller, follow), done)
 	}
 }
 
@@ -211,6 +216,8 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call
 		return
 	case s.identity.Barred:
 		r.Reply(404, "", nil)
+		return
+	case c.convertsToSMS(r, m, s):
 		return
 	}
 	if s.contacts = c.recipients(m, s); len(s.contacts) == 0 && !r.Recovered() {

@@ -36,6 +36,7 @@ func (p *Process) follow(ctx context.Context) error {
 		if st.ClusterID() != "" {
 			again = p.reconcile(st, failing)
 			p.loaded()
+			p.tellWatchers()
 		}
 		wait, cancel := woken, context.CancelFunc(func() {})
 		if again > 0 {

@@ -99,3 +99,12 @@ func hasWorker(st *state.State, node string, kind state.Kind) bool {
 	}
 	return false
 }
+
+// tellWatchers tells the roles that want it of a new cluster state.
+func (p *Process) tellWatchers() {
+	for _, e := range *p.engines.Load() {
+		if w, ok := e.role.(role.StateWatcher); ok {
+			w.StateChanged()
+		}
+	}
+}
