@@ -102,6 +102,8 @@ type Source interface {
 	DialPlan() api.DialPlanSource
 	// Missed returns the missed web calls.
 	Missed() api.MissedCallSource
+	// SMS returns the SMS centre, for one request.
+	SMS() api.SMSSource
 	// HangUp is that of api.Client. The request is valid.
 	HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, error)
 	// Deregister is that of api.Client.

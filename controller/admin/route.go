@@ -52,6 +52,7 @@ func (h *handler) sections() []Section {
 		{"node", h.nodeRoutes()},
 		{"web calls", h.webCallRoutes()},
 		{"missed web calls", h.missedRoutes()},
+		{"SMS", h.smsRoutes()},
 		{"filter criteria", h.ifcRoutes()},
 		{"dial plan", h.dialPlanRoutes()},
 		{"call services", h.serviceRoutes()},

@@ -315,17 +315,22 @@ func (s *Backend) Propose(ctx context.Context, c state.Command) error {
 // for who may be gone before it is done takes a context that does not end with him: it
 // may be done all the same, and has to be in the audit log then.
 func (s *Backend) commit(ctx context.Context, c state.Command) error {
+	_, err := s.commitWithResult(ctx, c)
+	return err
+}
+
+func (s *Backend) commitWithResult(ctx context.Context, c state.Command) (state.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, hub.ProposeTimeout)
 	defer cancel()
 	res, err := s.cfg.Controller.Propose(ctx, c)
 	if res.Err != nil {
-		return refused(res.Err)
+		return res, refused(res.Err)
 	}
 	if err != nil {
-		return api.Errorf(api.NoLeader, "the controllers did not commit the change within %v, so its outcome is unknown", hub.ProposeTimeout).
+		return res, api.Errorf(api.NoLeader, "the controllers did not commit the change within %v, so its outcome is unknown", hub.ProposeTimeout).
 			Advise("wait until 'bellwether status' shows a leader, then check whether the change was applied")
 	}
-	return nil
+	return res, nil
 }
 
 // settle waits until the worker processes have what was committed, for who

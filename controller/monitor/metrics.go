@@ -48,6 +48,7 @@ var (
 	descTerm      = prometheus.NewDesc("bellwether_raft_term", "Raft term.", nil, nil)
 	descApplied   = prometheus.NewDesc("bellwether_raft_applied_index", "Index of the last Raft log entry applied on this node.", nil, nil)
 	descSubs      = prometheus.NewDesc("bellwether_subscribers", "Provisioned subscribers.", nil, nil)
+	descSMS       = prometheus.NewDesc("bellwether_sms_waiting", "Short messages that wait for delivery.", nil, nil)
 	descStills    = prometheus.NewDesc("bellwether_front_stood_still_total", "Stalls detected in this node's front process.", nil, nil)
 	descRepeated  = prometheus.NewDesc("bellwether_front_repeated_total", "Requests over TCP that were resent to the new active worker after a failover.", nil, nil)
 	descWaiting   = prometheus.NewDesc("bellwether_front_waiting", "Messages buffered until their group has an active worker (held), and requests over TCP without a response (pending).", []string{"what"}, nil)
@@ -179,6 +180,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descTerm, float64(cs.Term))
 	gauge(descApplied, float64(cs.AppliedIndex))
 	gauge(descSubs, float64(st.SubscriberCount()))
+	gauge(descSMS, float64(st.SMSCount()))
 	gauge(descUnreachable, float64(len(c.mon.reachability.alarms(c.mon.cfg.Node))))
 	gauge(descReady, number(c.mon.ready.ready() == nil))
 }

@@ -23,6 +23,7 @@ tags:
   - name: node
   - name: web calls
   - name: missed web calls
+  - name: SMS
   - name: filter criteria
   - name: dial plan
   - name: call services
@@ -1619,6 +1620,65 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Setting'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/sms:
+    get:
+      operationId: listSMS
+      summary: List short messages without their text, the newest first
+      tags: [SMS]
+      x-role: viewer
+      parameters:
+        - name: user
+          in: query
+          description: Only those from or to this user or number.
+          schema: {type: string}
+          example: alice
+        - name: waiting
+          in: query
+          description: Only those that wait.
+          schema: {default: false, type: boolean}
+          example: true
+        - name: after
+          in: query
+          description: The value of next in the previous page.
+          schema: {type: string}
+        - name: limit
+          in: query
+          description: The most entries to return.
+          schema: {default: 100, maximum: 1000, minimum: 1, type: integer}
+          example: 10
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SMSPage'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+    post:
+      operationId: sendSMS
+      summary: Send a text to a subscriber
+      description: Answers with the first part of the text once that is stored. Delivery follows.
+      tags: [SMS]
+      x-role: operator
+      requestBody:
+        content:
+          application/json:
+            example:
+              text: The gate is open.
+              to: alice
+            schema:
+              $ref: '#/components/schemas/NewSMS'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SMS'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -4786,6 +4846,22 @@ components:
         while:
           type: string
       type: object
+    NewSMS:
+      additionalProperties: false
+      properties:
+        from:
+          description: 'A subscriber, a number, or a name of up to 11 letters. Absent: Bellwether.'
+          type: string
+        text:
+          type: string
+        to:
+          description: A subscriber's name or number.
+          type: string
+        valid_seconds:
+          description: 'From 60. Absent: 604800, the maximum.'
+          format: int64
+          type: integer
+      type: object
     NewSubscriber:
       additionalProperties: false
       properties:
@@ -5692,6 +5768,68 @@ components:
         - executors
         - occupancy
         - delay_ms
+      type: object
+    SMS:
+      properties:
+        ended:
+          format: date-time
+          type: string
+        expires:
+          format: date-time
+          type: string
+        from:
+          type: string
+        id:
+          format: int64
+          minimum: 0
+          type: integer
+        part:
+          format: int64
+          type: integer
+        parts:
+          format: int64
+          type: integer
+        reason:
+          description: Why it waits, if that is known.
+          type: string
+        report:
+          description: It is a status report.
+          type: boolean
+        state:
+          description: waiting, delivered, expired, rejected or removed.
+          type: string
+        time:
+          format: date-time
+          type: string
+        to:
+          type: string
+      required:
+        - id
+        - time
+        - from
+        - to
+        - part
+        - parts
+        - state
+        - expires
+      type: object
+    SMSPage:
+      properties:
+        messages:
+          items:
+            $ref: '#/components/schemas/SMS'
+          nullable: true
+          type: array
+        next:
+          description: The value of after for the next page. Absent on the last page.
+          type: string
+        waiting:
+          description: The waiting ones on all pages.
+          format: int64
+          type: integer
+      required:
+        - messages
+        - waiting
       type: object
     Sample:
       properties:

@@ -18,6 +18,7 @@ import (
 	"bellwether/tui/rehearsal"
 	"bellwether/tui/ringtrust"
 	"bellwether/tui/router"
+	"bellwether/tui/texts"
 	"bellwether/tui/view"
 	"bellwether/tui/voicemail"
 	"bellwether/tui/webcalls"
@@ -107,6 +108,7 @@ func commands(c *view.Context) []view.Command {
 	missed := view.Open{Screen: webcalls.NewMissed()}
 	agentGroups := view.Open{Screen: webcalls.New(ladder).AtGroups()}
 	peers := view.Open{Screen: hss.New()}
+	sms := func(user string) view.Ask { return view.Open{Screen: texts.New(user)} }
 	ifcs := view.Open{Screen: criteria.New(api.IFCOwner{})}
 	out := []view.Command{
 		{Words: "status", Also: "overview", Ask: view.Go{Page: "overview"}},
@@ -154,6 +156,9 @@ func commands(c *view.Context) []view.Command {
 		{Words: "call hangup --user", Takes: "USER", Does: "End all calls of a user", Role: api.Operator, With: callpages.HangUpUser, Find: provisioned},
 		{Words: "call hangup --trunk", Takes: "NAME", Does: "End all calls over a trunk", Role: api.Operator, With: callpages.HangUpTrunk},
 		{Words: "user deregister", Takes: "USER", Role: api.Operator, With: people.Deregister, Find: registered},
+		{Words: "sms list", Ask: sms("")},
+		{Words: "sms list --user", Takes: "USER", Does: "List the short messages of a user", With: sms, Find: provisioned},
+		{Words: "sms send", Takes: "TO", Role: api.Operator, Ask: pressed(sms(""), "a")(""), With: pressed(sms(""), "a")},
 		{Words: "hss peers", Also: "diameter", Ask: peers},
 		{Words: "hss probe", Takes: "IDENTITY", Ask: pressed(peers, "p")(""), With: pressed(peers, "p")},
 		{Words: "ifc list", Ask: ifcs},

@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
+	"bellwether/tui/texts"
 	"bellwether/tui/view"
 )
 
@@ -117,6 +118,11 @@ func (s Calls) Keys(c *view.Context) []view.Key {
 		{On: []string{"f"}, Help: "failed requests", Hint: true, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: NewFailed()}}
 		}},
+	}
+	if !c.NoCluster && !view.Standalone(c.Status) {
+		keys = append(keys, view.Key{On: []string{"m"}, Help: "SMS", Do: func() (view.Screen, []view.Ask) {
+			return s, []view.Ask{view.Open{Screen: texts.New("")}}
+		}})
 	}
 	return append(keys, s.listKeys(c)...)
 }

@@ -54,6 +54,8 @@ var Calls = []struct {
 	{api.Operator, "GET /v1/webcall/missed", ""},
 	{api.Operator, "GET /v1/webcall/missed/call?id=x", ""},
 	{api.Operator, "POST /v1/webcall/missed/done", `{"ids":["x"]}`},
+	{api.Viewer, "GET /v1/sms", ""},
+	{api.Operator, "POST /v1/sms", `{"to":"x","text":"x"}`},
 	{api.Operator, "DELETE /v1/webcall/call?call_id=x", ""},
 	{api.Administrator, "POST /v1/webcall/check", `{"no_calls":true}`},
 	{api.Administrator, "PUT /v1/webcall/group", `{"name":"x","agents":["sip:1001@pbx.example.org"]}`},

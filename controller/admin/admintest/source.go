@@ -44,6 +44,7 @@ type Source struct {
 	Recorded   func(api.CallRecordQuery) api.CallRecordPage // in place of Records
 	Traced     func(api.TraceQuery) api.Trace               // nil: there is nothing
 	Unanswered []api.MissedCall
+	Texts      []api.SMS
 	Web        api.WebCallStatus
 	Groups     []api.AgentGroup // ordered by name; changes with PutAgentGroup and RemoveAgentGroup
 

@@ -132,7 +132,16 @@ func fieldDescriptions() map[string]string {
 		"MissedCallPage.open":   "The open ones on all pages.",
 		"MissedCallPage.next":   next,
 		"MissedCallPage.silent": silent,
-		"WebProxy.no_messages":  "Why the proxy takes no messages of visitors. Absent if it does.",
+
+		"SMS.state":            "waiting, delivered, expired, rejected or removed.",
+		"SMS.reason":           "Why it waits, if that is known.",
+		"SMS.report":           "It is a status report.",
+		"SMSPage.waiting":      "The waiting ones on all pages.",
+		"SMSPage.next":         next,
+		"NewSMS.to":            "A subscriber's name or number.",
+		"NewSMS.from":          "A subscriber, a number, or a name of up to 11 letters. Absent: Bellwether.",
+		"NewSMS.valid_seconds": "From 60. Absent: 604800, the maximum.",
+		"WebProxy.no_messages": "Why the proxy takes no messages of visitors. Absent if it does.",
 
 		"WebCheck.echo":        "An extension or URI that sends the audio back. Absent: an agent must answer.",
 		"WebCheck.no_calls":    "No agent is called.",

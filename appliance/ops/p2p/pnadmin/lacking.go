@@ -22,6 +22,7 @@ var (
 	errBans     = lacks("list of bans", "each PN limits floods by itself; block an address in the firewall")
 	errWebCalls = lacks("web calls", seeModes)
 	errHSS      = lacks("outside HSS", seeModes)
+	errSMS      = lacks("SMS centre", seeModes)
 	errCriteria = lacks("filter criteria", seeModes)
 	errUpgrade  = lacks("coordinated upgrade", "upgrade and restart one PN at a time")
 	errToken    = lacks("cluster token", "run 'bellwether pn token'")
@@ -34,6 +35,12 @@ type lacking struct{}
 
 func (l lacking) FilterCriteria() api.IFCSource { return l }
 func (l lacking) Missed() api.MissedCallSource  { return l }
+func (l lacking) SMS() api.SMSSource            { return l }
+
+func (lacking) ListSMS(context.Context, api.SMSQuery) (none api.SMSPage, _ error) {
+	return none, errSMS
+}
+func (lacking) SendSMS(context.Context, api.NewSMS) (none api.SMS, _ error) { return none, errSMS }
 
 func (lacking) Grants(context.Context) (none []api.Grant, _ error) { return none, errRemote }
 func (lacking) Grant(context.Context, api.Grant) error             { return errRemote }

@@ -1,0 +1,29 @@
+package admin
+
+import (
+	"net/http"
+
+	"bellwether/controller/api"
+)
+
+func (h *handler) smsRoutes() []Route {
+	return []Route{{
+		ID: "listSMS", Method: "GET", Path: api.PathSMS, Role: api.Viewer,
+		Summary: "List short messages without their text, the newest first",
+		Params: []Param{
+			optional("user", "Only those from or to this user or number.", "alice"), flagged("waiting", "Only those that wait."), pageAfter, pageLimit,
+		}, Response: api.SMSPage{},
+		answer: paged(func(r *http.Request, after string, limit int) (any, error) {
+			waiting, err := boolean(r, "waiting")
+			if err != nil {
+				return nil, err
+			}
+			return h.src.SMS().ListSMS(r.Context(), api.SMSQuery{User: r.URL.Query().Get("user"), Waiting: waiting, After: after, Limit: limit})
+		}),
+	}, {
+		ID: "sendSMS", Method: "POST", Path: api.PathSMS, Role: api.Operator,
+		Summary: "Send a text to a subscriber", Description: "Answers with the first part of the text once that is stored. Delivery follows.",
+		Request: api.NewSMS{}, Example: `{"to":"alice","text":"The gate is open."}`, Response: api.SMS{},
+		answer: received(func(r *http.Request, text api.NewSMS) (any, error) { return h.src.SMS().SendSMS(r.Context(), text) }),
+	}}
+}
