@@ -64,7 +64,7 @@ func TestResponseToAClosedConnectionGoesToSentBy(t *testing.T) {
 }
 
 func TestRequestsOpenConnections(t *testing.T) {
-	f, gone := newStreamFront(t, Streams{Dial: 200 * time.Millisecond})
+	f, gone := newStreamFront(t, Streams{Dial: soak.Timeout(200 * time.Millisecond)})
 	w := connect(t, f, p1)
 	l := peerAt(t, "127.0.0.1:0")
 	send := func(to string) sipmsg.Flow {

@@ -365,7 +365,7 @@ func TestUnboundConnectionsEndInTime(t *testing.T) {
 }
 
 func TestBoundConnectionLastsUntilItIsNot(t *testing.T) {
-	f, _ := newStreamFront(t, Streams{Idle: 150 * time.Millisecond})
+	f, _ := newStreamFront(t, Streams{Idle: time.Second}) // in which the test must bind it
 	w := connect(t, f, p1)
 	c, flow := bound(t, f, w)
 	other := dialFront(t, f.Addr('p')) // which ends in the time in which the bound one would

@@ -210,7 +210,7 @@ func TestOwnCertificateMustBeThisNodes(t *testing.T) {
 func TestSilentClientsAreBoundedAndCutOff(t *testing.T) {
 	ca := meshtest.NewCA(t, "c1")
 	cfg := ca.Config(t, "a", "127.0.0.1:0")
-	cfg.MaxHandshakes, cfg.HandshakeTimeout = 2, 200*time.Millisecond
+	cfg.MaxHandshakes, cfg.HandshakeTimeout = 2, time.Second // also for the real peer
 	a, err := mesh.Listen(cfg)
 	if err != nil {
 		t.Fatal(err)
