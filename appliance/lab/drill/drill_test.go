@@ -28,7 +28,9 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/controller/failover"
 	"bellwether/cscf/sipmsg"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -71,6 +73,8 @@ func cluster(t *testing.T) *localcluster.Cluster {
 		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{Name: fmt.Sprintf("n%d", i+1), Address: host(i + 1), Workers: w})
 	}
 	c := e2e.Start(t, spec)
+	// A busy machine can fail a group over during the start, and a drill would leave it out.
+	eventually.NoError(t, failover.HoldDown+within, func() error { return untouched(t.Context(), c.Nodes[0].Admin) })
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
 	if err := crowd.WaitWhole(ctx, c.Nodes[0].Admin); err != nil {

@@ -112,7 +112,7 @@ func (s *siege) endure(t *testing.T, kinds ...func(w *wire) string) {
 // (docs/operate/overload.md), and its 503 is the only other answer allowed.
 func recovers(t *testing.T, w *wire) {
 	t.Helper()
-	eventually.NoError(t, 5*time.Second, func() error {
+	eventually.NoError(t, soak.Timeout(5*time.Second), func() error {
 		a := w.final(t, text(w.request("OPTIONS", "sip:"+w.to.String(), "alive"), ""))
 		if a.status == 503 && strings.Contains(a.raw, "\r\nRetry-After: ") {
 			return fmt.Errorf("the overload does not end:\n%s", a.raw)

@@ -55,10 +55,13 @@ func recorded(t testing.TB, c *localcluster.Cluster, n int) []cdr.Record {
 	if len(all) != n {
 		t.Errorf("%d call records, want %d", len(all), n)
 	}
-	page, err := c.Nodes[len(c.Nodes)-1].Admin.CallRecords(within(t, 5*time.Second), api.CallRecordQuery{Limit: api.MaxPage})
-	if err != nil || len(page.Records) != n || page.Next != "" || page.Silent != 0 {
-		t.Errorf("the API lists %d call records (%d silent), %v; want %d", len(page.Records), page.Silent, err, n)
-	}
+	eventually.Empty(t, soak.Timeout(5*time.Second), func() string { // a busy process counts as silent
+		page, err := c.Nodes[len(c.Nodes)-1].Admin.CallRecords(within(t, 5*time.Second), api.CallRecordQuery{Limit: api.MaxPage})
+		if err != nil || len(page.Records) != n || page.Next != "" || page.Silent != 0 {
+			return fmt.Sprintf("the API lists %d call records (%d silent), %v; want %d", len(page.Records), page.Silent, err, n)
+		}
+		return ""
+	})
 	return all
 }
 

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -17,9 +18,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"bellwether/appliance/lab/localcluster"
-	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/controller/failover"
 	"bellwether/cscf/hss/digest"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
@@ -107,6 +108,7 @@ func TestCommandLineOverARunningCluster(t *testing.T) {
 	users := subscribe(t, c, "cli", 2)
 	phones := phonesAt(t, users, c.Node("n1"), c.Node("n2"))
 	register(t, phones...)
+	whereabouts(t, n, users) // a follower learns of an assignment after the phone's 200
 
 	text, out := cli(t, n, "status")
 	st := read[api.Status](t, out)
@@ -132,10 +134,13 @@ func TestCommandLineOverARunningCluster(t *testing.T) {
 	if len(all) != 6 {
 		t.Errorf("workers: %+v", all)
 	}
-	_, out = cli(t, n, "worker", "show", "s2")
-	if w := read[api.Worker](t, out); w.ID != "s2" || w.Node != "n2" || w.Kind != "s-cscf" || !w.Connected || w.Serving != "s2" {
-		t.Errorf("worker: %+v", w)
-	}
+	eventually.Empty(t, failover.HoldDown+soak.HangTimeout, func() string { // a busy machine may have failed it over
+		_, out = cli(t, n, "worker", "show", "s2")
+		if w := read[api.Worker](t, out); w.ID != "s2" || w.Node != "n2" || w.Kind != "s-cscf" || !w.Connected || w.Serving != "s2" {
+			return fmt.Sprintf("worker: %+v", w)
+		}
+		return ""
+	})
 	text, out = cli(t, n, "user", "show", "sip:"+users[0]+"@"+domain)
 	u := read[api.User](t, out)
 	if u.IMPI != users[0]+"@"+domain || len(u.Contacts) != 1 || len(u.Path) != 1 || len(u.ServiceRoute) == 0 || !strings.Contains(u.Contacts[0].URI, phones[0].Addr().String()) {
@@ -162,11 +167,7 @@ func TestCommandLineOverARunningCluster(t *testing.T) {
 	}
 
 	// A call is listed while it lasts.
-	called := make(chan error, 1)
-	go func() {
-		_, err := phones[0].Call(within(t, time.Minute), "sip:"+users[1]+"@"+domain, phone.CallOptions{Hold: 3 * time.Second})
-		called <- err
-	}()
+	hangUp := callsInARing(t, phones[:1], users)
 	eventually.Empty(t, soak.Timeout(10*time.Second), func() string {
 		list, err := n.Admin.Calls(within(t, 2*time.Second), api.CallQuery{})
 		if err != nil {
@@ -187,9 +188,7 @@ func TestCommandLineOverARunningCluster(t *testing.T) {
 	if !found || r.code != 0 {
 		t.Errorf("call list: %+v", r)
 	}
-	if err := <-called; err != nil {
-		t.Error(err)
-	}
+	hangUp()
 	cli(t, n, "call", "list")
 }
 

@@ -19,6 +19,7 @@ import (
 // homeAt returns the users, and their phones, who are at home at a P- and an S-CSCF.
 func homeAt(t testing.TB, n *localcluster.Node, p, s string, users []string, phones []*phone.Phone) (u []string, ph []*phone.Phone) {
 	t.Helper()
+	whereabouts(t, n, users) // a follower learns of an assignment after the phone's 200
 	for i, name := range users {
 		at, err := n.Admin.User(within(t, 5*time.Second), "sip:"+name+"@"+domain)
 		if err != nil {
@@ -59,7 +60,7 @@ func TestALoneNodeGoesOn(t *testing.T) {
 	n1, n2, n3 := c.Node("n1"), c.Node("n2"), c.Node("n3")
 	users := subscribe(t, c, "lone", 16)
 	phones := phonesAt(t, users, n1)
-	synced(t, n1)
+	atHome(t, n1)
 	register(t, phones...)
 	users, phones = homeAt(t, n1, "p1", "s1", users, phones)
 	if r := bellwether(t, "", "worker", "serve-alone", "p1", "--yes", "--socket", n1.AdminSocket()); r.code == 0 || !strings.Contains(r.err, "the cluster has a quorum") {

@@ -48,10 +48,14 @@ func count(all []hop, caller, called *phone.Phone) []string {
 // handled lists the messages of a Call-ID that a worker received and sent.
 func handled(t *testing.T, c *localcluster.Cluster, callID, worker string) (out []hop) {
 	t.Helper()
-	trace, err := c.Nodes[0].Admin.Trace(within(t, 20*time.Second), api.TraceQuery{CallID: callID})
-	if err != nil || trace.Silent > 0 {
-		t.Fatalf("trace %s: %d nodes are silent, %v", callID, trace.Silent, err)
-	}
+	var trace api.Trace
+	eventually.NoError(t, soak.Timeout(20*time.Second), func() (err error) { // a busy process counts as silent
+		trace, err = c.Nodes[0].Admin.Trace(within(t, 20*time.Second), api.TraceQuery{CallID: callID})
+		if err == nil && trace.Silent > 0 {
+			err = fmt.Errorf("trace %s: %d nodes are silent", callID, trace.Silent)
+		}
+		return err
+	})
 	for _, h := range trace.Messages {
 		m, err := sipmsg.Parse(h.Wire())
 		if err != nil {

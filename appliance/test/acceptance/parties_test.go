@@ -57,7 +57,12 @@ func partiesAt(t testing.TB, c *localcluster.Cluster, near, far *localcluster.No
 func (p *parties) meet(t testing.TB) {
 	t.Helper()
 	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
-		a := p.caller.ask(t, text(p.caller.initial("MESSAGE", p.peer), "met?"), 500*time.Millisecond)
+		request := text(p.caller.initial("MESSAGE", p.peer), "met?")
+		a := p.caller.ask(t, request, 500*time.Millisecond)
+		// Some callees do not answer. A request that is still on its way would reach the test.
+		for a == nil && len(p.callee.requests) == 0 && time.Now().Before(end) {
+			a = p.caller.await(t, request, time.Second)
+		}
 		if a == nil || a.status != 480 && a.status != 404 {
 			break
 		}

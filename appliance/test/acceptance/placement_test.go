@@ -3,11 +3,14 @@
 package acceptance
 
 import (
+	"fmt"
 	"sync"
 	"testing"
 	"time"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/packaging/eventually"
+	"bellwether/packaging/soak"
 )
 
 func TestTwoPhonesThatRegisterAtTwoNodesAtOnceShareAnSCSCF(t *testing.T) {
@@ -26,8 +29,11 @@ func TestTwoPhonesThatRegisterAtTwoNodesAtOnceShareAnSCSCF(t *testing.T) {
 		}
 		wg.Wait()
 		// The contacts are those of the assigned S-CSCF.
-		if u, err := c.Node("n1").Admin.User(ctx, "sip:"+user+"@"+domain); err != nil || len(u.Contacts) != 2 {
-			t.Errorf("%s: %+v, %v", user, u, err)
-		}
+		eventually.Empty(t, soak.Timeout(5*time.Second), func() string {
+			if u, err := c.Node("n1").Admin.User(ctx, "sip:"+user+"@"+domain); err != nil || len(u.Contacts) != 2 {
+				return fmt.Sprintf("%s: %+v, %v", user, u, err)
+			}
+			return ""
+		})
 	}
 }

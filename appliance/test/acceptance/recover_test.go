@@ -25,7 +25,7 @@ func TestAMajorityIsLostForGood(t *testing.T) {
 	n1, n2, n3 := c.Node("n1"), c.Node("n2"), c.Node("n3")
 	users := subscribe(t, c, "rescued", 8)
 	phones := phonesAt(t, users, n1)
-	synced(t, n1)
+	atHome(t, n1)
 	register(t, phones...)
 	recovery := []string{"cluster", "recover", "-c", n1.ConfigFile()}
 	if r := bellwether(t, "", append(recovery, "--yes")...); r.code == 0 || !strings.Contains(r.err, "stop it first") {

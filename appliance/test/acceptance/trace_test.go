@@ -33,6 +33,7 @@ func TestACallIsTracedOverAllHops(t *testing.T) {
 	for i, p := range []*phone.Phone{a, b} {
 		err := p.Register(ctx)
 		if err == nil {
+			whereabouts(t, c.Nodes[0], users[i:i+1]) // a follower learns of an assignment after the phone's 200
 			served[i], err = c.Nodes[0].Admin.User(ctx, users[i])
 		}
 		if err != nil {
