@@ -22,6 +22,7 @@ import (
 const (
 	sequenceInterval = time.Second // of the reports; as much can be replayed after a takeover
 	expiryRounds     = 30          // of those intervals
+	retryRounds      = 5           // each try may start the helper
 	reportsPerQuery  = 2000
 )
 
@@ -43,11 +44,11 @@ func (p *Process) runIPsec(ctx context.Context) {
 		return // the gateway needs real sockets
 	}
 	for round := 1; ctx.Err() == nil; round++ {
-		var err error
-		if p.wantsESP(p.ctl.State()) {
-			err = p.openESP()
+		if !p.wantsESP(p.ctl.State()) {
+			p.ipsec.failure.Store(nil)
+		} else if p.ipsec.err() == nil || round%retryRounds == 0 {
+			p.ipsec.failure.Store(new(p.openESP()))
 		}
-		p.ipsec.failure.Store(&err)
 		if p.ipsec.gateway.Load() != nil {
 			p.reportSequences(ctx)
 		}
