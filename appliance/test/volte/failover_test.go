@@ -78,16 +78,21 @@ func (f *failover) heal(t *testing.T) {
 	eventually.NoError(t, 2*soak.HangTimeout, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if err := crowd.WaitWhole(ctx, f.nodes[0].Admin); err != nil {
-			return err
+		for _, node := range f.nodes { // n1 may not know yet what it has lost
+			if err := crowd.WaitWhole(ctx, node.Admin); err != nil {
+				return err
+			}
+			status, err := node.Admin.Status(ctx)
+			if err != nil {
+				return err
+			}
+			if slices.ContainsFunc(status.Nodes, func(n api.Node) bool { return n.Holder != "" && n.Holder != n.Name }) ||
+				slices.ContainsFunc(status.Workers, func(w api.Worker) bool { return w.Serving != w.ID }) {
+				out, _ := f.command(t, "node", "giveback", "n1", "--yes")
+				return fmt.Errorf("a group or an address is not at home; giveback: %s", out)
+			}
 		}
-		status, err := f.nodes[0].Admin.Status(ctx)
-		if slices.ContainsFunc(status.Nodes, func(n api.Node) bool { return n.Holder != "" && n.Holder != n.Name }) ||
-			slices.ContainsFunc(status.Workers, func(w api.Worker) bool { return w.Serving != w.ID }) {
-			out, _ := f.command(t, "node", "giveback", "n1", "--yes")
-			return fmt.Errorf("a group or an address is not at home; giveback: %s", out)
-		}
-		return err
+		return nil
 	})
 	f.awaitMetric(t, 0, "bellwether_ipsec_up", 1)
 }
@@ -103,15 +108,21 @@ func (f *failover) awaitBearers(t *testing.T, want int) {
 func (f *failover) round(t *testing.T, aliceHangsUp bool, inject func()) (bye, str, call time.Duration) {
 	t.Helper()
 	f.awaitBearers(t, 0)
+	const received = `bellwether_esp_packets_total{direction="in"}`
+	before, err := f.metric(t, 0, received)
+	must(t, err)
 	first, second := connect(t, f.bob, f.alice)
+	if after, err := f.metric(t, 0, received); after <= before {
+		t.Fatalf("the call does not pass n1, so its fault would prove nothing (error: %v)", err)
+	}
 	if aliceHangsUp {
 		first, second = second, first
 	}
 	f.awaitBearers(t, 2)
 	bearers := f.pcrf.Sessions()
 
-	inject()
 	began := time.Now()
+	inject()
 	bye = first.HangUp().At.Sub(began)
 	second.AwaitBye()
 	outgoing, incoming := connect(t, f.bob, f.alice)

@@ -95,6 +95,7 @@ func TestHandsetsAreRefusedWithACause(t *testing.T) {
 		set.Verify = strings.ReplaceAll(set.Verify, "aes-cbc", "null")
 		h.Authenticate(set).Expect(494)
 		s.expectCause(t, h, "Security-Verify")
+		s.awaitMetric(t, 0, `event="ipsec_verify_failed"`, 1)
 	})
 	t.Run("a changed Security-Client gets 494", func(t *testing.T) {
 		h, set := s.challenged(t)

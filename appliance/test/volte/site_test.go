@@ -135,7 +135,7 @@ func (s *site) awaitOutput(t *testing.T, text string, args ...string) {
 	})
 }
 
-// metric returns the value of a series, 0 if the node has none.
+// metric returns the value of the first series whose name and labels contain a text; 0 if there is none.
 func (s *site) metric(t *testing.T, node int, series string) (value int, err error) {
 	var conn net.Conn
 	s.namespaces[node].Do(t, func() { conn, err = net.Dial("tcp", "127.0.0.1:9090") })
@@ -148,7 +148,7 @@ func (s *site) metric(t *testing.T, node int, series string) (value int, err err
 	}
 	page, err := io.ReadAll(conn)
 	for line := range strings.Lines(string(page)) {
-		if text, ok := strings.CutPrefix(line, series+" "); ok {
+		if name, text, _ := strings.Cut(line, " "); strings.Contains(name, series) {
 			return strconv.Atoi(strings.TrimSpace(text))
 		}
 	}
