@@ -98,17 +98,24 @@ func parseSIPURI(scheme, s string) (URI, error) {
 	return u, nil
 }
 
+// escapedKeys are those of a service code, such as *21*+4930123#, which handsets dial as a tel URI.
+var escapedKeys = strings.NewReplacer("%23", "#", "%2A", "*", "%2a", "*", "%2B", "+", "%2b", "+")
+
 func parseTelURI(s string) (URI, error) {
 	u := URI{Scheme: "tel", User: s}
 	if i := strings.IndexByte(s, ';'); i >= 0 {
 		u.User, u.Params = s[:i], Params(s[i:])
 	}
-	global := strings.HasPrefix(u.User, "+")
+	keys, global := strings.CutPrefix(u.User, "+")
+	if strings.Contains(keys, "%") {
+		keys = escapedKeys.Replace(keys)
+	}
 	digits := 0
-	for _, c := range []byte(strings.TrimPrefix(u.User, "+")) {
+	for _, c := range []byte(keys) {
 		switch {
 		case c >= '0' && c <= '9', !global && (unhex(c) >= 0 || c == '*' || c == '#'):
 			digits++
+		case c == '+' && (keys[0] == '*' || keys[0] == '#'):
 		case !visualSeparator(c):
 			return URI{}, errURINumber
 		}

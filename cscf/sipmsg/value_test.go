@@ -89,6 +89,7 @@ func TestParseURI(t *testing.T) {
 		{"sip:*21#@h", URI{Scheme: "sip", User: "*21#", Host: "h"}},
 		{"sip:%00@h", URI{Scheme: "sip", User: "%00", Host: "h"}},
 		{"tel:+49-(30).1234;phone-context=x", URI{Scheme: "tel", User: "+49-(30).1234", Params: ";phone-context=x"}},
+		{"tel:*21*+49%23", URI{Scheme: "tel", User: "*21*+49%23"}},
 		{"tel:*21#", URI{Scheme: "tel", User: "*21#"}},
 		{"urn:service:sos", URI{Scheme: "urn", User: "service:sos"}},
 	}
@@ -108,7 +109,7 @@ func TestParseURI(t *testing.T) {
 		"", ":", "sip", "sip:", "sip:@h", "sip:a@", "sip:a@b@c", "sip:a@h:", "sip:a@h:0", "sip:a@h:70000", "sip:a@h:x",
 		"sip:a@h:-1", "sip:a%@h", "sip:a%2@h", "sip:a%zz@h", "sip:a b@h", " sip:a@h", "sip:a@h ", "sip:a@h;a b", "sip:a@h;\"",
 		"sip:a@[::1", "sip:a@[::1]]", "sip:a@::1", "sip:a@[1.2.3.4]", "sip:a@[fe80::1%25eth0]", "sip:a@[]", "sip:a@.1", "sip:a@-", "sip:a@1..2",
-		"sip:a\x00@h", "sip:é@h", "1sip:a@h", "<sip:a@h>", "tel:", "tel:+", "tel:+12x", "tel:+1#", "tel:--", "tel:1 2", "urn:", "urn:a b",
+		"sip:a\x00@h", "sip:é@h", "1sip:a@h", "<sip:a@h>", "tel:", "tel:+", "tel:+12x", "tel:+1#", "tel:--", "tel:1+2", "tel:*%0A", "tel:*%2", "tel:1 2", "urn:", "urn:a b",
 	} {
 		if got, err := ParseURI(in); err == nil {
 			t.Errorf("%q accepted as %+v", in, got)
