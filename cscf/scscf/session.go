@@ -64,7 +64,7 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 		m.Add(sipmsg.PAssertedIdentity, "<"+second+">")
 	}
 	m.Remove(sipmsg.Route)
-	if c.sms.IsAnswer(m) {
+	if c.sms.IsAnswer(m) || posesAsCentre(m, from) {
 		c.sms.Relay(r, caller)
 	} else if !c.applyCriteria(r, m, at, Originating, s.profile.IMPI) {
 		c.routeOn(r, m, caller, caller, Originating, s.profile.IMPI)
@@ -427,7 +427,7 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 		watch = c.ensureRelease(r.Layer(), m)
 	}
 	switch {
-	case errors.Is(err, errStranger):
+	case errors.Is(err, errStranger), posesAsCentre(m, from):
 		r.Reply(403, "", nil)
 		return
 	case err != nil:

@@ -48,6 +48,12 @@ func (c *CSCF) smsPhones(impi string) (phones []sms.Phone) {
 	return phones
 }
 
+// posesAsCentre reports whether a phone sends what only an SMS centre may. A handset would show
+// whichever sender its body names.
+func posesAsCentre(m *sipmsg.Message, from state.Kind) bool {
+	return from == state.PCSCF && sms.IsRelay(m) && pdu.FromNetwork(m.Body())
+}
+
 // takesSMS gives a user's short message to the centre, and reports whether it has. That of an
 // outside centre goes on, and so does one to the PSI of such a centre.
 func (c *CSCF) takesSMS(r *transaction.Request, m *sipmsg.Message, caller string) bool {
