@@ -87,7 +87,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 			r.ReplyStateless(200, "", nil)
 			return
 		}
-		if !peering.Trusted(c.core.State(), r.From) {
+		if !peering.Trusted(c.core.State(), r.From) || c.hasOurPath(m) {
 			r.ReplyStateless(403, "", nil)
 			return
 		}

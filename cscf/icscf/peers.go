@@ -23,6 +23,19 @@ func originates(m *sipmsg.Message) bool {
 	return u.Params.Has("orig")
 }
 
+// hasOurPath reports whether a REGISTER claims to have passed one of our P-CSCFs, whose
+// integrity-protected spares it the challenge. Any Record-Route shows a peer such a token.
+func (c *CSCF) hasOurPath(m *sipmsg.Message) bool {
+	for v := range m.Elements(sipmsg.Path) {
+		a, _ := sipmsg.ParseNameAddr(v)
+		u, _ := sipmsg.ParseURI(a.URI)
+		if _, ours := c.cfg.Sealer.Open(u.User); ours {
+			return m.Method() == "REGISTER"
+		}
+	}
+	return false
+}
+
 // originatingServer is the S-CSCF for such a request, which checks the served user. A CANCEL
 // has only its From to tell the user by.
 func (c *CSCF) originatingServer(m *sipmsg.Message) state.GroupID {

@@ -12,6 +12,9 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
+// Schema is the first schema whose nodes all know security associations.
+const Schema = 4
+
 // ModeSetting is the cluster setting that switches IPsec on.
 const ModeSetting = "ipsec.mode"
 

@@ -129,13 +129,17 @@ func (s *associations) use(flow sipmsg.Flow, now time.Time) (association, bool) 
 	return *a, true
 }
 
-// rejected notes that the SIM at an address has refused the challenge with a nonce.
-func (s *associations) rejected(source netip.Addr, nonce string) {
+// rejected notes that the SIM at an address has refused the challenge with a nonce, and reports
+// whether that challenge is open.
+func (s *associations) rejected(source netip.Addr, nonce string) (open bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, a := range s.sources[source] {
-		a.temporary.heard = a.temporary.heard || a.temporary.nonce == nonce
+		if a.temporary.nonce == nonce {
+			a.temporary.heard, open = true, true
+		}
 	}
+	return open
 }
 
 // binding returns the binding of a flow's established set, 0 if there is none.
@@ -157,8 +161,12 @@ func (s *associations) registered(old, b *binding, now time.Time) {
 	defer s.mu.Unlock()
 	a := s.at(b.Flow)
 	if old != nil {
-		if was := s.at(old.Flow); was != a && (a == nil || a.Previous != ipsec.IDOf(old.Flow)) {
-			s.shorten(was, now)
+		if was := s.at(old.Flow); was != nil && was != a {
+			for _, o := range [...]*association{was, s.sets[was.Previous]} {
+				if o != nil && o.Binding == old.ID && (a == nil || a.Previous != o.Set.ID()) {
+					s.shorten(o, now)
+				}
+			}
 		}
 	}
 	if a != nil {
@@ -182,7 +190,7 @@ func (s *associations) ended(b *binding, now time.Time) {
 }
 
 func (s *associations) shorten(a *association, now time.Time) {
-	if end := now.Add(transactionsEnd); a != nil && end.UnixMilli() < a.Until {
+	if end := now.Add(transactionsEnd); end.UnixMilli() < a.Until {
 		s.keepUntil(a, end)
 	}
 }

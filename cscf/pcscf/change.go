@@ -36,6 +36,7 @@ type registration struct {
 
 	sim           bool         // see binding
 	offer         *association // becomes a temporary set if the REGISTER is challenged
+	sender        uint64       // the binding whose set has authenticated it, whichever contacts it names
 	requiresIPsec bool
 	unprotected   bool // it requires IPsec, and no set has authenticated it
 }

@@ -53,6 +53,7 @@ func mixingTransports(flow sipmsg.Flow) sipmsg.Flow {
 // handset may have deleted the set of the request.
 func (c *CSCF) followSet(r *transaction.Request, b *binding) {
 	r.Follow(func(p transaction.Peer) transaction.Peer {
+		c.askSuccessor(b, nil) // for the next retransmission
 		now := c.table.latest(b)
 		if now.Flow.Protected() && !sameFlow(now.Flow, p.Flow) && (time.Since(now.Since) > transactionsEnd || c.sas.binding(p.Flow) == 0) {
 			p.Flow = now.Flow

@@ -1,6 +1,7 @@
 package pcscf
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,7 +64,7 @@ func (c *CSCF) register(r *transaction.Request) {
 		c.registering.add(reg.id)
 	}
 	m.Remove(sipmsg.Route) // a phone's way in; from here the REGISTER goes to the home network
-	m.Push(sipmsg.Path, c.path(reg.id, reg.phone, r.From.Flow))
+	m.Push(sipmsg.Path, c.path(cmp.Or(reg.sender, reg.id), reg.phone, r.From.Flow))
 	m.Add(sipmsg.Require, "path")
 	if !c.cfg.WithoutIMSHeaders {
 		m.Set(sipmsg.PVisitedNetworkID, sipmsg.Quote(c.cfg.Domain))

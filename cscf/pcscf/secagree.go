@@ -18,7 +18,7 @@ import (
 )
 
 // handsetSchema is the first schema whose nodes all know security associations and binding.SIM.
-const handsetSchema = 4
+const handsetSchema = ipsec.Schema
 
 // A protected refresh is challenged two days after the last authentication, or sooner if the
 // next refresh would come so late that the SIM asks for resynchronisation (TS 33.102 §C.2.1).
@@ -126,6 +126,9 @@ func (c *CSCF) agree(r *transaction.Request, m *sipmsg.Message, reg *registratio
 	known = known && a.AOR == reg.aor
 	client := ipsec.Hash(in.Elements(sipmsg.SecurityClient))
 	simRefuses := cred.Nonce != "" && (cred.AUTS != "" || cred.Response == "")
+	if simRefuses && !c.sas.rejected(flow.Remote.Addr(), cred.Nonce) && known && cred.AUTS == "" {
+		simRefuses = false // a refresh with the nonce of its last authentication
+	}
 	offer, err := ipsec.Choose(in.Elements(sipmsg.SecurityClient), c.ipsecMode(flow))
 	via, _ := in.TopVia()
 	own, notAddress := netip.ParseAddr(strings.Trim(via.Host, "[]"))
@@ -138,9 +141,9 @@ func (c *CSCF) agree(r *transaction.Request, m *sipmsg.Message, reg *registratio
 		return refuse(494, "ipsec_verify_failed", "its Security-Verify or Security-Client differs from what was negotiated; switch off any SIP ALG on the way",
 			func(resp *sipmsg.Message) { resp.Add(sipmsg.SecurityServer, a.Set.SecurityServer()) })
 	case known && a.temporary != nil:
-		protected = cred.Nonce == a.temporary.nonce && !simRefuses
-	case known && !simRefuses && c.refreshes(a, flow, now, stays, cred):
-		protected = true
+		protected = cred.Nonce == a.temporary.nonce && cred.Response != "" && !simRefuses
+	case known && !simRefuses && (!stays || reg.id == a.Binding) && c.refreshes(a, flow, now, stays, cred):
+		protected, reg.sender = true, a.Binding
 	case !flow.Protected() && !requires && (err != nil || nat || cred.Response != "" && !simRefuses):
 		return true // it can do without IPsec
 	case nat:
@@ -151,7 +154,6 @@ func (c *CSCF) agree(r *transaction.Request, m *sipmsg.Message, reg *registratio
 		return refuse(400, "ipsec_malformed", "its Security-Client has "+err.Error(), nil)
 	}
 	if simRefuses {
-		c.sas.rejected(flow.Remote.Addr(), cred.Nonce)
 		// TS 24.229 §5.1.1.5.3 asks for no algorithm, without which this would be a wrong password.
 		authorization = dropAuthParams(authorization, "algorithm") + ", algorithm=" + string(digest.AKAv1MD5)
 	}

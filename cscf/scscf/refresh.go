@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/ipsec"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
@@ -36,9 +37,10 @@ func (c *CSCF) refreshWithoutHSS(r *transaction.Request, impu string, list []wis
 
 // refreshProtected serves a REGISTER without a challenge if IPsec has authenticated it at the
 // P-CSCF of a registered contact (TS 24.229 §5.4.1.2.2). It reports whether the REGISTER is served.
-func (c *CSCF) refreshProtected(r *transaction.Request, impu string, list []wish) bool {
+// An I-CSCF of an older schema lets a peer write the mark and the Path.
+func (c *CSCF) refreshProtected(r *transaction.Request, impu string, list []wish, all bool) bool {
 	m, st := r.Message, c.core.State()
-	if v, _ := m.Value(sipmsg.Authorization); !strings.HasSuffix(v, `integrity-protected="yes"`) {
+	if v, _ := m.Value(sipmsg.Authorization); !strings.HasSuffix(v, `integrity-protected="yes"`) || st.Schema() < ipsec.Schema {
 		return false
 	}
 	creds, _ := credentials(m)
@@ -55,9 +57,9 @@ func (c *CSCF) refreshProtected(r *transaction.Request, impu string, list []wish
 	}
 	c.limitForSIM(list)
 	if st.External(impi) && len(s.profile.Associated(set)) > 0 { // also while the HSS is down
-		c.bind(r, s.profile, impu, set, list, false, nil, nil)
+		c.bind(r, s.profile, impu, set, list, all, nil, nil)
 	} else {
-		c.assign(r, impi, impu, list, false)
+		c.assign(r, impi, impu, list, all)
 	}
 	return true
 }

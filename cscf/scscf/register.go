@@ -36,7 +36,7 @@ func (c *CSCF) register(r *transaction.Request) {
 		c.reject(r, c.subscriberOf(impu), no)
 		return
 	}
-	if !all && c.refreshProtected(r, impu, list) {
+	if c.refreshProtected(r, impu, list, all) {
 		return
 	}
 	c.authenticate(r, impu, list, func(impi string, sim bool) {
