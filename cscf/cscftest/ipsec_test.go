@@ -93,7 +93,7 @@ func (h *volte) accept(challenge *sipmsg.Message) *sipmsg.Message {
 	h.verify, _ = challenge.Value(sipmsg.SecurityServer)
 	spi, _ := strconv.ParseUint(strings.TrimPrefix(regexp.MustCompile(`spi-c=\d+`).FindString(h.verify), "spi-c="), 10, 32)
 	u, ok := h.c.sets.Load(ipsec.ID(spi))
-	if !ok || strings.Contains(string(challenge.Bytes()), `ck="`) {
+	if !ok || strings.Contains(string(challenge.Bytes()), ` ck="`) { // a nonce may end in ck=
 		h.t.Fatalf("no front has the set of this challenge, or it shows a key:\n%s", challenge.Bytes())
 	}
 	h.Flow = u.(ipsec.Update).Set.Flow("a")

@@ -207,7 +207,7 @@ func TestCKAndIKDoNotReachThePhone(t *testing.T) {
 	if err != nil || amf != [2]byte{0x80, 0} {
 		t.Errorf("AMF %x, %v", amf, err)
 	}
-	low := strings.ToLower(first.raw)
+	low := strings.ToLower(strings.ReplaceAll(first.raw, base64.StdEncoding.EncodeToString(nonce), "")) // which may end in ck=
 	for _, secret := range []string{"ck=", "ik=", hex.EncodeToString(ck[:]), hex.EncodeToString(ik[:])} {
 		if strings.Contains(low, secret) {
 			t.Errorf("the phone sees %s in\n%s", secret, first.raw)
