@@ -89,7 +89,7 @@ func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
 			loses = append(loses, "call records older than "+counted(cfg.CDR.KeepDays, "day")+" (cdr.keep_days)")
 		}
 	}
-	a.printItem("Loses", append(loses, "all registrations: restart the phones, or they can make only", "emergency calls until they register again")...)
+	a.printItem("Loses", append(loses, "all registrations: restart the phones, or they can make only", "emergency calls until they register again (with IPsec, none)")...)
 }
 
 // mailboxNodes returns the nodes that have all mailboxes: the active one, and a standby in sync.

@@ -72,6 +72,7 @@ type Sequence struct {
 	_                    struct{} `cbor:",toarray"`
 	Sent                 uint32   // the higher of the two outbound SAs
 	ReceivedC, ReceivedS uint32   // with the P-CSCF's spi-c and spi-s
+	UsesTCP              bool     // the next front must probe the handset's connections
 }
 
 // Drop is why an ESP packet was dropped. It is a metric's label.

@@ -294,7 +294,7 @@ func (s *associations) report(query []byte) error {
 			continue
 		}
 		was, q := a.Sequence, &a.Sequence
-		q.Sent = max(q.Sent, r.Sequence.Sent)
+		q.Sent, q.UsesTCP = max(q.Sent, r.Sequence.Sent), q.UsesTCP || r.Sequence.UsesTCP
 		q.ReceivedC, q.ReceivedS = max(q.ReceivedC, r.Sequence.ReceivedC), max(q.ReceivedS, r.Sequence.ReceivedS)
 		if *q != was {
 			s.persist(a)
@@ -307,6 +307,16 @@ func (s *associations) report(query []byte) error {
 		}
 	}
 	return nil
+}
+
+// algorithms names the protection of a flow; "" if it has none.
+func (s *associations) algorithms(flow sipmsg.Flow) string {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if a := s.at(flow); a != nil {
+		return string(a.Set.Alg) + "/" + string(a.Set.Ealg)
+	}
+	return ""
 }
 
 var _ role.Protector = (*CSCF)(nil)

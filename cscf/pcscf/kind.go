@@ -39,7 +39,7 @@ func (c *CSCF) Lookup(aor string) []role.Binding {
 	var out []role.Binding
 	for _, b := range c.Bindings(aor) {
 		for _, contact := range b.Contacts {
-			out = append(out, role.Binding{Contact: contact, ServiceRoute: b.ServiceRoute, Expires: b.Expires, Flow: b.Flow})
+			out = append(out, role.Binding{Contact: contact, ServiceRoute: b.ServiceRoute, Expires: b.Expires, Flow: b.Flow, IPsec: c.sas.algorithms(b.Flow)})
 		}
 	}
 	return out

@@ -34,6 +34,9 @@ const (
 	ipsecOff = "it requires IPsec (sec-agree), which is off; run 'bellwether settings set ipsec.mode on'"
 )
 
+// reasons tell two refusals from a 403 for wrong credentials.
+var reasons = map[string]string{"ipsec_nat": "IPsec Cannot Pass NAT", "ipsec_wrong_identity": "Identity Does Not Match IPsec"}
+
 var dropCauses = map[ipsec.Drop]string{
 	ipsec.WrongICV:    "its ESP has a wrong ICV, so its keys differ from those of the HSS; check K and OPc",
 	ipsec.Malformed:   "its ESP cannot be decrypted; try 'bellwether settings set ipsec.mode null'",
@@ -119,7 +122,7 @@ func (c *CSCF) agree(r *transaction.Request, m *sipmsg.Message, reg *registratio
 	refuse := func(status int, event, why string, edit func(*sipmsg.Message)) bool {
 		c.counters.Inc(event)
 		c.noteHandset(reg.aor, cred.Username, now, why)
-		r.ReplyStateless(status, "", edit)
+		r.ReplyStateless(status, reasons[event], edit)
 		return false
 	}
 	a, known := c.sas.use(flow, now)

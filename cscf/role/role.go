@@ -230,6 +230,7 @@ type Binding struct {
 	Path         []string
 	ServiceRoute []string
 	Flow         sipmsg.Flow // zero if the role does not hold the phone's flow
+	IPsec        string      // the algorithms that protect the flow, if any
 	Expires      time.Time
 	Q            float64
 }

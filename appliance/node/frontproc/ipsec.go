@@ -23,6 +23,7 @@ const (
 	sequenceInterval = time.Second // of the reports; as much can be replayed after a takeover
 	expiryRounds     = 30          // of those intervals
 	retryRounds      = 5           // each try may start the helper
+	probesPerRound   = 500         // handsets; each idle one is paged
 	reportsPerQuery  = 2000
 )
 
@@ -49,7 +50,8 @@ func (p *Process) runIPsec(ctx context.Context) {
 		} else if p.ipsec.err() == nil || round%retryRounds == 0 {
 			p.ipsec.failure.Store(new(p.openESP()))
 		}
-		if p.ipsec.gateway.Load() != nil {
+		if g := p.ipsec.gateway.Load(); g != nil {
+			g.Probe(probesPerRound)
 			p.reportSequences(ctx)
 		}
 		if round%expiryRounds == 0 {

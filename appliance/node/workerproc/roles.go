@@ -135,6 +135,9 @@ func (p *Process) bindings(m rpc.UserMsg) []rpc.Binding {
 			if b.Flow != (sipmsg.Flow{}) {
 				found.Flow = flowText(b.Flow)
 			}
+			if b.IPsec != "" {
+				found.Flow = fmt.Sprint("ipsec ", b.Flow.Local, " ", b.Flow.Remote, " ", b.IPsec)
+			}
 			out = append(out, found)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 
 	"golang.org/x/sys/unix"
+
+	"bellwether/controller/front/esp/packet"
 )
 
 // Probe sends each peer a SYN-ACK with zero numbers. A NAT that tracks windows passes that,
@@ -25,7 +27,7 @@ func (Kernel) Probe(local netip.AddrPort, peers []netip.AddrPort) error {
 	}
 	for _, peer := range peers {
 		if claimable(peer.Addr()) && peer.Addr().Is4() == local.Addr().Is4() {
-			_ = unix.Sendto(fd, synAck(local, peer), 0, rawSockaddr(peer.Addr()))
+			_ = unix.Sendto(fd, packet.SynAck(local, peer), 0, rawSockaddr(peer.Addr()))
 		}
 	}
 	return unix.Close(fd)
@@ -40,27 +42,12 @@ func rawSockaddr(a netip.Addr) unix.Sockaddr {
 
 // The TCP header (RFC 9293 §3.1).
 const (
-	tcpHeaderLen = 20
-
 	offsetSequence = 4
 	offsetFlags    = 13
-	offsetWindow   = 14
-	offsetChecksum = 16
 
-	flagSYN = 0x02
 	flagRST = 0x04
 	flagACK = 0x10
 )
-
-func synAck(from, to netip.AddrPort) []byte {
-	b := make([]byte, tcpHeaderLen)
-	binary.BigEndian.PutUint16(b, from.Port())
-	binary.BigEndian.PutUint16(b[2:], to.Port())
-	b[offsetFlags-1], b[offsetFlags] = tcpHeaderLen/4<<4, flagSYN|flagACK
-	binary.BigEndian.PutUint16(b[offsetWindow:], 1024)
-	binary.BigEndian.PutUint16(b[offsetChecksum:], checksum(from.Addr().AsSlice(), to.Addr().AsSlice(), unix.IPPROTO_TCP, b))
-	return b
-}
 
 // checksum is the Internet checksum of a pseudo-header and a payload of even length.
 func checksum(src, dst []byte, protocol uint32, payload []byte) uint16 {

@@ -16,6 +16,7 @@ func TestAHandsetRegistersCallsAndLeaves(t *testing.T) {
 	both, udpOnly := s.newSIM(t), s.newSIM(t)
 	udpOnly.SYN = handset.Reset
 	alice, bob := s.register(t, both), s.register(t, udpOnly)
+	s.awaitOutput(t, " hmac-sha-1-96/aes-cbc", "user", "show", both.IMSI)
 	s.awaitOutput(t, alice.Addr.String(), "user", "show", alice.Identity, "--json")
 
 	for _, alice.Transport = range []sipmsg.Transport{sipmsg.UDP, sipmsg.TCP} {

@@ -33,6 +33,7 @@ type entry struct {
 	sent     [2]uint32
 	resumed  uint32 // where sent last jumped to
 	reported bool   // since then
+	usesTCP  bool
 	dropped  ipsec.Drop
 	keys     *packet.Keys // nil while idle
 	streams  *streams     // nil until TCP is used
@@ -54,6 +55,7 @@ type table struct {
 	sets     map[ipsec.ID]*entry
 	newest   map[netip.Addr]*entry // by the handset's address
 	changed  map[ipsec.ID]*entry
+	stale    map[*entry]int       // probes that are left
 	expanded [expandedSets]*entry // a ring
 	oldest   int                  // in expanded
 	stats    Stats
@@ -62,7 +64,7 @@ type table struct {
 func newTable() *table {
 	return &table{
 		sets: map[ipsec.ID]*entry{}, newest: map[netip.Addr]*entry{}, changed: map[ipsec.ID]*entry{},
-		stats: Stats{Dropped: map[ipsec.Drop]uint64{}},
+		stale: map[*entry]int{}, stats: Stats{Dropped: map[ipsec.Drop]uint64{}},
 	}
 }
 
@@ -88,6 +90,10 @@ func (t *table) put(s ipsec.Set, last ipsec.Sequence, now time.Time) {
 			t.newest[s.Remote] = e
 		}
 	}
+	if last.UsesTCP && !e.usesTCP {
+		e.usesTCP = true
+		t.suspect(e)
+	}
 	e.received[client].Skip(last.ReceivedC)
 	e.received[server].Skip(last.ReceivedS)
 	own := e.reported && e.resumed <= last.Sent && last.Sent <= e.highestSent() // our report has come back
@@ -102,6 +108,7 @@ func (t *table) resumeAt(local netip.Addr, now time.Time) {
 		if e.Local != local {
 			continue
 		}
+		t.suspect(e)
 		floor := int64(margin) // put has added it to what others reported
 		if e.highestSent() > e.resumed {
 			floor += int64(e.highestSent())
@@ -116,6 +123,7 @@ func (t *table) remove(e *entry) {
 	e.keys = nil
 	delete(t.sets, e.ID())
 	delete(t.changed, e.ID())
+	delete(t.stale, e)
 	if t.newest[e.Remote] == e {
 		delete(t.newest, e.Remote)
 	}
@@ -188,7 +196,7 @@ func (t *table) check(p packet.IP) (o opened, cause ipsec.Drop) {
 	if !ok || from != e.UE.PortC && from != e.UE.PortS || to != e.PCSCF.PortC && to != e.PCSCF.PortS {
 		return o, ipsec.WrongPorts
 	}
-	o.ports = ports{local: to, remote: from}
+	o.ports, e.usesTCP = ports{local: to, remote: from}, e.usesTCP || o.protocol == packet.TCP
 	if o.protocol == packet.UDP {
 		if o.data, ok = packet.UDPPayload(o.data); !ok {
 			return o, ipsec.Malformed
@@ -227,7 +235,7 @@ func (t *table) reports() []ipsec.Report {
 	for id, e := range t.changed {
 		e.reported = true
 		reports = append(reports, ipsec.Report{ID: id, Dropped: e.dropped, Sequence: ipsec.Sequence{
-			Sent: e.highestSent(), ReceivedC: e.received[client].Highest(), ReceivedS: e.received[server].Highest(),
+			Sent: e.highestSent(), ReceivedC: e.received[client].Highest(), ReceivedS: e.received[server].Highest(), UsesTCP: e.usesTCP,
 		}})
 	}
 	t.changed = map[ipsec.ID]*entry{}

@@ -84,6 +84,16 @@ func AppendUDP(dst []byte, from, to netip.AddrPort, payload []byte) []byte {
 	return dst
 }
 
+// SynAck returns a TCP segment with those two flags and zero numbers.
+func SynAck(from, to netip.AddrPort) []byte {
+	const synAck, window = 0x12, 1024
+	segment := be.AppendUint64(be.AppendUint16(be.AppendUint16(nil, from.Port()), to.Port()), 0)
+	segment = be.AppendUint32(be.AppendUint16(append(segment, tcpLen/4<<4, synAck), window), 0)
+	a, b := from.Addr().As16(), to.Addr().As16()
+	be.PutUint16(segment[tcpChecksum:], checksum(sum(a[:])+sum(b[:])+TCP+tcpLen+sum(segment)))
+	return segment
+}
+
 // UDPPayload returns the payload of a datagram, or false if its length is wrong. It ignores the
 // checksum, since the ICV covers the same bytes.
 func UDPPayload(datagram []byte) ([]byte, bool) {
