@@ -388,6 +388,20 @@ func TestEveryEndOfACallReleasesItsBearers(t *testing.T) {
 	})
 }
 
+func TestAHandsetEndsOnlyItsOwnCalls(t *testing.T) {
+	runBearers(t, "although it uses the Call-ID of another", func(_ *testing.T, c *bearerRig) {
+		k, fred, bob := c.talk(), c.handset("fred", 6), c.bob()
+		bob.Register()
+		fred.Send(withAudio(fred.Request("INVITE", bob.AOR, "Call-ID: "+k.sent.CallID()), fred, ""))
+		ringing, _ := earlyMedia(fred, bob)
+		c.registerFor(fred, "0")
+		c.cancelled(bob, ringing)
+		c.erin.Silent()
+		c.wantBoth()
+		k.end(c.dave, c.erin)
+	})
+}
+
 func TestAPCRFThatRefusesOrIsSilent(t *testing.T) {
 	refuse := func(result diameter.Result) func(*bearerRig) { return func(c *bearerRig) { c.pcrf.Refuse(result) } }
 	for _, tt := range []struct {

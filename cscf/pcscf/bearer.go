@@ -55,10 +55,11 @@ func (c *CSCF) beginBearer(r *transaction.Request, m *sipmsg.Message, from alg.D
 	if c.bearers == nil || b == nil || !b.SIM || m.Method() != "INVITE" || m.ToTag() != "" {
 		return
 	}
-	if from == alg.FromAccess {
-		c.bearers.Begin(r.Layer(), r.Message, rx.Phone, handsetAt(e))
+	h := handsetAt(e)
+	if h.IMPI, _ = c.core.State().IMPI(b.AOR); from == alg.FromAccess {
+		c.bearers.Begin(r.Layer(), r.Message, rx.Phone, h)
 	} else {
-		c.bearers.Begin(r.Layer(), m, rx.Far, handsetAt(e))
+		c.bearers.Begin(r.Layer(), m, rx.Far, h)
 	}
 }
 

@@ -63,7 +63,7 @@ func (t *Sessions) endIfRequired(s *session) {
 // endCall ends the call of a session, unless it is an emergency call, and reports whether that is
 // confirmed. It releases mu while it waits.
 func (t *Sessions) endCall(s *session) (done bool) {
-	order := release.Order{CallID: release.Listed(s.CallID), Cause: s.Cause}
+	order := release.Order{CallID: release.Listed(s.CallID), Party: s.Handset.IMPI, Cause: s.Cause}
 	order.DryRun = s.Call.Caller == Far && !s.Call.Answered // the callee's other phones ring on
 	var result release.Result
 	t.unlocked(func() {

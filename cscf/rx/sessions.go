@@ -30,6 +30,7 @@ type Handset struct {
 	ID   uint64 // tells the phones of one call apart; 0 if only Addr is known
 	Addr netip.Addr
 	User string // public identity
+	IMPI string // only for Begin
 }
 
 // session is an Rx session. Its exported fields are stored.

@@ -56,6 +56,7 @@ type Query struct {
 // Order ends the calls with a Call-ID, of a subscriber, or over a trunk.
 type Order struct {
 	CallID, IMPI, Trunk string
+	Party               string `json:",omitempty"` // an IMPI that narrows CallID, which anybody can use again
 
 	Cause     string
 	Emergency bool // emergency calls end too
@@ -64,8 +65,8 @@ type Order struct {
 
 // Selects reports whether the order is for a call with these subscribers and trunks.
 func (o Order) Selects(listedCallID string, impis, trunks []string) bool {
-	return o.CallID != "" && o.CallID == listedCallID || o.IMPI != "" && slices.Contains(impis, o.IMPI) ||
-		o.Trunk != "" && slices.Contains(trunks, o.Trunk)
+	return o.CallID != "" && o.CallID == listedCallID && (o.Party == "" || slices.Contains(impis, o.Party)) ||
+		o.IMPI != "" && slices.Contains(impis, o.IMPI) || o.Trunk != "" && slices.Contains(trunks, o.Trunk)
 }
 
 // Silence says that the relay gets no media from a party of a call.
