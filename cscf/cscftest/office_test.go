@@ -310,6 +310,25 @@ func TestFeatureCodes(t *testing.T) {
 			t.Errorf("got %+v and %+v, want %+v and the night switch", got, e.Hours, want)
 		}
 	})
+	runTrunks(t, "as handsets dial them", func(t *testing.T, c *ims) {
+		bob, _, server := c.bob(), c.trunk(1, state.Trunk{}), c.mediaServer(t)
+		registered(bob)
+		for _, form := range []string{"sip:%s;phone-context=ims.test@ims.test;user=dialstring", "tel:%s;phone-context=ims.test"} {
+			dial := func(code, says string, want state.Target) {
+				t.Helper()
+				invite := bob.Call("INVITE", fmt.Sprintf(form, code))
+				c.converse(bob, server, invite, expectAt(t, server, "INVITE", "sip:annc@ims.test;play="+says))
+				if got, _ := c.State().MMTel("bob"); got.ForwardAlways != want {
+					t.Errorf("%s forwards to %q, want %q", invite.RequestURI(), got.ForwardAlways, want)
+				}
+			}
+			for _, code := range []string{"*72" + mobile, "%2A72%2B49-171-1234567%23"} {
+				dial(code, "forwarding-on;digits=%2B491711234567", mobile)
+				dial("*73%23", "forwarding-off", "")
+			}
+			dial("*21*1001%23", "invalid-number", "")
+		}
+	})
 	runTrunks(t, "nobody else makes a phone dial one", func(t *testing.T, c *ims) {
 		alice, bob, provider := c.alice(), c.bob(), c.trunk(1, state.Trunk{})
 		registered(alice, bob)

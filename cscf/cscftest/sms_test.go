@@ -11,6 +11,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/service/sms"
 	"bellwether/cscf/service/sms/pdu"
 	"bellwether/cscf/sipmsg"
@@ -100,6 +101,11 @@ func (h *texter) text(to, text string, flags byte) {
 // take answers the one MESSAGE that the phone must have, which may have been retransmitted.
 func (h *texter) take() *sipmsg.Message {
 	h.t.Helper()
+	return h.takeWith(200)
+}
+
+func (h *texter) takeWith(status int) *sipmsg.Message {
+	h.t.Helper()
 	h.ResponsesFirst()
 	m := h.Expect(0, "MESSAGE")
 	for again, ok := h.Take(); ok; again, ok = h.Take() {
@@ -107,7 +113,7 @@ func (h *texter) take() *sipmsg.Message {
 			h.t.Fatalf("got also:\n%q", again.Bytes())
 		}
 	}
-	h.Answer(m, 200)
+	h.Answer(m, status)
 	return m
 }
 
@@ -353,6 +359,36 @@ func TestALongTextToAPhoneThatIsOffArrivesOnce(t *testing.T) {
 	}
 }
 
+func TestATextToAHandsetThatRestartsArrivesOnce(t *testing.T) {
+	for _, status := range []int{200, 400, 404} {
+		withTexters(t, fmt.Sprint("it answers for its old contact with ", status), func(t *testing.T, c *ims, alice, bob *texter) {
+			boot := func(node, addr string) *texter {
+				p := c.NewPhone(node, addr, "bob", bob.AOR)
+				p.Contact += `;+sip.instance="<urn:gsma:imei:35000000-000003-0>";+g.3gpp.smsip`
+				p.Send(p.RegisterRequest())
+				p.Challenged(p.Expect(401, "REGISTER"), digest.SHA256)
+				p.Send(p.RegisterRequest())
+				c.Sleep(4 * time.Second)
+				p.ResponsesFirst() // a retransmission may overtake the 200
+				p.ServiceRoute = slices.Collect(p.Expect(200, "REGISTER").Elements(sipmsg.ServiceRoute))
+				return &texter{Phone: p, c: c, t: t}
+			}
+			bob.Register("Expires: 0")
+			boot("a", "192.0.2.9:7002").Hear(func(*sipmsg.Message) {})
+			alice.text(bobsMSISDN, "hi", 0)
+			c.Sleep(4 * time.Second)
+			restarted := boot("b", "192.0.2.9:7003") // with another Call-ID
+			if status != 200 {
+				restarted.takeWith(status)
+				c.Sleep(time.Second)
+			}
+			restarted.reads(alicesMSISDN, "hi")
+			c.Sleep(time.Minute)
+			restarted.Silent()
+		})
+	}
+}
+
 func TestSMSRefusals(t *testing.T) {
 	withTexters(t, "each has its cause and its counter", func(t *testing.T, c *ims, alice, bob *texter) {
 		alice.sends(alice.relay("tel:+7", []byte{0}), 400)
@@ -395,6 +431,16 @@ func TestSMSAndPlainText(t *testing.T) {
 		bob.reads("anonymous", "guess")
 		carol.writes(bob.AOR, strings.Repeat("x", 40_000), 413)
 	})
+	withTexters(t, "its number is read by the dial plan", func(t *testing.T, c *ims, _, _ *texter) {
+		c.Apply(state.Command{Set: &state.Set{Name: state.CountrySetting, Value: "DE"}})
+		c.Subscriber("dave", "sip:dave@ims.test", "tel:+4915112345678")
+		carol, dave := c.softphone(t), c.texter(t, c.NewPhone("a", "192.0.2.4:5060", "dave", "sip:dave@ims.test"))
+		for _, uri := range []string{"sip:015112345678@ims.test", "sip:004915112345678@ims.test", "tel:015112345678;phone-context=ims.test"} {
+			carol.writes(uri, uri, 202)
+			dave.reads("33", uri)
+		}
+		carol.writes("sip:015112345679@ims.test", "nobody", 604)
+	})
 	withTexters(t, "neither data nor half a text holds up a softphone's next one", func(t *testing.T, c *ims, alice, bob *texter) {
 		carol := c.softphone(t)
 		alice.ask(alice.submission("33", pdu.Content{Coding: 4, Length: 1, Data: []byte{0}}, 0))
@@ -408,12 +454,12 @@ func TestSMSAndPlainText(t *testing.T) {
 		carol := c.softphone(t)
 		bob.Register("Expires: 0")
 		carol.writes(bob.AOR, "refused", 480)
-		digest, _ := c.State().Subscriber("bob")
-		sim := digest
+		plain, _ := c.State().Subscriber("bob")
+		sim := plain
 		sim.AKA = &state.AKA{K: make([]byte, 16), OPc: make([]byte, 16)}
 		c.Apply(state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sim}}})
 		carol.writes(bob.AOR, "kept", 202)
-		c.Apply(state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{digest}}})
+		c.Apply(state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{plain}}})
 		bob.returns()
 		bob.reads("33", "kept")
 	})

@@ -81,6 +81,7 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, 
 		c.applyCode(r, m, code, half, impi)
 		return
 	}
+	c.addressText(m, user)
 	if c.leavesCluster(m, user) {
 		if reach.Withhold(c.core.State(), caller, m); half == transit && transaction.InLeg(m) {
 			c.divertToTrunk(r, m)

@@ -6,6 +6,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/service/sms"
 	"bellwether/cscf/service/sms/pdu"
@@ -68,6 +69,16 @@ func (c *CSCF) takesSMS(r *transaction.Request, m *sipmsg.Message, caller string
 	}
 	c.sms.Relay(r, caller)
 	return true
+}
+
+// addressText gives a MESSAGE the identity that a call to its number would reach. It takes no trunk.
+func (c *CSCF) addressText(m *sipmsg.Message, user string) {
+	if m.Method() != "MESSAGE" {
+		return
+	}
+	if d := dialplan.Outgoing(c.core.State(), c.cfg.Domain, user, m.RequestURI(), m.CallID()); d.Local != "" && !d.Emergency {
+		m.SetRequestURI(d.Local)
+	}
 }
 
 // convertsToSMS gives the centre a plain text for a user who has only handsets, and reports

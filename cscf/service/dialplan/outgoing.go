@@ -149,7 +149,20 @@ func Dialled(u sipmsg.URI) string {
 	if dialled, ok := clean(u.User); ok {
 		return strings.TrimSuffix(dialled, "#")
 	}
-	return u.User
+	return cmp.Or(codeWithGlobal(u.User), u.User)
+}
+
+var unescapePlus = strings.NewReplacer("%2B", "+", "%2b", "+")
+
+// codeWithGlobal cleans a feature code that an international number follows; "" if it is none.
+func codeWithGlobal(user string) string {
+	user, _, _ = strings.Cut(user, ";")
+	code, number, _ := strings.Cut(unescapePlus.Replace(user), "+")
+	code, _ = clean(code)
+	if number, ok := clean(number); ok && strings.HasPrefix(code, "*") {
+		return code + "+" + strings.TrimSuffix(number, "#")
+	}
+	return ""
 }
 
 // UserOf returns the user or the number of a canonical identity.

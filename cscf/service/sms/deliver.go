@@ -34,10 +34,12 @@ type delivery struct {
 
 // attempt is one MESSAGE to one phone.
 type attempt struct {
-	messages []*state.SMS // for a handset, one
-	phone    Phone
-	open     time.Time // until then, its acknowledgement may come
-	untried  bool      // another phone has yet to get the text
+	messages  []*state.SMS // for a handset, one
+	phone     Phone
+	open      time.Time // until then, its acknowledgement may come
+	untried   bool      // another phone has yet to get the text
+	final     bool      // its transaction has ended
+	overtaken bool      // its contact was replaced before that
 }
 
 // update applies a change, if not nil, to a subscriber's delivery, and makes the attempt that is due.
@@ -106,12 +108,18 @@ func waits(st *state.State, id uint64) bool {
 	return m != nil && m.Outcome == ""
 }
 
-// alert brings the next attempt forward, since a phone has become ready.
+// alert brings the next attempt forward, since a phone has become ready. It waits for an attempt
+// that may yet succeed: the P-CSCF's retransmissions follow a phone to its new contact.
 func (c *Centre) alert(impi string) {
 	c.update(impi, func(d *delivery) {
 		d.tries, d.due = 0, time.Now().Add(pause)
-		if a := d.last; a != nil && a.open.After(d.due) && slices.ContainsFunc(c.cfg.Phones(impi), func(p Phone) bool { return p.key() == a.phone.key() }) {
-			d.due = a.open
+		a := d.last
+		if a == nil || !a.open.After(d.due) {
+			return
+		}
+		registered := slices.ContainsFunc(c.cfg.Phones(impi), func(p Phone) bool { return p.key() == a.phone.key() })
+		if registered || !a.final {
+			d.due, a.overtaken = a.open, !registered
 		}
 	})
 }
@@ -125,6 +133,12 @@ func (c *Centre) responded(impi string, a *attempt, status int) {
 			}
 		})
 	}
+	c.mu.Lock()
+	a.final = true
+	if a.overtaken && status >= 300 { // that says nothing of the new contact
+		status = notSent
+	}
+	c.mu.Unlock()
 	switch status {
 	case notSent:
 		retryAfter(pause, 1)

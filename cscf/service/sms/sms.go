@@ -7,7 +7,7 @@
 //   - A text, and a handset's RP-ACK, are acknowledged when Raft has committed them.
 //   - A subscriber has one delivery at a time, of the oldest text that the phone can take.
 //   - A delivery is repeated only when its acknowledgement is overdue, also by a successor, or
-//     when its phone has refused it or is gone.
+//     when its phone has refused it, or is gone and its transaction has ended.
 //   - Nothing is logged.
 //
 // Failure modes: without a quorum, texts are refused as a temporary failure, and each subscriber's
