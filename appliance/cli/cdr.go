@@ -36,12 +36,7 @@ func (f *sinceFlag) Set(text string) error {
 			return nil
 		}
 	}
-	if number, ok := strings.CutSuffix(text, "d"); ok {
-		if days, err := strconv.ParseInt(number, 10, 16); err == nil {
-			text = strconv.FormatInt(24*days, 10) + "h"
-		}
-	}
-	back, err := time.ParseDuration(text)
+	back, err := parseDuration(text)
 	if err != nil || back < 0 {
 		return errors.New("write how far to look back, such as 24h or 7d, or a date such as 2026-11-30")
 	}
@@ -49,6 +44,16 @@ func (f *sinceFlag) Set(text string) error {
 		f.at = time.Now().Add(-back)
 	}
 	return nil
+}
+
+// parseDuration also reads whole days, such as 7d.
+func parseDuration(text string) (time.Duration, error) {
+	if number, ok := strings.CutSuffix(text, "d"); ok {
+		if days, err := strconv.ParseInt(number, 10, 16); err == nil {
+			text = strconv.FormatInt(24*days, 10) + "h"
+		}
+	}
+	return time.ParseDuration(text)
 }
 
 func (a *app) callRecords() *cobra.Command {

@@ -27,7 +27,7 @@ func (a *app) sms() *cobra.Command {
 
 func (a *app) smsSend() *cobra.Command {
 	var text api.NewSMS
-	var valid time.Duration
+	var valid string
 	c := &cobra.Command{
 		Use: "send TO TEXT", Short: "Send a text to a subscriber's name or number", Args: exactly("TO", "TEXT"),
 		Long: "Send a text to a subscriber's name or number. The command ends when the text is stored;\n" +
@@ -36,7 +36,7 @@ func (a *app) smsSend() *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	c.Flags().StringVar(&text.From, "from", "", "the `SENDER`: a subscriber, a number, or a name of up to 11 letters (default: Bellwether)")
-	c.Flags().DurationVar(&valid, "valid", 7*24*time.Hour, "how long the text waits for the phone, a `TIME` such as 30m")
+	c.Flags().StringVar(&valid, "valid", "7d", "how long the text waits for the phone, a `TIME` such as 30m or 2d")
 	send := a.askWithin(changeIn, func(ctx context.Context, c *api.Client, _ []string) error {
 		m, err := c.SendSMS(ctx, text)
 		if err != nil {
@@ -48,10 +48,12 @@ func (a *app) smsSend() *cobra.Command {
 		_, err = fmt.Fprintln(a.out, clean(texts.Sent(m)))
 		return err
 	})
-	c.RunE = func(c *cobra.Command, args []string) (err error) {
-		if text.To, text.ValidSeconds = args[0], int64(valid/time.Second); text.ValidSeconds <= 0 {
-			return usagef("--valid is %v; write a time from 1m to 168h", valid)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		validity, err := parseDuration(valid)
+		if err != nil || validity < time.Minute || validity > 7*24*time.Hour {
+			return usagef("--valid is %.40q; write a time from 1m to 7d", valid)
 		}
+		text.To, text.ValidSeconds = args[0], int64(validity/time.Second)
 		if text.Text, err = a.smsText(args[1]); err != nil {
 			return err
 		}

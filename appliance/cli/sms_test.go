@@ -23,6 +23,8 @@ func TestSMSCommands(t *testing.T) {
 		{"send alice -", "\xff", false, "not UTF-8"},
 		{"send alice -", strings.Repeat("x", 1<<17), false, "more than 80000 bytes"},
 		{"send alice hello --valid 0", "", false, "--valid"},
+		{"send alice hello --valid 2d", "", true, "stored"},
+		{"send alice hello --valid 300h", "", false, "from 1m to 7d"},
 		{"list --limit 0", "", false, "--limit"},
 	} {
 		r := run(t, Hooks{}, tt.input, append(strings.Fields("sms "+tt.line), "--socket", socket)...)

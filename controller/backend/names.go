@@ -87,3 +87,15 @@ func defaultIdentity(sub state.Subscriber) string {
 	}
 	return sub.Identities[0].URI
 }
+
+// publicFor returns the subscriber's default identity in place of a barred one that only spells
+// the IMPI, as that of an IMSI does (TS 23.003 §13.4B).
+func publicFor(st *state.State, aor string) string {
+	sub, _ := st.SubscriptionByIdentity(aor)
+	for _, id := range sub.Identities {
+		if id.URI == aor && id.Barred && aor == "sip:"+sub.IMPI {
+			return defaultIdentity(sub)
+		}
+	}
+	return aor
+}

@@ -86,3 +86,14 @@ func TestAChangeKeepsBothHashesOfAPasswordOrNeither(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIMSIStandsForItsNumber(t *testing.T) {
+	st := stateWith(t, state.Subscriber{IMPI: "00101@example.org", Identities: []state.Identity{
+		{URI: "sip:00101@example.org", Barred: true}, {URI: "sip:old@example.org", Barred: true}, {URI: "tel:+4930111"}, {URI: "sip:+4930111@example.org"},
+	}})
+	for name, want := range map[string]string{"00101": "sip:+4930111@example.org", "old": "sip:old@example.org"} {
+		if got, err := mediaUser(st, home.Network{Domain: "example.org"}, api.MediaQuery{Op: api.ShowMailbox, User: name}); got != want {
+			t.Errorf("%s: got %q, %v; want %q", name, got, err, want)
+		}
+	}
+}

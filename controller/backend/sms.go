@@ -16,6 +16,9 @@ func (s *Backend) SMS() api.SMSSource {
 	outside := slices.ContainsFunc(all.Peers, func(p api.HSSPeer) bool { return p.Role == "hss" })
 	return texts.Admin{
 		Directory: sms.Directory{State: st, Domain: s.home().Domain, OutsideHSS: outside}, Commit: s.commitWithResult, Record: s.Record,
-		Identity: func(name string) (string, error) { return resolveIdentity(st, s.home(), name) },
+		Identity: func(name string) (string, error) {
+			aor, err := resolveIdentity(st, s.home(), name)
+			return publicFor(st, aor), err
+		},
 	}
 }

@@ -125,6 +125,9 @@ func mediaUser(st *state.State, network home.Network, q api.MediaQuery) (string,
 	if err != nil {
 		return "", err
 	}
+	if own := st.UserServices(aor); !own.Mailbox() && !own.Attendant && q.Op != api.SetAttendant {
+		aor = publicFor(st, aor)
+	}
 	sub, subscribed := st.SubscriptionByIdentity(aor)
 	switch {
 	case q.Op == api.SetMailbox && !subscribed && !home.Absent(st, aor) && !service.IsGroup(st, network.Domain, aor):

@@ -120,7 +120,7 @@ func (s Calls) Keys(c *view.Context) []view.Key {
 		}},
 	}
 	if !c.NoCluster && !view.Standalone(c.Status) {
-		keys = append(keys, view.Key{On: []string{"m"}, Help: "SMS", Do: func() (view.Screen, []view.Ask) {
+		keys = append(keys, view.Key{On: []string{"m"}, Help: "SMS", Hint: true, Do: func() (view.Screen, []view.Ask) {
 			return s, []view.Ask{view.Open{Screen: texts.New("")}}
 		}})
 	}

@@ -51,10 +51,13 @@ func (a Admin) recipient(name string) (sms.Recipient, error) {
 }
 
 func (a Admin) sender(name string) (sms.Sender, error) {
-	if user, ok := a.user(name); ok {
+	switch user, ok := a.user(name); {
+	case ok:
 		from := a.Sender(user.URI)
 		from.IMPI = "" // the user's limit is not the operator's
 		return from, nil
+	case user.Queue != "":
+		return sms.Sender{}, api.Errorf(api.Invalid, "the sender %.60q is a barred identity", name).Advise("give the subscriber's number")
 	}
 	from, ok := a.Operator(cmp.Or(name, defaultSender))
 	if !ok {

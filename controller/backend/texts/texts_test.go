@@ -34,7 +34,7 @@ func TestSendAndList(t *testing.T) {
 	for i, name := range []string{"alice", "bob"} {
 		commit(state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{{
 			IMPI: name, Realm: "x", AKA: &state.AKA{K: make([]byte, 16), OPc: make([]byte, 16)},
-			Identities: []state.Identity{{URI: "sip:" + name + "@x"}, {URI: fmt.Sprint("tel:1555010000", i)}},
+			Identities: []state.Identity{{URI: "sip:" + name + "@x"}, {URI: fmt.Sprint("tel:1555010000", i)}, {URI: fmt.Sprintf("sip:00101%d@x", i), Barred: true}},
 		}}}})
 	}
 	for _, tt := range []struct {
@@ -46,6 +46,7 @@ func TestSendAndList(t *testing.T) {
 		{api.NewSMS{To: "alice", From: "a <b>@c:d", Text: "private"}, "sip:a%20%3Cb%3E%40c%3Ad@x"},
 		{api.NewSMS{To: "+15550100009", Text: "x"}, "no subscriber's"},
 		{api.NewSMS{To: "alice"}, "empty"},
+		{api.NewSMS{To: "alice", Text: "x", From: "001011"}, "barred"},
 		{api.NewSMS{To: "alice", Text: "x", From: "Twelve signs"}, "cannot show"},
 		{api.NewSMS{To: "alice", Text: "x", From: "a\r\nb"}, "cannot show"},
 		{api.NewSMS{To: "alice", Text: "x", ValidSeconds: 1 << 62}, "validity"},
