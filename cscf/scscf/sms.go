@@ -76,7 +76,12 @@ func (c *CSCF) addressText(m *sipmsg.Message, user string) {
 	if m.Method() != "MESSAGE" {
 		return
 	}
-	if d := dialplan.Outgoing(c.core.State(), c.cfg.Domain, user, m.RequestURI(), m.CallID()); d.Local != "" && !d.Emergency {
+	st := c.core.State()
+	u, _ := sipmsg.ParseURI(m.RequestURI())
+	if _, local := c.network().LocalNumber(st, u); !local && !dialplan.IsPublic(dialplan.Dialled(u)) {
+		return // a name, or a number with another network's phone-context
+	}
+	if d := dialplan.Outgoing(st, c.cfg.Domain, user, m.RequestURI(), m.CallID()); d.Local != "" && !d.Emergency {
 		m.SetRequestURI(d.Local)
 	}
 }

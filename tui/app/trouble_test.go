@@ -305,3 +305,10 @@ func TestACommandStaysTypedWhileNothingCanBeChanged(t *testing.T) {
 	w.press("enter")
 	w.shows("All nodes drop everything from 192.0.2.7")
 }
+
+func TestTheFooterOfCallsNamesSMS(t *testing.T) {
+	w, _ := planner(t, new(int))
+	w.press("5")
+	w.answer()
+	w.shows("m SMS")
+}
