@@ -22,6 +22,7 @@ type ESP interface {
 	Send(id ipsec.ID, payload []byte) error
 	Dial(ctx context.Context, id ipsec.ID) (net.Conn, error)
 	Reports() []ipsec.Report
+	Probe(limit int)
 }
 
 // protection holds the sets of security associations that P-CSCFs have given to the front.
@@ -145,6 +146,13 @@ func (f *Front) ExpireSets(now time.Time) {
 		if s.until < now.UnixMilli() {
 			p.remove(id)
 		}
+	}
+}
+
+// ProbeHandsets has the gateway probe stale connections, unless the front may have lost its addresses.
+func (f *Front) ProbeHandsets(limit int) {
+	if _, ok := f.takes(); ok {
+		f.protection.gateway().Probe(limit)
 	}
 }
 

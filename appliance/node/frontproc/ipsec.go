@@ -50,8 +50,8 @@ func (p *Process) runIPsec(ctx context.Context) {
 		} else if p.ipsec.err() == nil || round%retryRounds == 0 {
 			p.ipsec.failure.Store(new(p.openESP()))
 		}
-		if g := p.ipsec.gateway.Load(); g != nil {
-			g.Probe(probesPerRound)
+		if p.ipsec.gateway.Load() != nil {
+			p.front.ProbeHandsets(probesPerRound)
 			p.reportSequences(ctx)
 		}
 		if round%expiryRounds == 0 {

@@ -74,6 +74,8 @@ func newFailover(t *testing.T) *failover {
 // heal returns when n1 has its groups and addresses, and all standbys are in sync.
 func (f *failover) heal(t *testing.T) {
 	t.Helper()
+	// What n1 sent without a cable waits up to 3 s for ARP. Handsets would rightly drop it as too old.
+	f.namespaces[0].Run(t, "ip neigh flush dev eth0")
 	f.lan.Plug(t, 1)
 	eventually.NoError(t, 2*soak.HangTimeout, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
