@@ -53,6 +53,10 @@ type Owner struct {
 // outside HSS who is not registered.
 var UnknownOwner = Owner{External: true}
 
+// GroupOwner has the mailbox of a ring group. Like a user of an outside HSS, it keeps the mailbox
+// until a subscriber gets the number.
+var GroupOwner = Owner{IMPI: "ring group", External: true}
+
 // Keeps reports whether the mailbox of o stays with an identity that is now of current. A
 // user of the outside HSS is a subscriber only while registered, and may be made a local one.
 func (o Owner) Keeps(current Owner) bool {

@@ -14,7 +14,17 @@ func Absent(st *state.State, identity string) bool {
 		return false
 	}
 	u := st.UserServices(identity)
-	return u.Mailbox() && u.Owner.External && u.Owner != state.UnknownOwner && !subscribed(st, identity)
+	return u.Mailbox() && u.Owner.External && u.Owner != state.UnknownOwner && u.Owner != state.GroupOwner && !subscribed(st, identity) && hasHSS(st)
+}
+
+// hasHSS is false for the state of a ring, which marks the owners of all mailboxes as external.
+func hasHSS(st *state.State) bool {
+	for g := range st.Groups() {
+		if g.Kind == state.ICSCF {
+			return true
+		}
+	}
+	return false
 }
 
 // AbsentNumber returns the Absent identity that is the SIP form of a URI's number, also without

@@ -23,10 +23,6 @@ const (
 	maxAddressBytes = 600 // each delivery may list them, within kv.MaxKeySize
 )
 
-// GroupOwner has the mailbox of a ring group. Like a user of an outside HSS, it keeps the mailbox
-// until a subscriber gets the number.
-var GroupOwner = state.Owner{IMPI: "ring group", External: true}
-
 // MembersOf returns the canonical URIs of those who share the mailbox among some records.
 func MembersOf(records []kv.Record) []string { return valueOf[[]string](records, MembersName) }
 

@@ -94,7 +94,7 @@ func (g *group) change(ctx context.Context, admin mediaserver.Admin, q api.Media
 	}
 	if q.Op == api.SetMailbox {
 		if admin.Owner = st.OwnerOf(q.User); admin.Owner == (state.Owner{}) && service.IsGroup(st, admin.Domain, q.User) {
-			admin.Owner = voicemail.GroupOwner
+			admin.Owner = state.GroupOwner
 		} else if admin.Owner == (state.Owner{}) {
 			return nil, api.Errorf(api.NotFound, "%s is not a subscriber", q.User)
 		}
