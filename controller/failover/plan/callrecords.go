@@ -9,12 +9,15 @@ import (
 	"bellwether/controller/state"
 )
 
+// lossOf begins the keys of Plan.Basis that name data at risk.
+const lossOf = "the loss of "
+
 // lose notes users' data that the plan may lose. A plan that was shown without it is stale.
 func (m *maker) lose(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	m.p.Effects.Data = append(m.p.Effects.Data, text)
 	if m.v.State.Schema() >= state.CallRecordsVersion { // Basis is compared between versions
-		m.p.Basis["the loss of "+text] = "possible"
+		m.p.Basis[lossOf+text] = "possible"
 	}
 }
 

@@ -208,7 +208,11 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 func Stale(shown map[string]string, now *Plan) error {
 	var changed []string
 	for k, was := range shown {
-		if is, ok := now.Basis[k]; !ok {
+		is, ok := now.Basis[k]
+		if !ok && strings.HasPrefix(k, lossOf) { // the operator has accepted worse
+			continue
+		}
+		if !ok {
 			changed = append(changed, fmt.Sprintf("%s was %s and no longer matters", k, cmp.Or(was, "none")))
 		} else if is != was {
 			changed = append(changed, fmt.Sprintf("%s was %s, now it is %s", k, cmp.Or(was, "none"), cmp.Or(is, "none")))
