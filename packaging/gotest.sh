@@ -15,8 +15,8 @@ go=${GO:-go}
 "$go" list -tags integration,soak ${PKG:=./...} >/dev/null || exit
 export GORACE=atexit_sleep_ms=0
 
-# The nodes keep their real timers, and one sync can take longer than a lease while the linker
-# writes to the same disk. So the gate keeps its files in memory, if 4 GB are free there.
+# The nodes keep their real timers, and their syncs would wait behind the linker's writes to the
+# same disk. So the gate keeps its files in memory, if 4 GB are free there.
 if [ -z "${TMPDIR:-}" ] && [ "$*" != soak ] && grep ' /dev/shm ' /proc/mounts | tail -1 | grep -qv noexec &&
 	[ "$(df -Pk /dev/shm | awk 'END { print $4 }')" -ge 4000000 ]; then
 	export TMPDIR=/dev/shm

@@ -31,7 +31,6 @@ func Enabled(mode string) bool { return mode == On || mode == PreferNull }
 const (
 	mechanism     = "ipsec-3gpp"
 	maxMechanisms = 64
-	minSPI        = 256 // lower ones are reserved (RFC 4303 §2.1)
 )
 
 // ErrNoMechanism means that a Security-Client offers nothing that is supported.
@@ -100,7 +99,7 @@ func endpoint(params sipmsg.Params) (e Endpoint, err error) {
 		}
 		return n
 	}
-	e.SPIC, e.SPIS = uint32(number("spi-c", minSPI, 32)), uint32(number("spi-s", minSPI, 32))
+	e.SPIC, e.SPIS = uint32(number("spi-c", sipmsg.MinSPI, 32)), uint32(number("spi-s", sipmsg.MinSPI, 32))
 	e.PortC, e.PortS = uint16(number("port-c", 1, 16)), uint16(number("port-s", 1, 16))
 	return e, err
 }

@@ -8,8 +8,13 @@ package sipmsg
 // set of security associations.
 const UDPOrTCP = 1
 
+// MinSPI is the lowest SPI (RFC 4303 §2.1). A PN numbers its flows in memory below it.
+const MinSPI = 256
+
 // Protected reports whether the flow is a set of IPsec security associations (TS 33.203 §7.1).
-func (f Flow) Protected() bool { return f.Transport == UDP && f.Conn > UDPOrTCP }
+func (f Flow) Protected() bool { return f.Transport == UDP && f.Conn >= MinSPI }
 
 // MixesTransports reports whether the front chooses between UDP and TCP for the flow.
-func (f Flow) MixesTransports() bool { return f.Transport == UDP && f.Conn != 0 }
+func (f Flow) MixesTransports() bool {
+	return f.Transport == UDP && f.Conn == UDPOrTCP || f.Protected()
+}
