@@ -3,6 +3,7 @@ package relay
 import (
 	"bytes"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"bellwether/media/relay/session"
@@ -15,6 +16,8 @@ import (
 // call is a running session.
 type call struct {
 	gateway *Gateway
+	shard   atomic.Pointer[shard] // see lock
+	deleted bool
 	id      string
 	options secure.Options
 	sides   []*side // in the order of prepare; never shrinks
@@ -28,7 +31,7 @@ type call struct {
 
 // port is a socket of a call.
 type port struct {
-	gateway   *Gateway
+	call      *call
 	component *component // nil while no side uses the port
 	socket    *udp.Socket
 	public    netip.AddrPort
@@ -72,6 +75,9 @@ type side struct {
 	zrtp   bool // see noteZRTP
 
 	converter *converter // nil unless the call is transcoded
+
+	offloaded   *offloaded // of what arrives here; nil without an entry
+	nextOffload time.Time
 }
 
 // component is the RTP or the RTCP of a side.
@@ -89,14 +95,15 @@ func newCall(g *Gateway, s session.Session) *call {
 	return c
 }
 
-// configure applies a description. Sides beyond specs are disabled. g.mu is held.
+// configure applies a description. Sides beyond specs are disabled. The call's shard is locked.
 func (c *call) configure(specs []spec, ports portSet, resume []storedSide) {
 	g := c.gateway
-	g.revision++
+	for _, s := range c.sides {
+		s.offloaded.remove()
+	}
+	var old []netip.AddrPort
 	for addr, p := range c.ports {
-		p.component = nil
-		delete(g.ports, addr)
-		delete(g.ports, p.public)
+		p.component, old = nil, append(old, addr, p.public)
 	}
 	c.ports = ports
 	for len(c.sides) < len(specs) {
@@ -109,6 +116,7 @@ func (c *call) configure(specs []spec, ports portSet, resume []storedSide) {
 			g.config.Log.Warn("media stream has no usable keys", "session", c.id, "error", err)
 		}
 	}
+	c.register(old)
 	for _, s := range c.sides {
 		s.openPinhole()
 	}
@@ -123,7 +131,7 @@ func at[T any](list []T, i int) (v T) {
 }
 
 func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
-	g, old := s.call.gateway, s.spec
+	old := s.spec
 	s.zrtp = s.zrtp || stored.ZRTP
 	if sp.Splice && !old.Splice && stored.Splice == (storedSplice{}) {
 		if sp.Splice = !s.zrtp; sp.Splice {
@@ -143,7 +151,6 @@ func (s *side) configure(sp spec, stored storedSide, now time.Time) error {
 		c.side, c.socket = s, nil
 		if p := s.call.ports[at(addresses, i)]; p != nil {
 			p.component, p.public, c.socket = c, netip.AddrPortFrom(sp.Public, addresses[i].Port()), p.socket
-			g.ports[addresses[i]], g.ports[p.public] = p, p
 		}
 		if sp.Local != old.Local {
 			c.Latch = stream.Latch{}

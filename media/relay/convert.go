@@ -98,11 +98,14 @@ func (g *Gateway) openTranscoder() {
 func (s *side) configureConverter(now time.Time) {
 	g := s.call.gateway
 	codec, wanted := transcode.Lookup(s.Codec.Encoding())
+	if !wanted && s.converter == nil {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	if !wanted {
-		if s.converter != nil {
-			delete(g.converting, s.converter.id)
-			s.converter = nil
-		}
+		delete(g.converting, s.converter.id)
+		s.converter = nil
 		return
 	}
 	g.openTranscoder()
@@ -200,9 +203,14 @@ func (s *side) convertEvent(a arrival, packet []byte, rate uint32) bool {
 
 // sendConverted takes a result of the transcoder.
 func (g *Gateway) sendConverted(f transcode.Frame) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if s := g.converting[f.Stream]; s != nil && s.converter.codec == f.To && s.keys.sent == 0 {
+	g.mu.RLock()
+	s := g.converting[f.Stream]
+	g.mu.RUnlock()
+	if s == nil {
+		return
+	}
+	defer s.call.lock().unlock()
+	if s.converter != nil && s.converter.id == f.Stream && s.converter.codec == f.To && s.keys.sent == 0 {
 		s.converter.seq++
 		s.emitAs(s.converter.ssrc, s.converter.seq, s.Codec.PT, f.Timestamp, f.Payload, g.now())
 	}

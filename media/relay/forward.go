@@ -11,20 +11,22 @@ import (
 
 // receive is the udp.Handler.
 func (p *port) receive(datagram []byte, from netip.AddrPort) {
-	g := p.gateway
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g := p.call.gateway
+	defer p.call.lock().unlock()
 	if p.component == nil {
 		return
 	}
 	s, now := p.component.side, g.now()
 	packet, ok := p.component.admit(datagram, from, now)
-	s.forward(packet, ok, p.component == &s.rtcp || secure.IsRTCP(packet), now)
+	control := p.component == &s.rtcp || secure.IsRTCP(packet)
+	if s.forward(packet, ok, control, now); ok && !control && g.config.Offload != nil {
+		s.offloadAfter(packet, now)
+	}
 }
 
 // forward takes a packet that has arrived at s, or without ok counts it as dropped.
 func (s *side) forward(packet []byte, ok, control bool, now time.Time) {
-	g := s.call.gateway
+	sh := s.shard()
 	// A chain cannot be a cycle: it starts at a side that is not chained, and each side is
 	// chained to at most one other. A packet of our own may circle, until count refuses it.
 	for ok && packet != nil {
@@ -34,7 +36,7 @@ func (s *side) forward(packet []byte, ok, control bool, now time.Time) {
 		if packet, ok = s.translate(packet, now); !ok {
 			break
 		}
-		if g.packets++; packet == nil {
+		if sh.packets++; packet == nil {
 			break
 		}
 		if s, packet = s.other.send(packet, control, now); s != nil {
@@ -43,7 +45,7 @@ func (s *side) forward(packet []byte, ok, control bool, now time.Time) {
 	}
 	if !ok {
 		s.meter.dropped++
-		g.dropped++
+		sh.dropped++
 	}
 }
 
@@ -56,6 +58,7 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 	if s.resolve(); s.rtp.internal {
 		return nil, false
 	}
+	s.offloaded.read() // or its source would seem silent
 	from = c.sourceOf(from)
 	ssrc, valid := secure.SSRC(datagram)
 	quiet, empty := s.held, bytes.Equal(datagram, emptyRTP[:])
@@ -71,11 +74,17 @@ func (c *component) admit(datagram []byte, from netip.AddrPort, now time.Time) (
 		return nil, false
 	}
 	learned := from != c.Destination()
-	if learned && (!c.mayAnswer(from) || s.call.gateway.ports[from] != nil) {
+	if learned && (!c.mayAnswer(from) || s.call.gateway.hasPort(from)) {
 		return nil, false
 	}
 	if packet, ok = s.decrypt(datagram); !ok {
 		return nil, false
+	}
+	if c == &s.rtp {
+		if s.offloaded.stop(); learned {
+			s.offloaded.remove()
+			s.other.offloaded.remove()
+		}
 	}
 	c.Accept(from, ssrc, now)
 	if learned {
@@ -125,8 +134,8 @@ func (s *side) translate(packet []byte, now time.Time) (_ []byte, ok bool) {
 			s.other.splice.reverse(packet)
 		}
 		if s.Splice {
-			g := s.call.gateway
-			packet = append(g.buf[:0], s.splice.forward(g.report[:0], packet)...) // a chain may need g.report again
+			sh := s.shard()
+			packet = append(sh.buf[:0], s.splice.forward(sh.report[:0], packet)...) // a chain may need sh.report again
 		}
 		return packet, len(packet) > 0
 	}
@@ -162,7 +171,7 @@ func (s *side) send(packet []byte, control bool, now time.Time) (*side, []byte) 
 			return nil, nil
 		}
 		var err error
-		if packet, err = s.out.Encrypt(s.call.gateway.buf[:0], packet, now); err != nil {
+		if packet, err = s.out.Encrypt(s.shard().buf[:0], packet, now); err != nil {
 			return nil, nil
 		}
 	}
@@ -178,24 +187,4 @@ func (s *side) send(packet []byte, control bool, now time.Time) (*side, []byte) 
 		_ = c.socket.WriteTo(packet, c.Destination())
 	}
 	return nil, nil
-}
-
-// resolve finds out, after a change of any session, whether the peer is in this gateway.
-func (s *side) resolve() {
-	g := s.call.gateway
-	if s.revision == g.revision {
-		return
-	}
-	peer := g.ports[s.Remote]
-	s.revision, s.chained = g.revision, nil
-	for _, c := range s.components() {
-		c.internal = peer != nil || g.ports[c.Destination()] != nil
-	}
-	if peer == nil {
-		return
-	}
-	other := peer.component.side
-	if back := g.ports[other.Remote]; other != s && back != nil && back.component.side == s {
-		s.chained = other
-	}
 }

@@ -13,8 +13,10 @@
 // other, and then in memory. Forwarding does not allocate. A packet that cannot be
 // forwarded is dropped.
 //
-// Lock order: Gateway.control, Gateway.mu, the locks of packages webrtc and udp,
-// Gateway.changesMu.
+// Each core has a shard of the sessions. The kernel may forward plain RTP; see package offload.
+//
+// Lock order: Gateway.control, shard.mu (two only with control), Gateway.mu, the locks of
+// packages webrtc and udp, Gateway.changesMu.
 package relay
 
 import (
@@ -24,11 +26,14 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
+	"bellwether/media/relay/offload"
 	"bellwether/media/relay/session"
 	"bellwether/media/relay/transcode"
 	"bellwether/media/stream/udp"
@@ -38,7 +43,7 @@ import (
 // wakeups and adds delay.
 const period = 500 * time.Microsecond
 
-// Config configures a Gateway. Its functions must not block or call the Gateway.
+// Config configures a Gateway. Its functions run concurrently, and must not block or call the Gateway.
 type Config struct {
 	// Allow reports whether a session with these Ports may send to an address; nil allows
 	// all. A permission lasts until the next Put or source.
@@ -52,6 +57,8 @@ type Config struct {
 
 	Log  *slog.Logger // nil: no log
 	DSCP func() int   // as in udp.Options
+
+	Offload offload.Table // nil: the kernel forwards nothing
 }
 
 // Gateway forwards the media of its sessions. It is safe for concurrent use.
@@ -60,22 +67,18 @@ type Gateway struct {
 	now    func() time.Time
 
 	control sync.Mutex // serialises Put, Delete and Close, so that their system calls delay no packet
-	loop    *udp.Loop  // nil before the first session
 	closed  bool
+	shards  []*shard
 
-	mu               sync.Mutex               // guards all sessions; a write to the maps also needs control
-	calls            map[string]*call         // by ID
-	ports            map[netip.AddrPort]*port // by local and by public address
-	revision         uint64                   // grows at each change of a session
-	packets, dropped uint64
-	buf              [udp.MaxDatagram]byte // for encryption
-	report           [udp.MaxDatagram]byte // for the RTCP of a splice
-	own              [udp.MaxDatagram]byte // for the packet of a player
-	playing          []*side
-	ticking          bool
-	transcoder       *transcode.Client // nil until it is needed; a write also needs control
-	converting       map[uint32]*side  // by converter.id
-	refused          session.Refusals
+	revision  atomic.Uint64                // grows at each change of a session
+	addresses atomic.Pointer[[]netip.Addr] // see hasAddress
+
+	mu         sync.RWMutex             // a write also needs control, except to refused
+	calls      map[string]*call         // by ID
+	ports      map[netip.AddrPort]*port // by local and by public address
+	transcoder *transcode.Client        // nil until it is needed
+	converting map[uint32]*side         // by converter.id
+	refused    session.Refusals
 
 	changesMu sync.Mutex
 	changes   map[*call]struct{}
@@ -87,10 +90,15 @@ func New(c Config) *Gateway {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Gateway{
+	g := &Gateway{
 		config: c, now: time.Now, keyed: make(chan struct{}),
 		calls: map[string]*call{}, ports: map[netip.AddrPort]*port{}, changes: map[*call]struct{}{},
 	}
+	g.addresses.Store(new([]netip.Addr))
+	for range runtime.GOMAXPROCS(0) {
+		g.shards = append(g.shards, &shard{gateway: g})
+	}
+	return g
 }
 
 // Put creates or updates a session. An error, such as session.ErrInvalid or
@@ -113,12 +121,13 @@ func (g *Gateway) put(s session.Session) error {
 	var resume []storedSide
 	if c == nil {
 		c = newCall(g, s)
+		c.shard.Store(g.shardFor(specs))
 		if resume, err = decodeResume(s.Resume); err != nil {
 			g.config.Log.Warn("media session starts without its stored state", "session", s.ID, "error", err)
 		}
 	}
 	old := c.ports
-	ports, err := g.open(specs, old)
+	ports, err := c.open(specs)
 	if err != nil {
 		return err
 	}
@@ -127,21 +136,28 @@ func (g *Gateway) put(s session.Session) error {
 			ports[addr].socket.SetAudio(specs[i].kind == session.Audio)
 		}
 	}
-	g.mu.Lock()
-	g.calls[s.ID] = c
+	c.gather(specs)
+	sh := c.lock()
+	if g.calls[s.ID] == nil {
+		sh.sessions++
+		g.mu.Lock()
+		g.calls[s.ID] = c
+		g.mu.Unlock()
+	}
 	c.configure(specs, ports, resume)
-	g.mu.Unlock()
+	sh.unlock()
 	old.closeExcept(ports)
 	return nil
 }
 
-// open returns the ports that the sides need, and binds those that are not in old.
-func (g *Gateway) open(specs []spec, old portSet) (ports portSet, err error) {
+// open returns the ports that the sides need, and binds those that the call lacks.
+func (c *call) open(specs []spec) (ports portSet, err error) {
+	g, sh, old := c.gateway, c.shard.Load(), c.ports
 	if g.closed {
 		return nil, net.ErrClosed
 	}
-	if g.loop == nil {
-		if g.loop, err = udp.Start(udp.Options{Period: period, FreeBind: true, DSCP: g.config.DSCP}); err != nil {
+	if sh.loop == nil {
+		if sh.loop, err = udp.Start(udp.Options{Period: period, FreeBind: true, DSCP: g.config.DSCP}); err != nil {
 			return nil, err
 		}
 	}
@@ -150,8 +166,8 @@ func (g *Gateway) open(specs []spec, old portSet) (ports portSet, err error) {
 		for _, addr := range specs[i].addresses() {
 			p := old[addr]
 			if p == nil {
-				p = &port{gateway: g}
-				p.socket, err = g.loop.Listen(addr, 0, p.receive)
+				p = &port{call: c}
+				p.socket, err = sh.loop.Listen(addr, 0, p.receive)
 			}
 			if errors.Is(err, syscall.EADDRINUSE) {
 				err = fmt.Errorf("%w: %s", session.ErrPortInUse, addr)
@@ -178,9 +194,13 @@ func (g *Gateway) Delete(id string) (session.Report, bool) {
 }
 
 func (g *Gateway) remove(c *call) session.Report {
-	g.mu.Lock()
+	sh := c.lock()
 	report, ports := c.report(), c.ports
 	c.configure(nil, nil, nil)
+	c.deleted = true
+	sh.sessions--
+	sh.unlock()
+	g.mu.Lock()
 	delete(g.calls, c.id)
 	g.mu.Unlock()
 	ports.closeExcept(nil)
@@ -201,26 +221,28 @@ func (g *Gateway) Close() {
 	if g.transcoder != nil {
 		g.transcoder.Close()
 	}
-	if g.loop != nil {
-		_ = g.loop.Close() // the descriptors are released in any case
+	for _, sh := range g.shards {
+		if sh.loop != nil {
+			_ = sh.loop.Close() // the descriptors are released in any case
+		}
 	}
 }
 
 // Report returns the report of one session.
-func (g *Gateway) Report(id string) (session.Report, bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if c := g.calls[id]; c != nil {
-		return c.report(), true
-	}
-	return session.Report{}, false
+func (g *Gateway) Report(id string) (r session.Report, ok bool) {
+	ok = g.with(id, func(c *call) { r = c.report() })
+	return r, ok
+}
+
+func (g *Gateway) ids() []string {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	return slices.AppendSeq(make([]string, 0, len(g.calls)), maps.Keys(g.calls))
 }
 
 // Reports returns the reports of all sessions, in no order.
 func (g *Gateway) Reports() []session.Report {
-	g.mu.Lock()
-	ids := slices.AppendSeq(make([]string, 0, len(g.calls)), maps.Keys(g.calls))
-	g.mu.Unlock()
+	ids := g.ids()
 	reports := make([]session.Report, 0, len(ids))
 	for _, id := range ids {
 		if r, ok := g.Report(id); ok {
@@ -232,15 +254,21 @@ func (g *Gateway) Reports() []session.Report {
 
 // Totals returns the gateway's counters.
 func (g *Gateway) Totals() (t session.Totals) {
-	for _, r := range g.Reports() {
-		t.Sessions++
-		if r.OneWay() {
-			t.OneWay++
-		}
+	for _, id := range g.ids() {
+		g.with(id, func(c *call) {
+			if t.Sessions++; c.report().OneWay() {
+				t.OneWay++
+			}
+			t.Offloaded += c.inKernel(g.now())
+		})
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	t.Packets, t.Dropped = g.packets, g.dropped
+	for _, sh := range g.shards {
+		sh.mu.Lock()
+		t.Packets, t.Dropped, t.OffloadedPackets = t.Packets+sh.packets, t.Dropped+sh.dropped, t.OffloadedPackets+sh.offloaded
+		sh.mu.Unlock()
+	}
+	g.mu.RLock()
+	defer g.mu.RUnlock()
 	t.Transcoded, t.CodecsDown, t.Refused = len(g.converting)/2, g.transcoder.Down(), g.refused
 	t.AMRFailures = g.transcoder.AMRFailures()
 	return t

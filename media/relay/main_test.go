@@ -50,7 +50,7 @@ func address(ip netip.Addr) netip.AddrPort {
 type node struct {
 	*Gateway
 	t     testing.TB
-	clock time.Time // guarded by Gateway.mu
+	clock time.Time // a write needs the lock of every shard
 
 	manual bool // see newPlayingNode
 }
@@ -63,8 +63,10 @@ func newNode(t testing.TB) *node {
 }
 
 func (n *node) advance(d time.Duration) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	for _, sh := range n.shards {
+		sh.mu.Lock()
+		defer sh.mu.Unlock()
+	}
 	n.clock = n.clock.Add(d)
 }
 
@@ -94,7 +96,9 @@ func (n *node) failover(s *session.Session) *node {
 	s.Handovers++
 	next := newNode(n.t)
 	next.clock = n.clock
-	next.config, next.manual, next.ticking = n.config, n.manual, n.manual
+	if next.config = n.config; n.manual {
+		next.stopTickers()
+	}
 	must(n.t, next.Put(*s))
 	next.store(s)
 	return next

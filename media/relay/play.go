@@ -27,7 +27,7 @@ const (
 // player is the gateway's own source of RTP towards a side's peer. Its packets pass the splice
 // of the other side and the encryption of this one, as those of the other peer do.
 type player struct {
-	listed bool      // in Gateway.playing
+	listed bool      // in shard.playing
 	due    time.Time // of the next frame
 	ssrc   uint32
 	seq    uint16
@@ -57,39 +57,43 @@ func (s *side) configurePlayer(old spec, now time.Time) {
 		return
 	}
 	p.listed, p.due, p.ssrc = true, time.Time{}, rand.Uint32()|1
-	if g.playing = append(g.playing, s); !g.ticking {
-		g.ticking = true
-		go g.tick()
+	s.shard().startPlaying(s)
+}
+
+func (sh *shard) startPlaying(s *side) {
+	if sh.playing = append(sh.playing, s); !sh.ticking {
+		sh.ticking = true
+		go sh.tick()
 	}
 }
 
 // tick runs while any side plays.
-func (g *Gateway) tick() {
+func (sh *shard) tick() {
 	ticker := time.NewTicker(frameTime)
 	defer ticker.Stop()
 	for range ticker.C {
-		if !g.playRound() {
+		if !sh.playRound() {
 			return
 		}
 	}
 }
 
 // playRound sends the frames that are due, and reports whether more will follow.
-func (g *Gateway) playRound() bool {
+func (sh *shard) playRound() bool {
 	for i := 0; ; {
-		g.mu.Lock() // for one side at a time, so that packets are forwarded in between
-		if i >= len(g.playing) {
-			more := len(g.playing) > 0
-			g.ticking = more
-			g.mu.Unlock()
+		sh.mu.Lock() // for one side at a time, so that packets are forwarded in between
+		if i >= len(sh.playing) {
+			more := len(sh.playing) > 0
+			sh.ticking = more
+			sh.mu.Unlock()
 			return more
 		}
-		if s := g.playing[i]; s.play(g.now()) {
+		if s := sh.playing[i]; s.play(sh.gateway.now()) {
 			i++
 		} else {
-			s.player.listed, g.playing = false, slices.Delete(g.playing, i, i+1)
+			s.player.listed, sh.playing = false, slices.Delete(sh.playing, i, i+1)
 		}
-		g.mu.Unlock()
+		sh.mu.Unlock()
 	}
 }
 
@@ -152,7 +156,7 @@ func (s *side) emit(payloadType byte, timestamp uint32, payload []byte, now time
 
 func (s *side) emitAs(ssrc uint32, seq uint16, payloadType byte, timestamp uint32, payload []byte, now time.Time) {
 	splice := &s.other.splice
-	packet := binary.BigEndian.AppendUint16(append(s.call.gateway.own[:0], 0x80, payloadType), seq)
+	packet := binary.BigEndian.AppendUint16(append(s.shard().own[:0], 0x80, payloadType), seq)
 	packet = append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(packet, timestamp), ssrc), payload...)
 	splice.before.until = time.Time{} // we replace the other source, and do not alternate with it
 	ok, changed := splice.apply(packet, s.clockRate(packet), now)

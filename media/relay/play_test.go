@@ -43,15 +43,25 @@ func testSounds(t testing.TB) func(session.Sound, string) [][]byte {
 // newPlayingNode returns a node whose rounds only the test runs.
 func newPlayingNode(t testing.TB) *node {
 	n := newNode(t)
-	n.config.Sounds, n.manual, n.ticking = testSounds(t), true, true
+	n.config.Sounds = testSounds(t)
+	n.stopTickers()
 	return n
+}
+
+func (n *node) stopTickers() {
+	n.manual = true
+	for _, sh := range n.shards {
+		sh.ticking = true
+	}
 }
 
 func (n *node) play(d time.Duration) {
 	for range d / frameTime {
 		n.advance(frameTime)
-		n.playRound()
-		n.ticking = true
+		for _, sh := range n.shards {
+			sh.playRound()
+		}
+		n.stopTickers()
 	}
 }
 

@@ -90,6 +90,9 @@ func (s *side) quality() session.Quality {
 }
 
 func (c *call) report() session.Report {
+	for _, s := range c.sides {
+		s.offloaded.read()
+	}
 	r, found := session.Report{ID: c.id}, false
 	for i, s := range c.sides {
 		if !found && s.kind == session.Audio && s.Local.IsValid() {

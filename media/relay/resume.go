@@ -88,9 +88,8 @@ func (g *Gateway) Changes() []session.Report {
 
 // store returns no sides for a deleted call.
 func (c *call) store() (report session.Report, sides []storedSide) {
-	c.gateway.mu.Lock()
-	defer c.gateway.mu.Unlock()
-	if c.gateway.calls[c.id] != c {
+	defer c.lock().unlock()
+	if c.deleted {
 		return report, nil
 	}
 	for _, s := range c.sides {

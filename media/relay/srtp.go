@@ -75,12 +75,10 @@ func (s *side) configureSDES(stored storedSide, now time.Time) error {
 // SRTP indexes that are reserved there.
 func (g *Gateway) Stored(id string, resume []byte) {
 	sides, _ := decodeResume(resume) // nothing is reserved by a malformed one
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	c := g.calls[id]
-	if c == nil {
-		return
-	}
+	g.with(id, func(c *call) { c.stored(sides) })
+}
+
+func (c *call) stored(sides []storedSide) {
 	for i, s := range c.sides {
 		if s.endpoint != nil {
 			s.endpoint.Stored(at(sides, i).WebRTC)

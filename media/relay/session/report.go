@@ -46,6 +46,9 @@ type Totals struct {
 	Packets  uint64 // accepted
 	Dropped  uint64 // as in Quality
 
+	Offloaded        int    // streams, one for each direction, that the kernel forwards at present
+	OffloadedPackets uint64 // of Packets
+
 	Transcoded int  // sessions at present
 	CodecsDown bool // the codec process cannot start
 	Refused    Refusals

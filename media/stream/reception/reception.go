@@ -87,6 +87,25 @@ func (r *Receiver) Update(ssrc uint32, seq uint16, now time.Time) (index int64, 
 	return index, first, true
 }
 
+// IsHighest reports whether a packet has the highest sequence number of the current source.
+func (r *Receiver) IsHighest(ssrc uint32, seq uint16) bool {
+	return r.active && ssrc == r.ssrc && seq == uint16(r.highest)
+}
+
+// Advance is Update for packets that follow the highest without a gap. now is the arrival of the last.
+func (r *Receiver) Advance(packets uint16, now time.Time) {
+	r.seen = ^(^r.seen << packets)
+	r.jumped, r.last = false, now
+	r.highest += int64(packets)
+	r.count += int64(packets)
+	r.received += uint64(packets)
+}
+
+// SetJitter is Measure for packets that were measured elsewhere, up to one with the timestamp ts.
+func (r *Receiver) SetJitter(jitter time.Duration, ts uint32, now time.Time) {
+	r.jitter, r.lastTS, r.lastTimed = jitter.Seconds()*float64(r.rate), ts, now
+}
+
 // Repaired makes the next report's fraction lost include packets that had to be sent again,
 // since the source adapts its rate to that fraction.
 func (r *Receiver) Repaired(packets int) { r.repaired += int64(packets) }

@@ -37,11 +37,15 @@ func (s *Socket) SetAudio(audio bool) {
 	if audio {
 		class = s.loop.readClass()
 	}
+	s.class.Store(int32(class))
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	level, name := s.classOption()
 	_ = unix.SetsockoptInt(s.fd, level, name, class) // fails only after Close
 }
+
+// DSCP returns that of the datagrams of WriteTo.
+func (s *Socket) DSCP() uint8 { return uint8(s.class.Load() >> 2) }
 
 // WriteAudioTo is WriteTo for audio on a socket that also carries other media. The
 // datagram gets the DSCP of the loop's latest audio socket.

@@ -132,7 +132,7 @@ func (l *Loop) serve(events []unix.EpollEvent, b *batch) (behind bool) {
 		s := l.sockets[e.Fd]
 		l.mu.Unlock()
 		if s != nil {
-			n := s.serve(b, l.round)
+			n := s.serve(b, l)
 			burst, behind = burst+n, behind || n == batchSize
 		}
 	}

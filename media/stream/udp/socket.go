@@ -24,10 +24,13 @@ type Socket struct {
 	mu sync.RWMutex // held for reading while fd is in use
 	fd int          // -1 after Close
 
+	reader *Loop // loop, until MoveTo
+
 	round uint32 // in which the loop last read the socket
 	busy  bool   // that read had several datagrams
 
 	audio   atomic.Bool
+	class   atomic.Int32 // that SetAudio has set
 	handler Handler
 	loop    *Loop
 	addr    netip.AddrPort
@@ -37,7 +40,7 @@ type Socket struct {
 // bytes that is requested for its buffers; the kernel may grant less. The error wraps
 // that of the system, such as unix.EADDRINUSE.
 func (l *Loop) Listen(addr netip.AddrPort, buffer int, h Handler) (*Socket, error) {
-	s := &Socket{loop: l, addr: netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), handler: h}
+	s := &Socket{loop: l, reader: l, addr: netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), handler: h}
 	err := s.open(buffer)
 	if err == nil {
 		err = l.add(s)
@@ -84,6 +87,28 @@ func (l *Loop) add(s *Socket) error {
 	return nil
 }
 
+func (l *Loop) remove(s *Socket) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.sockets != nil {
+		delete(l.sockets, int32(s.fd))
+		_ = unix.EpollCtl(l.epoll, unix.EPOLL_CTL_DEL, s.fd, nil) // cannot fail for a watched socket
+	}
+}
+
+// MoveTo has another loop read the socket, which keeps its options and its datagrams. The old
+// loop may still be in the Handler. An error leaves the socket where it is.
+func (s *Socket) MoveTo(l *Loop) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := l.add(s); err != nil {
+		return err
+	}
+	s.reader.remove(s)
+	s.reader = l
+	return nil
+}
+
 // Addr returns the local address.
 func (s *Socket) Addr() netip.AddrPort { return s.addr }
 
@@ -101,17 +126,21 @@ func (s *Socket) WriteTo(datagram []byte, to netip.AddrPort) error {
 
 // serve handles one batch, and returns its size. An audio stream has one datagram at a
 // time, so a socket gets a full batch only while it is busy.
-func (s *Socket) serve(b *batch, round uint32) (n int) {
+func (s *Socket) serve(b *batch, l *Loop) (n int) {
 	s.mu.RLock()
+	if s.reader != l {
+		s.mu.RUnlock()
+		return 0
+	}
 	switch {
 	case s.fd < 0:
-	case s.busy || s.round == round-1:
+	case s.busy || s.round == l.round-1:
 		n = b.receive(s.fd)
 	default:
 		n = b.receiveOne(s.fd)
 	}
+	s.round, s.busy = l.round, n > 1
 	s.mu.RUnlock()
-	s.round, s.busy = round, n > 1
 	for i := range n {
 		if datagram, from := b.datagram(i); len(datagram) > 0 {
 			s.handler(datagram, from)
@@ -127,9 +156,7 @@ func (s *Socket) Close() {
 	if s.fd < 0 {
 		return
 	}
-	s.loop.mu.Lock()
-	delete(s.loop.sockets, int32(s.fd))
-	s.loop.mu.Unlock()
-	_ = unix.Close(s.fd) // which also ends the watch
+	s.reader.remove(s)
+	_ = unix.Close(s.fd)
 	s.fd = -1
 }
