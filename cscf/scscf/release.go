@@ -33,6 +33,9 @@ func (l *dialogs) respondRelease(q release.Query) (r release.Result, err error) 
 	if len(q.Audit) > 0 {
 		return release.Result{Unknown: l.unknown(q.Audit)}, nil
 	}
+	if len(q.Users) > 0 {
+		return release.Result{InCall: l.inCall(q.Users)}, nil
+	}
 	var stored sync.WaitGroup
 	var failed sync.Once
 	o, now := q.Order, time.Now()
@@ -76,6 +79,21 @@ func (l *dialogs) unknown(callIDs []string) []string {
 		}
 	}
 	return slices.Collect(maps.Keys(left))
+}
+
+// inCall returns those IMPIs that are a party of a call in progress.
+func (l *dialogs) inCall(impis []string) []string {
+	parties := map[string]bool{}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range l.sets {
+		if !e.Halves.empty() {
+			for _, impi := range e.users() {
+				parties[impi] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(impis, func(impi string) bool { return !parties[impi] })
 }
 
 // users are the IMPIs of the halves that are in progress.

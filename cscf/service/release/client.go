@@ -53,6 +53,15 @@ func (c Client) Audit(ctx context.Context, st *state.State, callIDs []string) (o
 	return over
 }
 
+// InCall returns those IMPIs that have a call in progress; all of them if an S-CSCF does not answer.
+func (c Client) InCall(ctx context.Context, st *state.State, impis []string) []string {
+	var r Result
+	if failed := c.ask(ctx, Query{Users: impis}, &r, scscfs(st)...); len(failed) > 0 {
+		return impis
+	}
+	return r.InCall
+}
+
 func scscfs(st *state.State) (groups []state.GroupID) {
 	for g := range st.Groups() {
 		if g.Kind == state.SCSCF {

@@ -31,11 +31,12 @@ const (
 	NoSRTP            = `Q.850;cause=88;text="SRTP required"`
 	NoBearer          = `Q.850;cause=47;text="no bearer"`
 	Deregistered      = `Q.850;cause=31;text="phone de-registered"`
+	NoAMR             = `Q.850;cause=65;text="AMR needs the package bellwether-amr"`
 )
 
 // IsCause reports whether a Reason is one of the causes.
 func IsCause(reason string) bool {
-	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, Deregistered}, reason)
+	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, Deregistered, NoAMR}, reason)
 }
 
 // Listed is a Call-ID as the list of calls shows it. Queries and results have this form.
@@ -43,7 +44,7 @@ func Listed(callID string) string {
 	return strings.ToValidUTF8(callID[:min(len(callID), cdr.MaxText)], "?")
 }
 
-// Query has an Order, for an S-CSCF or the IBCF, or else Silent, Reconnected or Audit, for an S-CSCF.
+// Query has an Order, for an S-CSCF or the IBCF, or else Silent, Reconnected, Audit or Users, for an S-CSCF.
 type Query struct {
 	Order  Order     `json:",omitzero"`
 	Silent []Silence `json:",omitempty"`
@@ -51,6 +52,8 @@ type Query struct {
 	Reconnected []uint64 `json:",omitempty"`
 	// Audit are Call-IDs, of which the result names the Unknown ones.
 	Audit []string `json:",omitempty"`
+	// Users are IMPIs, of which the result names those InCall.
+	Users []string `json:",omitempty"`
 }
 
 // Order ends the calls with a Call-ID, of a subscriber, or over a trunk.
@@ -85,12 +88,14 @@ type Result struct {
 	Kept []string `json:",omitempty"`
 	// Unknown are not in progress at the role.
 	Unknown []string `json:",omitempty"`
+	// InCall are IMPIs.
+	InCall []string `json:",omitempty"`
 }
 
 // Add adds the calls of another result.
 func (r *Result) Add(other Result) {
 	r.Ended, r.Emergency, r.Kept = append(r.Ended, other.Ended...), append(r.Emergency, other.Emergency...), append(r.Kept, other.Kept...)
-	r.Unknown = append(r.Unknown, other.Unknown...)
+	r.Unknown, r.InCall = append(r.Unknown, other.Unknown...), append(r.InCall, other.InCall...)
 }
 
 // Compact leaves each call once in the sum of the results of an Order.
