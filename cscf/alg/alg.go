@@ -118,6 +118,7 @@ type ALG struct {
 	shown map[trunkCall][]netip.AddrPort // see Shown
 
 	silenceReported time.Time
+	amrChecked      time.Time
 
 	codecsDown bool // see control.Poll
 	refused    session.Refusals

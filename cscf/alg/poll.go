@@ -79,6 +79,9 @@ func (a *ALG) receive(p control.Poll) <-chan struct{} {
 	a.wakePolls() // the gateway has given up an earlier one
 	a.codecsDown = p.CodecsDown
 	a.gatewayHasAMR.Store(p.AMR)
+	if !p.AMR {
+		a.endAMRCalls(time.Now())
+	}
 	if p.Scanned {
 		a.ports.busy = map[uint16]bool{}
 		for _, port := range p.Busy {

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
 	"bellwether/cscf/report/failure"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/codec/amr/amrtest"
 	"bellwether/media/relay/control"
@@ -183,4 +185,43 @@ func TestAHeldHandsetGetsMusicOnlyWithThePackage(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAFailoverToANodeWithoutAMR(t *testing.T) {
+	failOver := func(t *testing.T, b *border) {
+		b.failOverAll()
+		for i, node := range []string{"a", "b"} {
+			poll, _ := cbor.Marshal(control.Poll{Node: node})
+			if _, err := b.p[i].Respond(append([]byte(control.QueryPrefix), poll...)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		b.Sleep(100 * time.Millisecond)
+	}
+	connect := func(caller, callee *cscftest.Phone, invite *sipmsg.Message, formats string) {
+		callee.Send(withFormats(callee.Response(callee.Expect(0, "INVITE"), 200), callee, formats))
+		caller.Send(caller.InDialog("ACK", invite, caller.Expect(200, "INVITE")))
+		callee.Expect(0, "ACK")
+	}
+	for _, uri := range []string{bobAOR, cellPhone} {
+		runBorder(t, "ends a transcoded call to "+uri, state.Trunk{Relay: state.RelayNAT}, func(t *testing.T, b *border) {
+			b.wantConversion(t, "")
+			callee := map[string]*cscftest.Phone{bobAOR: b.bob, cellPhone: b.carrier}[uri]
+			invite := offersFormats(b.alice, uri, amrtest.Offer)
+			rejects(callee, 488)
+			connect(b.alice, callee, invite, deskFormats)
+			failOver(t, b)
+			for _, p := range []*cscftest.Phone{b.alice, callee} {
+				p.Answer(wantText(t, p.Expect(0, "BYE"), "the package bellwether-amr"), 200)
+			}
+			b.wantCause(t, release.NoAMR)
+		})
+	}
+	runBorder(t, "spares two handsets", state.Trunk{}, func(t *testing.T, b *border) {
+		b.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayAlways}})
+		b.wantConversion(t, "")
+		connect(b.alice, b.bob, offersFormats(b.alice, bobAOR, amrAnswer), amrAnswer)
+		failOver(t, b)
+		b.alice.Silent()
+	})
 }

@@ -102,7 +102,7 @@ var (
 		Means: "the media relay had no free port for a call within the last minute, and the call was refused",
 		Do:    "widen the range with 'bellwether settings set media.ports LOW-HIGH', and open it in the firewall"})
 	AMRMissing = define(Definition{Code: "amr_missing", About: "node", Severity: Warning,
-		Means: "another node has the package bellwether-amr, and this one does not: calls that need AMR are refused here, and silent after a failover to it",
+		Means: "another node has the package bellwether-amr, and this one does not: calls that need AMR are refused here, and ended after a failover to it",
 		Do:    "install the package bellwether-amr on node NODE; no restart is needed"})
 	WebCallServerDown = define(Definition{Code: "webcall_server_down", About: "worker", Severity: Critical,
 		Means: "for 30 s, webcall.server has been unreachable for a web-call proxy, or has refused its registration",

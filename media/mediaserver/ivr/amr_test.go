@@ -3,6 +3,8 @@
 package ivr
 
 import (
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,4 +53,34 @@ func TestAHandsetReachesTheServerOnceThePackageIsInstalled(t *testing.T) {
 			t.Errorf("%v is not in mode 0", packets[len(packets)-1])
 		}
 	})
+}
+
+func TestASuccessorWithoutThePackageLeavesNoCallSilent(t *testing.T) {
+	path := amrtest.Uninstall(t)
+	amrtest.Build(t, path+".built")
+	for _, status := range []int{488, 200} {
+		if err := os.Link(path+".built", path); err != nil {
+			t.Fatal(err)
+		}
+		withPhone(t, func(p *phone) {
+			p.invite(wait, description("97 96", "a=rtpmap:97 AMR/8000"))
+			p.ack("")
+			if err := os.Remove(path); err != nil {
+				p.Fatal(err)
+			}
+			p.failOver(wait)
+			reinvite := <-p.requests
+			p.has(reinvite.Message, "RTP/AVP 0 8 96\r\n")
+			if reinvite.reply(status, description("8")); status == 200 {
+				if packets, _ := p.listen(5 * frameTime); len(packets) == 0 || packets[0].PayloadType != 8 {
+					p.Errorf("got %v, want PCMA", packets)
+				}
+				return
+			}
+			p.has((<-p.requests).Message, "BYE ", `Reason: Q.850;cause=65;text="AMR needs the package bellwether-amr"`)
+			if cause := <-p.cause; !strings.Contains(cause, "bellwether-amr") {
+				p.Errorf("the log has the cause %q", cause)
+			}
+		})
+	}
 }

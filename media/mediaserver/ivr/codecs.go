@@ -93,6 +93,9 @@ func (n *negotiation) choose(offered []offer.Codec) (offer.Codec, error) {
 // G.711, so that a failover moves no call to a costlier one. former is the last local list.
 func (n *negotiation) codecsToOffer(former []offer.Codec) []offer.Codec {
 	audio := offer.Common(former, []offer.Codec{n.agreed.audio})
+	if n.lacksAMR() {
+		audio = nil
+	}
 	for _, c := range ownCodecs {
 		if !slices.ContainsFunc(audio, c.Matches) && (isG711(c) || n.agreed.audio.Name == "" && n.share.Take(c.Name)) {
 			audio = append(audio, c)
@@ -109,6 +112,12 @@ func (n *negotiation) codecsToOffer(former []offer.Codec) []offer.Codec {
 		}
 	}
 	return all
+}
+
+// lacksAMR reports whether the call uses AMR on a node without its program, as after a failover.
+func (n *negotiation) lacksAMR() bool {
+	_, uses := n.agreed.audio.AMRFormat()
+	return uses && !amr.Installed()
 }
 
 // freeType returns a dynamic payload type that a short list does not use.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
@@ -170,6 +171,9 @@ func (s *Session) edit(m *sipmsg.Message) {
 	if _, has := m.Value(sipmsg.Contact); has {
 		m.Set(sipmsg.Contact, "<sip:media@"+Host+">"+actor(s.record.Service.URI))
 	}
+	if m.Method() == "BYE" && s.sdp.lacksAMR() {
+		m.Add(sipmsg.ReasonHeader, release.NoAMR)
+	}
 	if route := s.endpoint.RecordRoute; route != "" && s.sip.Phase() == ua.Early {
 		service, _ := sipmsg.ParseURI(s.record.Service.URI)
 		m.Push(sipmsg.RecordRoute, route)
@@ -180,6 +184,11 @@ func (s *Session) edit(m *sipmsg.Message) {
 func (s *Session) ended(e ua.End) {
 	if s.record.PeerLeft = e.Cause == ua.PeerLeft; e.Cause != ua.Refused {
 		s.save()
+	}
+	if e.Cause != ua.PeerLeft && s.sdp.lacksAMR() {
+		s.endpoint.Log.Info("end a call", "call", release.Listed(s.ID().CallID), "cause", release.NoAMR)
+		s.Hangup(release.NoAMR)
+		return
 	}
 	s.Hangup(string(e.Cause))
 }
