@@ -42,6 +42,7 @@ type TrunkSettings struct {
 	CallerIDHeader string `json:"caller_id_header,omitempty"` // one of CallerIDHeaders; "": the first
 	CalledHeader   string `json:"called_header,omitempty"`    // that has the called number; "": the Request-URI
 	AllowRefer     bool   `json:"allow_refer,omitempty"`      // the trunk may transfer calls, within its class
+	SpreadMedia    bool   `json:"spread_media,omitempty"`     // any node may relay its media; false: pinned to the signalling address
 
 	// Only in a ring.
 	PN             string `json:"pn,omitempty"`              // that runs the trunk; "": the one that is asked
@@ -82,6 +83,8 @@ type Trunk struct {
 	HasPassword bool     `json:"has_password"`
 	Routes      int      `json:"routes"`
 	Addresses   []string `json:"addresses,omitempty"` // of the cluster, to give to the provider
+
+	MediaAddresses []string `json:"media_addresses,omitempty"` // that the provider must allow, with SpreadMedia
 
 	ClientCertSubject string    `json:"client_cert_subject,omitempty"`
 	ClientCertExpires time.Time `json:"client_cert_expires,omitzero"`

@@ -206,6 +206,8 @@ type Call struct {
 	PTerm string `json:"p_term,omitempty"`
 
 	Audio Audio `json:"audio,omitzero"` // of a relayed call, from its first packet
+
+	RelayedBy string `json:"relayed_by,omitempty"` // the nodes that relay its media, with commas between them
 }
 
 // Alarm is something that an operator should know or mend.

@@ -91,7 +91,7 @@ func (d *DialPlanChange) since() int {
 	if d.PutMMTel != nil || d.PutExtension != nil || d.BaseMMTel != nil || d.BaseExtension != nil {
 		return MMTelVersion
 	}
-	if t := d.PutTrunk; t != nil && (t.CallerIDHeader != "" || t.CalledHeader != "" || t.AllowRefer) {
+	if t := d.PutTrunk; t != nil && (t.CallerIDHeader != "" || t.CalledHeader != "" || t.AllowRefer || t.SpreadMedia) {
 		return MMTelVersion
 	}
 	for i := range d.PutRoutes {

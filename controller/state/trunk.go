@@ -72,6 +72,8 @@ type Trunk struct {
 	CallerIDHeader string `cbor:"ih,omitempty"` // that carries the caller id to the trunk; "": P-Asserted-Identity
 	CalledHeader   string `cbor:"dh,omitempty"` // that has the called number; "": the Request-URI, or the usual ones
 	AllowRefer     bool   `cbor:"rf,omitempty"` // the trunk may transfer calls
+
+	SpreadMedia bool `cbor:"sm,omitempty"` // any node may relay; else only that of the signalling address
 }
 
 // String omits the password.
