@@ -91,6 +91,7 @@ lint: have-go ## run gofmt, go vet, golangci-lint, and check the widget
 	GOGC=400 $(GO) vet -tags integration,deb,soak,conformance,interop ./...
 	@packaging/lint.sh
 	@packaging/amr.sh lint
+	@packaging/bpf.sh lint
 	@packaging/widget.sh lint
 
 widget: ## build the web-call widget.js from its TypeScript

@@ -1,7 +1,9 @@
 // Command addresses is the one part of a node with privileges: it gives the machine the
 // service addresses for which the node keeps lease files in a folder, probes their stale
 // connections, and runs root's hook. With --esp it instead passes the descriptors for IPsec to the
-// socket that is its standard input; --esp-remove removes their routing rules.
+// socket that is its standard input; --esp-remove removes their routing rules. With --offload it
+// has the kernel forward RTP for the node at that socket, or with --offload-listen for the one that
+// connects to $BELLWETHER_OFFLOAD_SOCKET; --offload-remove removes the filters of one that was killed.
 //
 // It reads no configuration and nothing from the network, and decides nothing; see
 // hostaddr.Help. Without it addresses go by themselves within two seconds.
@@ -18,6 +20,8 @@ import (
 
 	"bellwether/appliance/sys/espdev"
 	"bellwether/appliance/sys/hostaddr"
+	"bellwether/appliance/sys/rtpbpf"
+	"bellwether/media/relay/offload"
 )
 
 func main() {
@@ -34,6 +38,13 @@ func main() {
 		err = espdev.Serve(os.Stdin)
 	case "--esp-remove":
 		err = espdev.RemoveRules()
+	case "--offload":
+		err = rtpbpf.Serve(ctx, os.Stdin, rtpbpf.Options{Report: rtpbpf.Warnings(warn)})
+	case "--offload-listen":
+		syscall.Umask(0o077)
+		err = rtpbpf.ListenAndServe(ctx, os.Getenv(offload.SocketVariable), warn)
+	case "--offload-remove":
+		err = rtpbpf.RemoveFilters()
 	default:
 		err = hostaddr.Help(ctx, os.Args[1], hostaddr.SystemHook(), warn, alive)
 	}

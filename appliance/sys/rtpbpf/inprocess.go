@@ -1,0 +1,79 @@
+package rtpbpf
+
+import (
+	"context"
+	"errors"
+	"math"
+	"net"
+	"os"
+	"runtime"
+	"sync"
+
+	"golang.org/x/sys/unix"
+
+	"bellwether/media/relay/offload"
+)
+
+// InProcess runs a helper and its client until stop, for benchmarks. It needs root, and works in the
+// network namespace of the calling thread. The lease does not end.
+func InProcess(scope offload.Scope, o Options) (table offload.Table, stop func(), err error) {
+	return inProcess(func() offload.Lease { return offload.Lease{Scope: scope, Until: math.MaxInt64} }, o)
+}
+
+func inProcess(lease func() offload.Lease, o Options) (table offload.Table, stop func(), err error) {
+	namespace, err := os.Open(threadNamespace)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer func() { _ = namespace.Close() }()
+	near, far, err := socketPair()
+	if err != nil {
+		return nil, nil, err
+	}
+	var wg sync.WaitGroup
+	var client offload.Client
+	ctx, cancel := context.WithCancel(context.Background())
+	stop = func() { cancel(); wg.Wait() }
+	results := make(chan error, 3)
+	wg.Go(func() {
+		results <- within(namespace, func() error { return Serve(ctx, far, o) })
+		_ = far.Close()
+	})
+	wg.Go(func() { results <- client.Run(ctx, near, lease, func() { results <- nil }) })
+	if err := <-results; err != nil {
+		stop()
+		return nil, nil, err
+	}
+	return &client, stop, nil
+}
+
+const threadNamespace = "/proc/thread-self/ns/net"
+
+func within(namespace *os.File, f func() error) error {
+	runtime.LockOSThread()
+	home, err := os.Open(threadNamespace)
+	if err != nil {
+		return err
+	}
+	if err = unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err == nil {
+		err = f()
+	}
+	if unix.Setns(int(home.Fd()), unix.CLONE_NEWNET) == nil {
+		runtime.UnlockOSThread()
+	}
+	return errors.Join(err, home.Close())
+}
+
+func socketPair() (*net.UnixConn, *os.File, error) {
+	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	near, far := os.NewFile(uintptr(fds[0]), "node"), os.NewFile(uintptr(fds[1]), "helper")
+	defer func() { _ = near.Close() }()
+	conn, err := net.FileConn(near)
+	if err != nil {
+		return nil, nil, errors.Join(err, far.Close())
+	}
+	return conn.(*net.UnixConn), far, nil
+}
