@@ -49,9 +49,9 @@ func (r *release) binary(t *testing.T) string {
 	return e2e.Binary(t)
 }
 
-// shiftedBinary builds the program with an overlay of package time that moves
-// the time of day from now to date. Linux has no namespace for that clock. The
-// offset is set by the linker, so the build cache keeps everything else.
+// shiftedBinary links the program with a package time that moves the time of day
+// from now to date. Linux has no namespace for that clock. No declaration or line
+// of the package moves, so the linker takes the other packages as they are cached.
 func shiftedBinary(t *testing.T, date time.Time) string {
 	t.Helper()
 	if path, ok := shiftedBinaries[date]; ok {
@@ -60,20 +60,34 @@ func shiftedBinary(t *testing.T, date time.Time) string {
 	root, err := output(exec.Command("go", "env", "GOROOT"))
 	check(t, err)
 	original := filepath.Join(strings.TrimSpace(string(root)), "src", "time", "time.go")
-	const reading = "func Now() Time {\n\tsec, nsec, mono := runtimeNow()\n"
+	const reading = "func Now() Time {\n\tsec, nsec, mono := runtimeNow()"
 	before, after, ok := strings.Cut(readFile(t, original), reading)
 	if !ok {
 		t.Fatalf("%s does not contain %q", original, reading)
 	}
 	dir := e2e.Dir(t)
 	changed, overlay := filepath.Join(dir, "time.go"), filepath.Join(dir, "overlay.json")
-	source := before + reading + "\tsec += int64(shift)\n" + after + "\nvar shiftText string\nvar shift, _ = atoi(shiftText)\n"
+	source := fmt.Sprintf("%s%s; sec += %d%s", before, reading, int64(time.Until(date).Seconds()), after)
 	check(t, os.WriteFile(changed, []byte(source), 0o600))
 	list, err := json.Marshal(map[string]any{"Replace": map[string]string{original: changed}})
 	check(t, err)
 	check(t, os.WriteFile(overlay, list, 0o600))
-	path, err := e2e.Build("-overlay="+overlay, fmt.Sprintf("-ldflags=-X time.shiftText=%d", int64(time.Until(date).Seconds())))
+	importcfg := filepath.Join(dir, "importcfg") // the last line for a package counts
+	packages := packageFiles(t, "-deps", "bellwether/appliance/cmd/bellwether") + packageFiles(t, "-overlay="+overlay, "time")
+	check(t, os.WriteFile(importcfg, []byte(packages), 0o600))
+	path, err := e2e.Build("-ldflags=-importcfg=" + importcfg)
 	check(t, err)
 	shiftedBinaries[date] = path
 	return path
+}
+
+// packageFiles compiles packages, and lists them for the linker.
+func packageFiles(t *testing.T, args ...string) string {
+	t.Helper()
+	const format = "{{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
+	cmd := exec.Command("go", append([]string{"list", "-export", "-f", format}, args...)...)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	list, err := output(cmd)
+	check(t, err)
+	return string(list)
 }
