@@ -15,46 +15,56 @@ import (
 const (
 	frameTime  = 20 * time.Millisecond
 	packetSize = 12 + 160
-	warmUp     = 25 // frames that are not measured
-	// A phone reads at every fourth frame. The kernel stamps the arrival, so that adds no delay.
-	readEvery = 4
+	warmUp     = 75                     // frames that are not measured
+	drain      = 200 * time.Millisecond // after which a packet counts as lost
 )
 
 // result is one run.
 type result struct {
+	round    int
 	cpu      float64 // of a call, in percent of a core
 	rate     float64 // packets sent in a second
 	p50, p99 time.Duration
 	lost     int
 }
 
-// load is the phones. A payload begins with its time of sending, or 0 during the warm-up.
+// load is the phones' sockets. They get the packets whose payload begins with its time of sending.
 type load struct {
 	sockets []int
 	heard   []int // packets by phone
 	delays  []time.Duration
-	in, out [packetSize]byte
+	in      [packetSize]byte
 }
 
-func runLoad(ctx context.Context, s *server, d time.Duration) (result, error) {
-	frames, phones := int(d/frameTime), len(s.ports)
-	l := &load{heard: make([]int, phones), delays: make([]time.Duration, frames*phones)}
-	clear(l.delays) // so that no page fault interrupts the load
-	l.delays = l.delays[:0]
+// runLoad measures the CPU time of the sender, the server and the softirqs. A server without a
+// process is the baseline, whose sink takes every packet.
+func runLoad(ctx context.Context, s *server, end sink, d time.Duration) (result, error) {
+	frames, phones, threads := int(d/frameTime), len(s.ports), softirqThreads()
+	l := &load{heard: make([]int, phones)}
 	defer l.close()
-	if err := l.open(s.ports); err != nil {
+	out, err := newSender(s.ports)
+	if err = errors.Join(err, l.open(s.ports)); err != nil {
 		return result{}, fmt.Errorf("open the phones' sockets: %w", err)
 	}
-	l.talk(ctx, 0, warmUp)
-	before, errBefore := s.cpuTime()
-	start := time.Now()
-	l.talk(ctx, warmUp, frames)
-	elapsed := time.Since(start)
-	after, errAfter := s.cpuTime()
-	if err := errors.Join(errBefore, errAfter, ctx.Err()); err != nil {
-		return result{}, err
+	defer func() { _ = unix.Close(out.fd) }()
+	count := func() (time.Duration, int) {
+		time.Sleep(drain)
+		server, errServer := s.cpuTime()
+		sender, errSender := senderTime(threads)
+		packets, errSink := end.packets()
+		err = errors.Join(err, errServer, errSender, errSink, ctx.Err())
+		return server + sender, packets
 	}
-	time.Sleep(100 * time.Millisecond) // a later packet counts as lost
+	out.talk(ctx, warmUp, false)
+	before, early := count()
+	start := time.Now()
+	out.talk(ctx, frames, s.cmd != nil)
+	elapsed := time.Since(start)
+	after, packets := count()
+	r := result{cpu: 100 * float64(after-before) / float64(d) / float64(phones/2), rate: float64(frames*phones) / elapsed.Seconds()}
+	if err != nil || s.cmd == nil {
+		return r, err
+	}
 	for i := range phones {
 		if l.read(i); l.heard[i] == 0 {
 			return result{}, fmt.Errorf("call %d has no sound", i/2)
@@ -62,10 +72,8 @@ func runLoad(ctx context.Context, s *server, d time.Duration) (result, error) {
 	}
 	slices.Sort(l.delays)
 	percentile := func(p int) time.Duration { return l.delays[len(l.delays)*p/100].Round(time.Microsecond) }
-	return result{
-		cpu: 100 * float64(after-before) / float64(d) / float64(phones/2), rate: float64(frames*phones) / elapsed.Seconds(),
-		p50: percentile(50), p99: percentile(99), lost: frames*phones - len(l.delays),
-	}, nil
+	r.p50, r.p99, r.lost = percentile(50), percentile(99), frames*phones-(packets-early)-len(l.delays)
+	return r, nil
 }
 
 // stampedSocket opens a socket that reports when each datagram arrived.
@@ -101,41 +109,6 @@ func (l *load) close() {
 	for _, fd := range l.sockets {
 		_ = unix.Close(fd)
 	}
-}
-
-// talk sends frames from every phone, evenly spread in time. It spins between two packets.
-// After a stall of its own it continues at the normal rate, without a burst.
-func (l *load) talk(ctx context.Context, first, frames int) {
-	phones, due := len(l.sockets), time.Now()
-	for frame := first; frame < first+frames && ctx.Err() == nil; frame++ {
-		for turn := range phones {
-			i := 2*turn%phones + 2*turn/phones // all callers, then all callees
-			now := time.Now()
-			for now.Before(due) {
-				now = time.Now()
-			}
-			if now.Sub(due) > time.Millisecond/2 {
-				due = now
-			}
-			due = due.Add(frameTime / time.Duration(phones))
-			l.send(i, frame, now)
-			if (frame+turn)%readEvery == 0 {
-				l.read(i)
-			}
-		}
-	}
-}
-
-func (l *load) send(phone, frame int, now time.Time) {
-	b := l.out[:]
-	b[0] = 0x80
-	binary.BigEndian.PutUint16(b[2:], uint16(frame))
-	binary.BigEndian.PutUint32(b[4:], uint32(160*frame))
-	binary.BigEndian.PutUint32(b[8:], uint32(phone+1))
-	if frame >= warmUp {
-		binary.BigEndian.PutUint64(b[12:], uint64(now.UnixNano()))
-	}
-	_, _, _ = unix.RawSyscall(unix.SYS_WRITE, uintptr(l.sockets[phone]), uintptr(unsafe.Pointer(&l.out)), packetSize) // an error is a lost packet
 }
 
 // read takes the packets that wait for a phone. unix.Recvmsg would allocate.

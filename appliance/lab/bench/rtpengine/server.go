@@ -16,7 +16,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"bellwether/appliance/sys/rtpbpf"
 	"bellwether/media/relay"
+	"bellwether/media/relay/offload"
 	"bellwether/media/relay/session"
 )
 
@@ -27,7 +29,7 @@ const (
 	startTimeout    = 20 * time.Second
 )
 
-var serverIP, phoneIP = netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")
+var serverIP, phoneIP = netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
 
 // phoneAddress returns the address of a phone. Phones 2n and 2n+1 are in one call.
 func phoneAddress(i int) netip.AddrPort {
@@ -50,13 +52,22 @@ func (s *server) stop() { _, _ = s.cmd.Process.Kill(), s.cmd.Wait() }
 
 // cpuTime returns the user and system time of all threads.
 func (s *server) cpuTime() (time.Duration, error) {
+	if s.cmd == nil {
+		return 0, nil
+	}
 	var t unix.Timespec
 	err := unix.ClockGettime(int32(^s.cmd.Process.Pid<<3|2), &t) // as clock_getcpuclockid(3)
 	return time.Duration(t.Nano()), err
 }
 
-func startGateway(ctx context.Context, calls, sessions int) (*server, error) {
-	s := newServer(ctx, "/proc/self/exe", "-serve", strconv.Itoa(sessions), "-calls", strconv.Itoa(calls))
+// gateway returns the function that starts a build of this program as a server.
+func gateway(program string, flags ...string) func(context.Context, int, int) (*server, error) {
+	return func(ctx context.Context, calls, sessions int) (*server, error) {
+		return startGateway(newServer(ctx, program, append(flags, "-serve", strconv.Itoa(sessions), "-calls", strconv.Itoa(calls))...))
+	}
+}
+
+func startGateway(s *server) (*server, error) {
 	out, err := s.cmd.StdoutPipe()
 	if err == nil {
 		err = s.cmd.Start()
@@ -72,8 +83,17 @@ func startGateway(ctx context.Context, calls, sessions int) (*server, error) {
 }
 
 // serve runs the gateway, prints its ports, and collects the reports every second.
-func serve(ctx context.Context, calls, sessions int) error {
-	g := relay.New(relay.Config{})
+func serve(ctx context.Context, calls, sessions int, kernel bool) error {
+	var config relay.Config
+	if kernel {
+		table, stop, err := rtpbpf.InProcess(offload.Scope{Addresses: []netip.Addr{serverIP}, Low: firstServerPort, High: firstServerPort + 8*maxCalls}, rtpbpf.Options{})
+		if err != nil {
+			return err
+		}
+		defer stop()
+		config.Offload = table
+	}
+	g := relay.New(config)
 	defer g.Close()
 	var ports []int
 	for call := range calls {
