@@ -157,7 +157,7 @@ func (c *call) open(specs []spec) (ports portSet, err error) {
 		return nil, net.ErrClosed
 	}
 	if sh.loop == nil {
-		if sh.loop, err = udp.Start(udp.Options{Period: period, FreeBind: true, DSCP: g.config.DSCP}); err != nil {
+		if sh.loop, err = udp.Start(udp.Options{Period: period, MaxBacklog: int(maxBacklog / frameTime), FreeBind: true, DSCP: g.config.DSCP}); err != nil {
 			return nil, err
 		}
 	}

@@ -26,11 +26,17 @@ import (
 // maxBurst is the number of datagrams after which a loop yields its processor.
 const maxBurst = 256
 
+// overloadAfter is how long every round must leave sockets waiting for a loop to count as overloaded.
+const overloadAfter = 200 * time.Millisecond
+
 // Options configure a Loop.
 type Options struct {
 	// Period is the time from one round to the next under load, and so about the longest
 	// that a packet waits.
 	Period time.Duration
+	// MaxBacklog, unless 0, has an overloaded loop drop all but the last so many datagrams of an
+	// audio socket. They are too late to be played, and would delay the others.
+	MaxBacklog int
 	// FreeBind lets sockets bind an address that the machine does not have yet.
 	FreeBind bool
 	// DSCP returns the class of audio, 0 to 63, for each Socket.SetAudio; nil: 46.
@@ -45,6 +51,7 @@ type Loop struct {
 	done    chan struct{}
 	close   func() error
 	round   uint32
+	crowded time.Time    // since when every round has left sockets waiting; zero if this one leaves none
 	class   atomic.Int32 // the last result of readClass
 
 	mu      sync.Mutex
@@ -102,6 +109,11 @@ func (l *Loop) run() {
 	for open, idle := true, true; open; {
 		start := time.Now()
 		n := ready(l.epoll, events)
+		if n < len(events) {
+			l.crowded = time.Time{}
+		} else if l.crowded.IsZero() {
+			l.crowded = start
+		}
 		behind := l.serve(events[:n], b) || n == len(events)
 		// While datagrams are rare, a pause would only add a wakeup to each.
 		idle = n == 0 || idle && !behind && start.Sub(previous) > l.options.Period
@@ -117,6 +129,15 @@ func (l *Loop) run() {
 			open = l.waiter.sleep(l.options.Period - time.Since(start))
 		}
 	}
+}
+
+// stale returns how many of the n datagrams that have waited at a socket are dropped.
+func (l *Loop) stale(s *Socket, n int) int {
+	keep := l.options.MaxBacklog
+	if keep == 0 || n <= keep || l.crowded.IsZero() || !s.audio.Load() || time.Since(l.crowded) < overloadAfter {
+		return 0
+	}
+	return n - keep
 }
 
 // serve handles one batch of each socket, and reports whether more datagrams may wait.

@@ -125,7 +125,7 @@ func (s *Socket) WriteTo(datagram []byte, to netip.AddrPort) error {
 }
 
 // serve handles one batch, and returns its size. An audio stream has one datagram at a
-// time, so a socket gets a full batch only while it is busy.
+// time, so a socket gets a full batch only while it or its loop is busy.
 func (s *Socket) serve(b *batch, l *Loop) (n int) {
 	s.mu.RLock()
 	if s.reader != l {
@@ -134,14 +134,14 @@ func (s *Socket) serve(b *batch, l *Loop) (n int) {
 	}
 	switch {
 	case s.fd < 0:
-	case s.busy || s.round == l.round-1:
+	case s.busy || s.round == l.round-1 || !l.crowded.IsZero():
 		n = b.receive(s.fd)
 	default:
 		n = b.receiveOne(s.fd)
 	}
 	s.round, s.busy = l.round, n > 1
 	s.mu.RUnlock()
-	for i := range n {
+	for i := l.stale(s, n); i < n; i++ {
 		if datagram, from := b.datagram(i); len(datagram) > 0 {
 			s.handler(datagram, from)
 		}

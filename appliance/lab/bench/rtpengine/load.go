@@ -15,7 +15,7 @@ import (
 const (
 	frameTime  = 20 * time.Millisecond
 	packetSize = 12 + 160
-	warmUp     = 75                     // frames that are not measured
+	warmUp     = 75                     // frames that are not measured, and more for many calls, which all begin at once
 	drain      = 200 * time.Millisecond // after which a packet counts as lost
 )
 
@@ -38,15 +38,15 @@ type load struct {
 
 // runLoad measures the CPU time of the sender, the server and the softirqs. A server without a
 // process is the baseline, whose sink takes every packet.
-func runLoad(ctx context.Context, s *server, end sink, d time.Duration) (result, error) {
+func (n *network) runLoad(ctx context.Context, s *server, end sink, d time.Duration) (result, error) {
 	frames, phones, threads := int(d/frameTime), len(s.ports), softirqThreads()
 	l := &load{heard: make([]int, phones)}
 	defer l.close()
-	out, err := newSender(s.ports)
+	out, err := n.newSenders(s.ports)
 	if err = errors.Join(err, l.open(s.ports)); err != nil {
 		return result{}, fmt.Errorf("open the phones' sockets: %w", err)
 	}
-	defer func() { _ = unix.Close(out.fd) }()
+	defer out.close()
 	count := func() (time.Duration, int) {
 		time.Sleep(drain)
 		server, errServer := s.cpuTime()
@@ -55,7 +55,7 @@ func runLoad(ctx context.Context, s *server, end sink, d time.Duration) (result,
 		err = errors.Join(err, errServer, errSender, errSink, ctx.Err())
 		return server + sender, packets
 	}
-	out.talk(ctx, warmUp, false)
+	out.talk(ctx, max(warmUp, phones/12), false)
 	before, early := count()
 	start := time.Now()
 	out.talk(ctx, frames, s.cmd != nil)

@@ -162,5 +162,5 @@ func (n *network) load(ctx context.Context, s *server, at *place, d time.Duratio
 	if err := n.phones.enter(); err != nil {
 		return result{}, err
 	}
-	return runLoad(ctx, s, end, d)
+	return n.runLoad(ctx, s, end, d)
 }

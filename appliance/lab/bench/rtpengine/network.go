@@ -130,10 +130,10 @@ func softirqThreads() (files []string) {
 	return files
 }
 
-// senderTime returns the CPU time of the calling thread and of those threads.
+// senderTime returns the CPU time of this process and of those threads.
 func senderTime(threads []string) (time.Duration, error) {
 	var t unix.Timespec
-	err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t)
+	err := unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &t)
 	total := t.Nano()
 	for _, file := range threads {
 		var ns int64

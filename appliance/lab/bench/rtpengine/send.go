@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"runtime"
+	"sync"
 	"time"
 	"unsafe"
 
@@ -14,14 +16,17 @@ const (
 	tick        = 500 * time.Microsecond // between two batches
 	ticks       = int(frameTime / tick)
 	headersSize = 14 + 20 + 8 // Ethernet, IPv4, UDP
+	oneSender   = 1000        // calls that one core can send
 	maxBatch    = 2*maxCalls/ticks + 1
 )
 
 // sender writes the phones' packets to the veth, which costs less than their own sockets would.
 type sender struct {
-	fd    int
-	ports []int // to which each phone sends
-	frame int
+	fd       int
+	ports    []int // to which each phone sends
+	frame    int
+	core     *unix.CPUSet
+	rank, of int // it takes every so many ticks
 
 	headers [maxBatch]struct { // struct mmsghdr
 		header unix.Msghdr
@@ -31,8 +36,37 @@ type sender struct {
 	packets [maxBatch][headersSize + packetSize]byte
 }
 
-func newSender(ports []int) (s *sender, err error) {
-	s = &sender{ports: ports}
+// senders share the load. Above oneSender calls, the second runs beside the server.
+type senders []*sender
+
+func (n *network) newSenders(ports []int) (all senders, err error) {
+	places := []*place{&n.phones, &n.server}[:min(2, 1+(len(ports)/2-1)/oneSender)]
+	for i, p := range places {
+		all = append(all, &sender{ports: ports, core: &p.cores, rank: i, of: len(places)})
+		err = errors.Join(err, all[i].open())
+	}
+	return all, err
+}
+
+func (all senders) talk(ctx context.Context, frames int, sample bool) {
+	var wg sync.WaitGroup
+	for _, s := range all {
+		wg.Go(func() {
+			runtime.LockOSThread()
+			_ = unix.SchedSetaffinity(0, s.core) // place.enter has tried it
+			s.talk(ctx, frames, sample)
+		})
+	}
+	wg.Wait()
+}
+
+func (all senders) close() {
+	for _, s := range all {
+		_ = unix.Close(s.fd)
+	}
+}
+
+func (s *sender) open() (err error) {
 	for i := range s.packets {
 		b := append(append(s.packets[i][:0], serverMAC...), phoneMAC...)
 		b = append(b, 8, 0, 0x45, 0, 0, 28+packetSize, 0, 0, 0x40, 0, 64, unix.IPPROTO_UDP, 0, 0)
@@ -42,9 +76,9 @@ func newSender(ports []int) (s *sender, err error) {
 		s.headers[i].header = unix.Msghdr{Iov: &s.vectors[i], Iovlen: 1}
 	}
 	if s.fd, err = unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC, 0); err != nil {
-		return nil, err
+		return err
 	}
-	return s, errors.Join(
+	return errors.Join(
 		unix.Bind(s.fd, &unix.SockaddrLinklayer{Ifindex: ifindex}),
 		unix.SetsockoptInt(s.fd, unix.SOL_PACKET, unix.PACKET_QDISC_BYPASS, 1),
 		unix.SetsockoptInt(s.fd, unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, 8<<20),
@@ -65,8 +99,8 @@ func (s *sender) talk(ctx context.Context, frames int, sample bool) {
 	phones, due := len(s.ports), time.Now()
 	for frame := 0; frame < frames && ctx.Err() == nil; frame++ {
 		s.frame++
-		for t := range ticks {
-			if due = due.Add(tick); time.Now().Before(due) {
+		for t := s.rank; t < ticks; t += s.of {
+			if due = due.Add(tick * time.Duration(s.of)); time.Now().Before(due) {
 				pause := unix.NsecToTimespec(int64(time.Until(due)))
 				_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&pause)), 0, 0)
 			}
