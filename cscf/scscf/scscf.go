@@ -304,7 +304,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 	case c.absorbed(r):
 	case registers && mode == token.Term && from.Kind == state.ICSCF:
 		c.register(r)
-	case registers, reach.RefersToCode(c.core.State(), c.cfg.Domain, m):
+	case registers, reach.RefersToCode(c.core.State(), c.cfg.Domain, m), c.disguisesSMS(m, from.Kind):
 		r.Reply(403, "", nil)
 	case (mode == token.Orig || mode == token.Term || mode == token.ODI) && m.ToTag() != "":
 		r.Reply(481, "", nil) // our Record-Route is in the route set of every dialog

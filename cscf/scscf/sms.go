@@ -55,6 +55,16 @@ func posesAsCentre(m *sipmsg.Message, from state.Kind) bool {
 	return from == state.PCSCF && sms.IsRelay(m) && pdu.FromNetwork(m.Body())
 }
 
+// disguisesSMS reports, and counts, a request of a phone or a trunk that would take a short
+// message past posesAsCentre.
+func (c *CSCF) disguisesSMS(m *sipmsg.Message, from state.Kind) bool {
+	if from != state.PCSCF || !sms.Disguised(m) {
+		return false
+	}
+	c.counters.Inc("sms_disguised")
+	return true
+}
+
 // takesSMS gives a user's short message to the centre, and reports whether it has. That of an
 // outside centre goes on, and so does one to the PSI of such a centre.
 func (c *CSCF) takesSMS(r *transaction.Request, m *sipmsg.Message, caller string) bool {
