@@ -138,6 +138,13 @@ func (s *Server) invite(r *transaction.Request, invite dialog.Request) {
 			}
 			session := s.endpoint.NewSession(asked)
 			session.Answer(shard, invite)
+			if !r.Finished() { // it waits for the caller's bearer
+				r.OnFinal(func(a transaction.Answer) {
+					if a.Status == 487 {
+						session.Hangup("the call was cancelled")
+					}
+				})
+			}
 			s.calls.add(session)
 			go s.run(session, func(c ivr.Call) {
 				if replaced != nil {

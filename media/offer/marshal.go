@@ -63,6 +63,9 @@ func (m Media) append(b []byte, session netip.Addr) []byte {
 		line(m.PLI, "a=rtcp-fb:%d nack pli", c.PT)
 		line(m.FIR, "a=rtcp-fb:%d ccm fir", c.PT)
 	}
+	for _, attribute := range m.QoS {
+		line(true, "a=%s", attribute)
+	}
 	line(true, "a=%s", m.Direction)
 	line(m.CNAME != "", "a=msid:%s %[1]s-%s", m.CNAME, m.Kind)
 	line(m.CNAME != "", "a=ssrc:%d cname:%s", m.SSRC, m.CNAME)

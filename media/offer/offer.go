@@ -90,6 +90,7 @@ type Media struct {
 
 	// These are written, and not parsed.
 	Candidates []string // values of a=candidate; the list is announced as complete
+	QoS        []string // attributes of preconditions (RFC 3312), without "a="
 	SSRC       uint32
 	CNAME      string // also the identifier of the media stream; "": no a=ssrc
 }

@@ -50,6 +50,9 @@ type negotiation struct {
 	share     codec.Share
 	agreed    media
 	configure func(m media, signalling netip.Addr)
+
+	preconditions bool // an offer has required them
+	unmet         bool // by the last offer
 }
 
 func newNegotiation(local netip.AddrPort, configure func(media, netip.Addr)) negotiation {
@@ -115,6 +118,9 @@ func (n *negotiation) Answer(d ua.Description) ([]byte, error) {
 		m.Codecs = append(m.Codecs, event)
 	}
 	m.Direction, m.Crypto = remote.Media[i].Direction.Reverse(), result.theirs.Answer(n.agreed.ours)
+	if n.preconditions = n.preconditions || d.Message != nil && requires(d.Message, precondition); n.preconditions {
+		m.QoS, n.unmet = answerQoS(d.SDP, i)
+	}
 	n.agree(result, d.SDP, sdp.Source(d.Message))
 	return n.marshal(), nil
 }

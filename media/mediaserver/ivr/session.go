@@ -115,7 +115,7 @@ func (s *Session) Answer(shard Shard, invite dialog.Request) {
 		close(s.closed)
 		s.sip = nil
 	} else if s.sip.Receive(invite) {
-		s.sip.Answer()
+		s.answerFirst(invite.Message)
 		s.first.SIP = s.sip.State()
 	}
 }
@@ -157,9 +157,14 @@ func (s *Session) attach(shard Shard, resumed bool) {
 	s.startAt(s.record.Frame + uint32(time.Since(time.Unix(s.record.Began, 0))/frameTime))
 	connect := sync.OnceFunc(func() { close(s.connected) })
 	cfg := ua.Config{
-		Account: dialog.Account{Transport: sipmsg.UDP, Pinned: true}, Transport: shard, Media: &s.sdp, Allow: "INFO", Supported: "replaces",
-		Save: func(func()) { s.save() }, Edit: s.edit, Negotiated: connect, Request: s.info, Referred: s.transferred, Ended: s.ended,
+		Account: dialog.Account{Transport: sipmsg.UDP, Pinned: true}, Transport: shard, Media: &s.sdp, Allow: "INFO", Supported: "replaces, " + precondition,
+		Save: func(func()) { s.save() }, Edit: s.edit, Request: s.info, Referred: s.transferred, Ended: s.ended,
 		Closed: func() { close(s.closed) },
+	}
+	cfg.Negotiated = func() {
+		if s.sip.Phase() != ua.Early {
+			connect()
+		}
 	}
 	if !resumed {
 		cfg.Established = connect
@@ -173,6 +178,9 @@ func (s *Session) edit(m *sipmsg.Message) {
 	}
 	if m.Method() == "BYE" && s.sdp.lacksAMR() {
 		m.Add(sipmsg.ReasonHeader, release.NoAMR)
+	}
+	if m.Status() == 183 {
+		m.Add(sipmsg.Require, precondition)
 	}
 	if route := s.endpoint.RecordRoute; route != "" && s.sip.Phase() == ua.Early {
 		service, _ := sipmsg.ParseURI(s.record.Service.URI)
@@ -208,7 +216,9 @@ func (s *Session) Handle(r dialog.Request) bool {
 		return false
 	}
 	s.active = time.Now()
-	s.sip.Handle(r)
+	if s.sip.Handle(r); s.sip.Phase() == ua.Early && !s.sdp.unmet {
+		s.sip.Answer()
+	}
 	return true
 }
 

@@ -25,7 +25,7 @@ func TestAnINVITEIsRefused(t *testing.T) {
 		{description("18"), "Subject: G.729 only", " 488 "},
 		{strings.Replace(description("0"), "AVP", "SAVP", 1), "Subject: SRTP without a key", " 488 "},
 		{"v=0\r\nm=audio", "Subject: broken", " 488 "},
-		{description("0"), "Require: timer, 100rel, precondition", "Unsupported: precondition"},
+		{description("0"), "Require: timer, 100rel, foo", "Unsupported: foo"},
 		{description("0"), "Supported: timer\r\nSession-Expires: 30", "Min-SE: 90"},
 	} {
 		withPhone(t, func(p *phone) {
