@@ -236,7 +236,7 @@ func TestSecurityAgreement(t *testing.T) {
 		protected := h.Flow
 		h.Flow = h.clear
 		h.exchange(h.offer("Expires: 0"), 401)
-		h.exchange(h.RegisterRequest("Expires: 0", `Authorization: Digest username="dave", realm="ims.test", uri="sip:ims.test", nonce="", response="", integrity-protected="yes"`), 401)
+		h.exchange(h.RegisterRequest("Expires: 0", `Authorization: Digest username="dave", realm="ims.test", uri="sip:ims.test", nonce="", response="", integrity-protected="yes"`), 421)
 		c.Sleep(5 * time.Minute)
 		h.Flow = protected
 		h.exchange(h.offer(), 200)
@@ -388,6 +388,7 @@ func TestASIMPhoneMixesTransports(t *testing.T) {
 		{"not behind a NAT", "10.0.0.4", false, "192.0.2.4:7001", false},
 	} {
 		runVoLTE(t, tt.name, func(t *testing.T, c *ims, h *volte) {
+			c.setIPsec(ipsec.Off)
 			if h.Contact = "<sip:" + tt.contact + ":7001>"; tt.registersTCP {
 				h.Reconnect("192.0.2.4:40000")
 			}

@@ -87,7 +87,7 @@ func TestSecurityAgreementWithFaults(t *testing.T) {
 		h.authenticate()
 		other := c.NewPhone("a", "192.0.2.66:5060", h.IMPI, h.AOR)
 		other.Send(other.RegisterRequest("Authorization: " + h.credentials))
-		other.Expect(401, "REGISTER")
+		other.Expect(421, "REGISTER")
 	})
 	runVoLTE(t, "a trusted peer cannot vouch in the name of our P-CSCF", func(_ *testing.T, c *ims, h *volte) {
 		h.authenticate()

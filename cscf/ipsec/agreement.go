@@ -15,7 +15,7 @@ import (
 // Schema is the first schema whose nodes all know security associations.
 const Schema = 4
 
-// ModeSetting is the cluster setting that switches IPsec on.
+// ModeSetting is the cluster setting that switches IPsec on. A SIM then needs it, or TLS.
 const ModeSetting = "ipsec.mode"
 
 // The values of ModeSetting.
@@ -32,6 +32,9 @@ const (
 	mechanism     = "ipsec-3gpp"
 	maxMechanisms = 64
 )
+
+// Mechanisms is the Security-Server of a refusal, which has no set to offer.
+const Mechanisms = mechanism + ";q=0.2;alg=" + string(SHA1) + ", " + mechanism + ";q=0.1;alg=" + string(MD5)
 
 // ErrNoMechanism means that a Security-Client offers nothing that is supported.
 var ErrNoMechanism = errors.New("no ipsec-3gpp in ESP transport mode with hmac-sha-1-96 or hmac-md5-96, and aes-cbc, des-ede3-cbc or null")

@@ -142,6 +142,18 @@ func (s *associations) rejected(source netip.Addr, nonce string) (open bool) {
 	return open
 }
 
+// awaits reports whether a nonce is that of a temporary set.
+func (s *associations) awaits(nonce string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for e := s.temporary.Front(); e != nil; e = e.Next() {
+		if e.Value.(*association).temporary.nonce == nonce {
+			return true
+		}
+	}
+	return false
+}
+
 // binding returns the binding of a flow's established set, 0 if there is none.
 func (s *associations) binding(flow sipmsg.Flow) uint64 {
 	s.mu.RLock()
@@ -197,7 +209,7 @@ func (s *associations) shorten(a *association, now time.Time) {
 
 func (s *associations) keepUntil(a *association, end time.Time) {
 	a.Until = end.UnixMilli()
-	s.arm(a, end)
+	s.arm(a, a.callCheck())
 	s.persist(a)
 	s.c.cfg.Protect(s.update(a))
 }
@@ -234,7 +246,7 @@ func (s *associations) load(r ha.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sets[a.Set.ID()] = a
-	s.arm(a, time.UnixMilli(a.Until))
+	s.arm(a, a.callCheck())
 }
 
 func (s *associations) endTemporary(a *association) {
@@ -262,6 +274,7 @@ func (s *associations) expire(ids []ipsec.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
+	var ending []association
 	for _, id := range ids {
 		a := s.sets[id]
 		switch {
@@ -274,9 +287,15 @@ func (s *associations) expire(ids []ipsec.ID) {
 				s.c.counters.Inc("ipsec_no_esp")
 				s.c.noteHandset(a.AOR, a.Username, t.arrived, noESP) // a later refusal by the HSS says more
 			}
-			a.due = 0
-			s.arm(a, time.UnixMilli(a.Until))
+			if a.due = 0; now.Before(a.callCheck()) {
+				s.arm(a, a.callCheck())
+			} else if s.arm(a, time.UnixMilli(a.Until)); a.temporary == nil {
+				ending = append(ending, *a)
+			}
 		}
+	}
+	if len(ending) > 0 && s.c.cfg.Query != nil {
+		go s.keepForCalls(ending)
 	}
 }
 

@@ -270,7 +270,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 // may hold keys: the request is repeated, and so is its answer.
 func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
 	via, ok := m.TopVia()
-	if _, method := m.CSeq(); !ok || method == "REGISTER" {
+	if _, method := m.CSeq(); !ok || method == "REGISTER" || c.bypassesIPsec(m, via, from) {
 		return
 	}
 	if tok, ours := token.FromBranch(via.Branch()); ours {

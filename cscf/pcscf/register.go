@@ -89,6 +89,8 @@ func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipm
 	cleanTowardsPhone(m)
 	if reg := t.Any.(*registration); m.Status() == 401 && reg.offer != nil {
 		c.offerIPsec(r, m, reg)
+	} else if m.Status() == 401 {
+		c.challengeWithoutIPsec(r, m, reg)
 	}
 	withoutKeys(m)
 	digest.EndWithMD5(m, sipmsg.WWWAuthenticate, r.From.Flow)

@@ -47,13 +47,16 @@ var dropCauses = map[ipsec.Drop]string{
 
 // noteHandset is noteRefusal that also serves for a subscriber whom only an outside HSS knows.
 func (c *CSCF) noteHandset(aor, username string, at time.Time, why string) {
-	impi := hss.ClaimedIMPI(username, aor, c.cfg.Domain)
-	if sub, ok := c.core.State().SubscriptionByIdentity(aor); ok {
-		impi = sub.IMPI
-	}
-	if !c.refusals.Refused(impi).At.After(at) {
+	if impi := c.handsetIMPI(aor, username); !c.refusals.Refused(impi).At.After(at) {
 		c.refusals.Put(impi, role.Refusal{At: at, Why: why})
 	}
+}
+
+func (c *CSCF) handsetIMPI(aor, username string) string {
+	if sub, ok := c.core.State().SubscriptionByIdentity(aor); ok {
+		return sub.IMPI
+	}
+	return hss.ClaimedIMPI(username, aor, c.cfg.Domain)
 }
 
 // ipsecMode is the setting as it applies to a flow. Sets that exist outlast the setting.
@@ -115,7 +118,7 @@ func (c *CSCF) agree(r *transaction.Request, m *sipmsg.Message, reg *registratio
 	_, offers := in.Value(sipmsg.SecurityClient)
 	requires := unsupported(in) != "" // any other option has been refused
 	if !offers && !requires && !flow.Protected() || c.ipsecMode(flow) == ipsec.Off {
-		return true
+		return c.admitWithoutIPsec(r, m, reg)
 	}
 	now := time.Now()
 	cred, authorization := firstCredentials(m)
@@ -147,8 +150,8 @@ func (c *CSCF) agree(r *transaction.Request, m *sipmsg.Message, reg *registratio
 		protected = cred.Nonce == a.temporary.nonce && cred.Response != "" && !simRefuses
 	case known && !simRefuses && (!stays || reg.id == a.Binding) && c.refreshes(a, flow, now, stays, cred):
 		protected, reg.sender = true, a.Binding
-	case !flow.Protected() && !requires && (err != nil || nat || cred.Response != "" && !simRefuses):
-		return true // it can do without IPsec
+	case !flow.Protected() && !requires && cred.Algorithm != digest.AKAv1MD5 && (err != nil || nat || cred.Response != "" && !simRefuses):
+		return c.admitWithoutIPsec(r, m, reg) // with a password
 	case nat:
 		return refuse(403, "ipsec_nat", fmt.Sprintf("it is behind a NAT (%s arrives as %s), which ESP cannot pass; route the ims APN without NAT", own, flow.Remote.Addr()), nil)
 	case errors.Is(err, ipsec.ErrNoMechanism):
@@ -158,7 +161,8 @@ func (c *CSCF) agree(r *transaction.Request, m *sipmsg.Message, reg *registratio
 	}
 	if simRefuses {
 		// TS 24.229 §5.1.1.5.3 asks for no algorithm, without which this would be a wrong password.
-		authorization = dropAuthParams(authorization, "algorithm") + ", algorithm=" + string(digest.AKAv1MD5)
+		// The AUTS proves itself, and a response beside it could be a copied one.
+		authorization = dropAuthParams(authorization, "algorithm", "response") + `, response="", algorithm=` + string(digest.AKAv1MD5)
 	}
 	answers := protected && a.temporary != nil
 	setAuthorization(m, authorization, answers || simRefuses, protected)

@@ -48,6 +48,7 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 		if b.Flow.Protected() {
 			c.askSuccessor(b, nil) // which has agreed on another set; a retransmission takes that
 		}
+		c.sealWay(m, b.Flow)
 		c.ring(r, m, b, c.table.reach(b))
 		c.releaseMedia(r, b)
 	}

@@ -130,10 +130,13 @@ func TestHandsetsAreServed(t *testing.T) {
 		callBothWays(t, alice, bob)
 		leave(t, alice)
 	})
-	t.Run("one without IPsec calls one with it", func(t *testing.T) {
+	t.Run("with the mode off, one without IPsec calls one that still has it", func(t *testing.T) {
 		c := s.newSIM(t)
 		c.Offer = nil
-		callBothWays(t, s.register(t, c), peer(t))
+		protected := peer(t)
+		s.set(t, "ipsec.mode", "off")
+		defer s.set(t, "ipsec.mode", "on")
+		callBothWays(t, s.register(t, c), protected)
 	})
 	t.Run("a call outlasts more authentications than the P-CSCF has client ports", func(t *testing.T) {
 		alice, bob := peer(t), peer(t)
