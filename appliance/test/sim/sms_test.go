@@ -61,6 +61,35 @@ func TestTextsOutlastFaults(t *testing.T) {
 	}
 }
 
+func TestWaitingTextsOutlastTheRemovalOfANode(t *testing.T) {
+	for _, ch := range []change{removeLeader, removeDead} {
+		simulateChanges(t, ch.name, setup{1, 3, methods[0]}, func(c *cluster) {
+			handsets := c.openHandsets(6)
+			for i, h := range handsets {
+				to := handsets[(i+1)%len(handsets)]
+				to.ignoresTexts.Store(true)
+				for range 3 {
+					h.text(to.number)
+				}
+			}
+			for _, h := range handsets {
+				h.registerFor(0)
+			}
+			c.undergo(ch, false)
+			page, err := c.all[0].admin.ListSMS(c.t.Context(), api.SMSQuery{Waiting: true, Limit: 1})
+			if c.must(err); page.Waiting != 3*len(handsets) {
+				c.t.Errorf("%d texts wait", page.Waiting)
+			}
+			for _, h := range handsets {
+				h.proxy = c.all[0].proxy()
+				h.ignoresTexts.Store(false)
+				h.registerFor(600000)
+			}
+			c.judgeTexts(handsets)
+		})
+	}
+}
+
 func (c *cluster) judgeTexts(handsets []*handset) {
 	c.await("every text is delivered", func() error {
 		page, err := c.all[0].admin.ListSMS(c.t.Context(), api.SMSQuery{Waiting: true, Limit: 3})
@@ -93,6 +122,8 @@ type handset struct {
 	number            string
 	sent, resubmitted int
 	awaited           sync.Map // channels, by the Call-ID of a response or "report " and In-Reply-To
+	calls             sync.Map // channels for all responses, by Call-ID
+	ignoresTexts      atomic.Bool
 
 	mu        sync.Mutex
 	delays    []time.Duration // of each text received
@@ -114,7 +145,7 @@ func (c *cluster) openHandsets(n int) (all []*handset) {
 		context.AfterFunc(c.t.Context(), func() { _ = h.conn.Close() })
 		go h.listen()
 		time.Sleep(pace)
-		h.register()
+		h.registerFor(600000)
 		all = append(all, h)
 	}
 	return all
@@ -131,11 +162,11 @@ func (h *handset) request(method, uri string) *sipmsg.Message {
 	return m
 }
 
-func (h *handset) register() {
+func (h *handset) registerFor(seconds int) {
 	attempt := func(credentials ...string) *sipmsg.Message {
 		m := h.request("REGISTER", "sip:"+domain)
 		m.Set(sipmsg.To, "<sip:"+h.number+"@"+domain+">")
-		m.Add(sipmsg.Contact, "<sip:"+h.local.String()+">;+g.3gpp.smsip;expires=600000")
+		m.Add(sipmsg.Contact, "<sip:"+h.local.String()+">;+g.3gpp.smsip;expires="+strconv.Itoa(seconds))
 		for _, value := range credentials {
 			m.Add(sipmsg.Authorization, value)
 		}
@@ -207,8 +238,12 @@ func (h *handset) listen() {
 		}
 		switch m, err := sipmsg.Parse(slices.Clone(buffer[:n])); {
 		case err != nil: // a keep-alive
-		case m.Status() >= 200:
-			h.arrived(m.CallID(), m)
+		case m.Status() > 100:
+			if call, ok := h.calls.Load(m.CallID()); ok {
+				call.(chan *sipmsg.Message) <- m
+			} else {
+				h.arrived(m.CallID(), m)
+			}
 		case m.IsRequest():
 			_, _ = h.conn.WriteToUDPAddrPort(m.Response(200, "", "1").Bytes(), from)
 			if via, _ := m.TopVia(); m.Method() == "MESSAGE" && !seen[via.Branch()] {
@@ -222,6 +257,9 @@ func (h *handset) listen() {
 func (h *handset) receive(m *sipmsg.Message) {
 	for callID := range m.Named("In-Reply-To") {
 		h.arrived("report "+callID, m)
+		return
+	}
+	if h.ignoresTexts.Load() {
 		return
 	}
 	body := m.Body()
