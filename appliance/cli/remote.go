@@ -20,7 +20,7 @@ var distant = []string{
 	"webcall group add", "webcall group list", "webcall group remove", "webcall group show", "webcall status",
 	"attendant list", "voicemail list", "attendant remove", "attendant show", "voicemail delete", "voicemail get", "voicemail remove", "voicemail set", "voicemail show",
 	"voicemail configure", "voicemail settings", "voicemail test-email",
-	"webcall check", "webcall missed done", "webcall missed list", "webcall missed show", "sms list", "sms send",
+	"webcall check", "webcall missed done", "webcall missed list", "webcall missed show", "sms cancel", "sms list", "sms send",
 	"hss peers", "hss probe", "cluster takeover", "incident list",
 	"trunk add", "trunk list", "trunk remove", "trunk set", "trunk show", "trunk test",
 	"route add", "route explain", "route import", "route list", "route remove", "caller list", "caller set",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -21,7 +22,7 @@ func (a *app) sms() *cobra.Command {
 	c := a.smsList()
 	c.Use, c.Short, c.Args = "sms", "Send and list short messages", noSuchCommand
 	c.SuggestFor = []string{"text", "smsc"}
-	c.AddCommand(a.smsList(), a.smsSend())
+	c.AddCommand(a.smsList(), a.smsSend(), a.smsCancel())
 	return c
 }
 
@@ -60,6 +61,30 @@ func (a *app) smsSend() *cobra.Command {
 		return send(c, args)
 	}
 	return c
+}
+
+func (a *app) smsCancel() *cobra.Command {
+	return &cobra.Command{
+		Use: "cancel ID", Short: "Cancel a text that waits", Args: exactly("ID"),
+		Long:              "Cancel a text that waits, with all its waiting parts. One that is on its way to the phone may still arrive.",
+		Example:           "  bellwether sms cancel 17",
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
+			id, err := strconv.ParseUint(args[0], 10, 64)
+			if err != nil {
+				return usagef("the ID is %.40q; write a number from 'bellwether sms list'", args[0])
+			}
+			result, err := c.CancelSMS(ctx, id)
+			if err != nil {
+				return err
+			}
+			if a.json {
+				return a.print(result)
+			}
+			_, err = fmt.Fprintln(a.out, texts.Cancelled(result))
+			return err
+		}),
+	}
 }
 
 func (a *app) smsText(text string) (string, error) {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"net/http"
+	"strconv"
 
 	"bellwether/controller/api"
 )
@@ -25,5 +26,15 @@ func (h *handler) smsRoutes() []Route {
 		Summary: "Send a text to a subscriber", Description: "Answers with the first part of the text once that is stored. Delivery follows.",
 		Request: api.NewSMS{}, Example: `{"to":"alice","text":"The gate is open."}`, Response: api.SMS{},
 		answer: received(func(r *http.Request, text api.NewSMS) (any, error) { return h.src.SMS().SendSMS(r.Context(), text) }),
+	}, {
+		ID: "cancelSMS", Method: "DELETE", Path: api.PathSMS, Role: api.Operator,
+		Summary: "Cancel a text that waits", Params: []Param{required("id", "The ID of any waiting part of the text.", "1")}, Response: api.SMSCancellation{},
+		answer: named("id", func(r *http.Request, text string) (any, error) {
+			id, err := strconv.ParseUint(text, 10, 64)
+			if err != nil {
+				return nil, api.Errorf(api.Invalid, "id is %.40q, not a number", text)
+			}
+			return h.src.SMS().CancelSMS(r.Context(), id)
+		}),
 	}}
 }

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// PathSMS is that of the SMS centre. GET ?user=&waiting=&after=&limit=: an SMSPage; POST a NewSMS.
+// PathSMS is that of the SMS centre. GET ?user=&waiting=&after=&limit=: an SMSPage; POST a NewSMS;
+// DELETE ?id=: an SMSCancellation.
 const PathSMS = "/v1/sms"
 
 // SMSWaiting is the state of a short message that no phone has acknowledged yet.
@@ -18,6 +19,7 @@ const SMSWaiting = "waiting"
 type SMSSource interface {
 	ListSMS(ctx context.Context, q SMSQuery) (SMSPage, error)
 	SendSMS(ctx context.Context, text NewSMS) (SMS, error)
+	CancelSMS(ctx context.Context, id uint64) (SMSCancellation, error)
 }
 
 // SMS is a short message, one part of a long text, or a status report. It never has the text.
@@ -29,7 +31,7 @@ type SMS struct {
 	Part    int       `json:"part"`
 	Parts   int       `json:"parts"`
 	Report  bool      `json:"report,omitempty"`
-	State   string    `json:"state"`            // SMSWaiting, delivered, expired, rejected or removed
+	State   string    `json:"state"`            // SMSWaiting, delivered, expired, rejected, cancelled or removed
 	Reason  string    `json:"reason,omitempty"` // why it waits, if that is known
 	Expires time.Time `json:"expires"`
 	Ended   time.Time `json:"ended,omitzero"`
@@ -81,4 +83,19 @@ func (c *Client) ListSMS(ctx context.Context, q SMSQuery) (SMSPage, error) {
 // SendSMS stores a text for delivery, and returns its first part.
 func (c *Client) SendSMS(ctx context.Context, text NewSMS) (SMS, error) {
 	return post[SMS](ctx, c, http.MethodPost, PathSMS, text)
+}
+
+// SMSCancellation is the result of CancelSMS.
+type SMSCancellation struct {
+	ID    uint64 `json:"id"`
+	Parts int    `json:"parts"` // that were still waiting
+}
+
+// CancelSMS ends a waiting message, and the other waiting parts of its text.
+func (c *Client) CancelSMS(ctx context.Context, id uint64) (SMSCancellation, error) {
+	resp, err := c.call(ctx, http.MethodDelete, PathSMS, url.Values{"id": {strconv.FormatUint(id, 10)}}, nil)
+	if err != nil {
+		return SMSCancellation{}, err
+	}
+	return decode[SMSCancellation](resp)
 }

@@ -1624,6 +1624,27 @@ paths:
         default:
           $ref: '#/components/responses/Error'
   /v1/sms:
+    delete:
+      operationId: cancelSMS
+      summary: Cancel a text that waits
+      tags: [SMS]
+      x-role: operator
+      parameters:
+        - name: id
+          in: query
+          description: The ID of any waiting part of the text.
+          required: true
+          schema: {type: string}
+          example: "1"
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SMSCancellation'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
     get:
       operationId: listSMS
       summary: List short messages without their text, the newest first
@@ -3207,6 +3228,8 @@ components:
           description: The caller's P-CSCF. s_orig, i, s_term and p_term are the further workers of the call.
           type: string
         p_term:
+          type: string
+        relayed_by:
           type: string
         s_orig:
           type: string
@@ -5813,6 +5836,19 @@ components:
         - state
         - expires
       type: object
+    SMSCancellation:
+      properties:
+        id:
+          format: int64
+          minimum: 0
+          type: integer
+        parts:
+          format: int64
+          type: integer
+      required:
+        - id
+        - parts
+      type: object
     SMSPage:
       properties:
         messages:
@@ -6407,6 +6443,10 @@ components:
         max_calls:
           format: int64
           type: integer
+        media_addresses:
+          items:
+            type: string
+          type: array
         name:
           type: string
         number:
@@ -6450,6 +6490,8 @@ components:
           items:
             type: string
           type: array
+        spread_media:
+          type: boolean
         srtp:
           type: boolean
         state:
@@ -6572,6 +6614,8 @@ components:
           items:
             type: string
           type: array
+        spread_media:
+          type: boolean
         srtp:
           type: boolean
         transport:

@@ -156,6 +156,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "call hangup --user", Takes: "USER", Does: "End all calls of a user", Role: api.Operator, With: callpages.HangUpUser, Find: provisioned},
 		{Words: "call hangup --trunk", Takes: "NAME", Does: "End all calls over a trunk", Role: api.Operator, With: callpages.HangUpTrunk},
 		{Words: "user deregister", Takes: "USER", Role: api.Operator, With: people.Deregister, Find: registered},
+		{Words: "sms cancel", Takes: "ID", Role: api.Operator, Ask: sms(""), With: texts.Cancel},
 		{Words: "sms list", Ask: sms("")},
 		{Words: "sms list --user", Takes: "USER", Does: "List the short messages of a user", With: sms, Find: provisioned},
 		{Words: "sms send", Takes: "TO", Role: api.Operator, Ask: pressed(sms(""), "a")(""), With: pressed(sms(""), "a")},

@@ -1,4 +1,4 @@
-// Package texts is the screen of the SMS centre: its short messages, and a dialog that sends one.
+// Package texts is the screen of the SMS centre: its short messages, and dialogs that send and cancel one.
 //
 // It shows no text of a message, since the node tells none.
 //
@@ -81,6 +81,7 @@ func (Screen) Legend() []view.Term {
 		{Title: api.SMSWaiting, Means: "no phone has acknowledged it yet"},
 		{Title: "expired", Means: "its validity ended first"},
 		{Title: "rejected", Means: "the phone refused it three times"},
+		{Title: "cancelled", Means: "an operator cancelled it"},
 		{Title: "removed", Means: "its recipient was removed"},
 	}
 }
@@ -103,7 +104,7 @@ func (s Screen) items(c *view.Context) (items []view.Item) {
 	return items
 }
 
-// Keys send a text, and choose what is listed.
+// Keys send or cancel a text, and choose what is listed.
 func (s Screen) Keys(c *view.Context) []view.Key {
 	turn := func(waiting bool, cursors []string) func() (view.Screen, []view.Ask) {
 		return func() (view.Screen, []view.Ask) {
@@ -118,6 +119,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	}
 	keys := []view.Key{
 		{On: []string{"a"}, Help: "send", Hint: true, Role: api.Operator, Do: func() (view.Screen, []view.Ask) { return s, []view.Ask{sendDialog()} }},
+		s.cancelKey(c),
 		{On: []string{"f"}, Help: toggle, Hint: true, Do: turn(!s.waiting, nil)},
 	}
 	if next := s.page.Value.Next; next != "" {

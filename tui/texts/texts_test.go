@@ -32,4 +32,9 @@ func TestTextsAreListedAndSent(t *testing.T) {
 	if !strings.Contains(got, "2 waiting") || !strings.Contains(got, "carol") || strings.Contains(got, "expired") {
 		t.Errorf("want the two that wait in\n%s", got)
 	}
+	_, asks = viewtest.Fold(t, s, &c, viewtest.Press("d"))
+	do(asks[0].(view.Open).Screen, viewtest.Point("[ Discard"))
+	if got := strings.Join(viewtest.Lines(do(texts.New(""), view.Opened{}), c, viewtest.Sizes[1]), "\n"); !strings.Contains(got, "cancelled") {
+		t.Errorf("want a cancelled one in\n%s", got)
+	}
 }

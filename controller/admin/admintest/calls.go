@@ -55,6 +55,7 @@ var Calls = []struct {
 	{api.Operator, "GET /v1/webcall/missed/call?id=x", ""},
 	{api.Operator, "POST /v1/webcall/missed/done", `{"ids":["x"]}`},
 	{api.Viewer, "GET /v1/sms", ""},
+	{api.Operator, "DELETE /v1/sms?id=1", ""},
 	{api.Operator, "POST /v1/sms", `{"to":"x","text":"x"}`},
 	{api.Operator, "DELETE /v1/webcall/call?call_id=x", ""},
 	{api.Administrator, "POST /v1/webcall/check", `{"no_calls":true}`},

@@ -42,3 +42,12 @@ func (s shortMessages) SendSMS(_ context.Context, text api.NewSMS) (api.SMS, err
 	s.Texts = slices.Insert(s.Texts, 0, m)
 	return m, s.Err
 }
+
+func (s shortMessages) CancelSMS(_ context.Context, id uint64) (api.SMSCancellation, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := slices.IndexFunc(s.Texts, func(m api.SMS) bool { return m.ID == id }); i >= 0 {
+		s.Texts[i].State, s.Texts[i].Reason = "cancelled", ""
+	}
+	return api.SMSCancellation{ID: id, Parts: 1}, s.Err
+}

@@ -96,6 +96,27 @@ func (a Admin) SendSMS(ctx context.Context, text api.NewSMS) (none api.SMS, err 
 	return a.describe(&first), nil
 }
 
+// CancelSMS is that of api.Client.
+func (a Admin) CancelSMS(ctx context.Context, id uint64) (none api.SMSCancellation, err error) {
+	const advice = "see 'bellwether sms list --waiting'"
+	m := a.State.SMS(id)
+	switch {
+	case m == nil:
+		return none, api.Errorf(api.NotFound, "there is no message %d", id).Advise(advice)
+	case m.Outcome != "":
+		return none, api.Errorf(api.NotFound, "message %d waits no longer: it is %s", id, m.Outcome).Advise(advice)
+	}
+	result, err := a.Commit(context.WithoutCancel(ctx), state.Command{SMS: sms.Cancel(a.State, m, time.Now())})
+	if err != nil {
+		return none, err
+	}
+	if result.N == 0 {
+		return none, api.Errorf(api.NotFound, "message %d waits no longer", id).Advise(advice)
+	}
+	a.Record(ctx, "sms cancel", m.To, "message "+strconv.FormatUint(id, 10)+", from "+m.From)
+	return api.SMSCancellation{ID: id, Parts: result.N}, nil
+}
+
 // ListSMS is that of api.Client. The limit is positive.
 func (a Admin) ListSMS(_ context.Context, q api.SMSQuery) (api.SMSPage, error) {
 	page := api.SMSPage{Messages: []api.SMS{}}

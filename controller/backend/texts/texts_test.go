@@ -73,4 +73,12 @@ func TestSendAndList(t *testing.T) {
 			t.Errorf("%+v: got %q, %d waiting, %v", q, got, page.Waiting, err)
 		}
 	}
+	for _, tt := range []struct {
+		id   uint64
+		want string
+	}{{3, "{3 2} <nil>"}, {2, "it is cancelled"}, {1, "it is removed"}, {9, "no message 9"}} {
+		if got := fmt.Sprint(a.CancelSMS(t.Context(), tt.id)); !strings.Contains(got, tt.want) {
+			t.Errorf("cancel %d: got %q, want %q", tt.id, got, tt.want)
+		}
+	}
 }

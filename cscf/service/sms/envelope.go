@@ -53,7 +53,7 @@ func repeatKey(fields ...any) string {
 	return fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendf(nil, "%x", fields)))
 }
 
-var statuses = map[state.SMSOutcome]pdu.Status{state.SMSDelivered: pdu.Received, state.SMSExpired: pdu.Expired, state.SMSRejected: pdu.RemoteError}
+var statuses = map[state.SMSOutcome]pdu.Status{state.SMSDelivered: pdu.Received, state.SMSExpired: pdu.Expired, state.SMSRejected: pdu.RemoteError, cancelled: pdu.Deleted}
 
 // conclude returns the change that ends some messages, with the status reports that are wanted.
 func conclude(messages []*state.SMS, outcome state.SMSOutcome, now time.Time) *state.SMSChange {

@@ -40,6 +40,9 @@ func (l lacking) SMS() api.SMSSource            { return l }
 func (lacking) ListSMS(context.Context, api.SMSQuery) (none api.SMSPage, _ error) {
 	return none, errSMS
 }
+func (lacking) CancelSMS(context.Context, uint64) (none api.SMSCancellation, _ error) {
+	return none, errSMS
+}
 func (lacking) SendSMS(context.Context, api.NewSMS) (none api.SMS, _ error) { return none, errSMS }
 
 func (lacking) Grants(context.Context) (none []api.Grant, _ error) { return none, errRemote }

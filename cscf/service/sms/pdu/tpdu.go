@@ -84,6 +84,7 @@ const (
 	Received    Status = 0x00
 	RemoteError Status = 0x40
 	Expired     Status = 0x46
+	Deleted     Status = 0x48 // by the centre's administration
 )
 
 // BeginReport returns the part of an SMS-STATUS-REPORT that is known when the centre takes s.
