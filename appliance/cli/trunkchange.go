@@ -54,6 +54,7 @@ func trunkFlags(f *pflag.FlagSet, s *api.TrunkSettings) {
 	f.StringVar(&s.CalledHeader, "called-header", s.CalledHeader, "`HEADER` that has the called number of incoming calls; empty: the Request-URI")
 	f.BoolVar(&s.AllowRefer, "allow-refer", s.AllowRefer, "let the other side transfer calls, within --class")
 	f.StringVar(&s.Relay, "relay", s.Relay, "`WHEN` to relay the sound: always, nat or never")
+	f.BoolVar(&s.SpreadMedia, "spread-media", s.SpreadMedia, "relay at any node, if the other side allows that; false: pinned to the signalling address")
 	f.BoolVar(&s.SRTP, "srtp", s.SRTP, "offer SRTP with SDES")
 	f.BoolVar(&s.RequireSRTP, "require-srtp", s.RequireSRTP, "refuse calls without SRTP; implies --srtp")
 	f.StringVar(&s.PN, "pn", s.PN, "in a ring, the `ADDRESS` of the PN that runs the trunk; empty: this one")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,7 +21,7 @@ const audioTimeout = 500 * time.Millisecond
 
 // liveAudio returns the quality of the relayed ones among some calls in progress. It
 // leaves out what a P-CSCF does not report in time.
-func (s *Backend) liveAudio(ctx context.Context, callIDs ...string) map[string]session.Summary {
+func (s *Backend) liveAudio(ctx context.Context, callIDs ...string) map[string]alg.Live {
 	st := s.cfg.Controller.State()
 	if len(callIDs) == 0 || st.Schema() < state.MediaRelayVersion {
 		return nil
@@ -28,7 +29,7 @@ func (s *Backend) liveAudio(ctx context.Context, callIDs ...string) map[string]s
 	ctx, cancel := context.WithTimeout(ctx, audioTimeout)
 	defer cancel()
 	list, _ := json.Marshal(callIDs) // strings can always be encoded
-	query, all := append([]byte(alg.SummaryQuery), list...), map[string]session.Summary{}
+	query, all := append([]byte(alg.SummaryQuery), list...), map[string]alg.Live{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for g := range st.Groups() {
@@ -36,14 +37,14 @@ func (s *Backend) liveAudio(ctx context.Context, callIDs ...string) map[string]s
 			continue
 		}
 		wg.Go(func() {
-			var part map[string]session.Summary
+			var part map[string]alg.Live
 			if reply, err := s.cfg.Hub.Query(ctx, g.ID, query); err != nil || json.Unmarshal(reply, &part) != nil {
 				return
 			}
 			mu.Lock()
 			defer mu.Unlock()
 			for id, summary := range part {
-				all[id] = all[id].Worse(summary)
+				all[id] = all[id].With(summary)
 			}
 		})
 	}
@@ -58,22 +59,26 @@ func (s *Backend) addAudio(ctx context.Context, calls []api.Call) {
 	}
 	live := s.liveAudio(ctx, callIDs...)
 	for i := range calls {
-		calls[i].Audio = api.Audio(live[calls[i].CallID])
+		l := live[calls[i].CallID]
+		calls[i].Audio, calls[i].RelayedBy = api.Audio(l.Summary), strings.Join(l.Nodes, ", ")
 	}
 }
 
 // withAudioEvent adds the quality of a relayed call to its events, after its last message.
 func (s *Backend) withAudioEvent(ctx context.Context, events []api.TraceEvent, callID string, messages []trace.Message) []api.TraceEvent {
-	label, summary := "audio: ", finalAudio(messages)
+	label, summary, relay := "audio: ", finalAudio(messages), ""
 	if !summary.Measured() {
-		label, summary = "audio so far: ", s.liveAudio(ctx, callID)[callID]
+		live := s.liveAudio(ctx, callID)[callID]
+		if label, summary = "audio so far: ", live.Summary; len(live.Nodes) > 0 {
+			relay = "; relayed by " + strings.Join(live.Nodes, ", ")
+		}
 	}
 	if !summary.Measured() {
 		return events
 	}
 	at := messages[len(messages)-1].At.Round(time.Microsecond).Add(time.Microsecond).UTC()
 	i, _ := slices.BinarySearchFunc(events, at, func(e api.TraceEvent, at time.Time) int { return e.At.Compare(at) })
-	return slices.Insert(events, i, api.TraceEvent{At: at, Text: label + api.Audio(summary).String()})
+	return slices.Insert(events, i, api.TraceEvent{At: at, Text: label + api.Audio(summary).String() + relay})
 }
 
 // finalAudio reads the reports that workers have put on a call's BYE and its response.

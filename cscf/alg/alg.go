@@ -3,8 +3,8 @@
 // SDP. Each relayed user agent has a session with two sides: access, towards that user
 // agent, and core, towards the other party.
 //
-// It opens no socket. The front that holds the group's service address polls for the
-// sessions; see media/relay/control.
+// It opens no socket. A session is at the group's service address, or at that of another
+// node; see place.go. The front that holds the address polls for it; see media/relay/control.
 //
 // Invariants:
 //   - Only an initial INVITE begins a session. The SDP of other calls is not changed, except
@@ -34,8 +34,6 @@ import (
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 	"bellwether/media/codec"
-	"bellwether/media/relay/control"
-	"bellwether/media/relay/session"
 )
 
 // Direction says from which side a message comes.
@@ -69,6 +67,7 @@ type Edge struct {
 	Policy string // "always", "nat" or "never"; "": state.MediaRelaySetting
 	NAT    bool   // a NAT was seen before, as at registration
 	SDES   bool   // offer RTP/SAVP
+	Pinned bool   // the session stays at the ALG's own address
 
 	CoreNAT   netip.Addr // of a NAT in front of the core side's peer, if there is one
 	KeepAlive bool       // with Transit: this relay is behind a NAT, and both peers are relays
@@ -86,9 +85,9 @@ type Edge struct {
 type Config struct {
 	Group  state.GroupID
 	State  func() *state.State
-	Store  ha.Store // keys that begin with "media/" are the ALG's
+	Store  ha.Store // keys that begin with "media" are the ALG's
 	Log    *slog.Logger
-	Query  release.Client // nil: silence is not reported
+	Query  release.Client // nil: silence is not reported, and no session is at another address
 	Site   Site           // nil: the service address of Group
 	Codecs *codec.Budget  // admits transcoded calls; nil: codec.ProcessBudget
 
@@ -104,24 +103,18 @@ type ALG struct {
 
 	gatewayHasAMR atomic.Bool
 
-	mu       sync.Mutex
-	calls    map[string][]*leg // by Call-ID, with those that ended a moment ago
-	live     map[string]*leg   // by ID
-	ports    ports
-	sweeper  *time.Timer // nil while calls is empty
-	gateway  uint64      // control.Poll.Gateway of the one that has the sessions
-	polls    uint64      // the number of its last poll with resume states
-	position control.Position
-	changes  []string      // the IDs that the latest revisions changed
-	changed  chan struct{} // closed at the next revision; nil if no poll waits
+	mu      sync.Mutex
+	calls   map[string][]*leg // by Call-ID, with those that ended a moment ago
+	live    map[string]*leg   // by ID
+	ports   ports
+	sweeper *time.Timer // nil while calls is empty
+	own     *host
+	hosts   map[state.GroupID]*host // by host.group
+	loans   map[state.GroupID]*loan // by guest
 
 	shown map[trunkCall][]netip.AddrPort // see Shown
 
 	silenceReported time.Time
-	amrChecked      time.Time
-
-	codecsDown bool // see control.Poll
-	refused    session.Refusals
 }
 
 // New returns an ALG without sessions; see Load.
@@ -132,11 +125,13 @@ func New(cfg Config) *ALG {
 	if cfg.Codecs == nil {
 		cfg.Codecs = codec.ProcessBudget
 	}
-	return &ALG{
+	a := &ALG{
 		cfg: cfg, stopped: make(chan struct{}), calls: map[string][]*leg{}, live: map[string]*leg{}, shown: map[trunkCall][]netip.AddrPort{},
-		ports:    ports{used: map[uint16]bool{}, streams: map[string]int{}, next: rand.IntN(1 << 14)},
-		position: control.Position{Instance: rand.Uint64() | 1},
+		ports: ports{used: map[uint16]bool{}, lent: map[uint16]bool{}, streams: map[string]int{}, next: rand.IntN(1 << 14)},
+		hosts: map[state.GroupID]*host{}, loans: map[state.GroupID]*loan{},
 	}
+	a.own = a.hostOf(0)
+	return a
 }
 
 // pass keeps the sessions for Pass.
@@ -263,12 +258,13 @@ func (a *ALG) begin(l *transaction.Layer, m *sipmsg.Message, from Direction, e E
 		return 503
 	}
 	g := a.newLeg(m, from, e)
+	a.place(g, m, e)
 	refusal = 503
 	if a.allocate(g, 0) { // also without SDP, since an offer in the response cannot be refused
 		refusal = a.negotiate(g, "", m, from)
 	}
 	if refusal != 0 {
-		a.ports.release(g)
+		a.release(g)
 		return refusal
 	}
 	a.add(g)

@@ -112,7 +112,7 @@ func TestTheEndOfASession(t *testing.T) {
 		a := w.alg
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		w.equal(len(a.calls)+len(a.live)+len(a.changes)+len(a.ports.used)+len(a.ports.streams), 0)
+		w.equal(len(a.calls)+len(a.live)+len(a.own.changes)+len(a.ports.used)+len(a.ports.streams), 0)
 	})
 }
 

@@ -20,13 +20,13 @@ func (g *leg) convertsAMR() bool {
 
 // endAMRCalls follows the poll of a gateway without the AMR program, with mu held. An emergency
 // call ends too, so that its caller dials again. A later poll repeats an order that has failed.
-func (a *ALG) endAMRCalls(now time.Time) {
-	if a.cfg.Query == nil || now.Sub(a.amrChecked) < amrCheckInterval {
+func (a *ALG) endAMRCalls(h *host, now time.Time) {
+	if a.cfg.Query == nil || now.Sub(h.amrChecked) < amrCheckInterval {
 		return
 	}
-	a.amrChecked = now
+	h.amrChecked = now
 	st := a.cfg.State()
-	for _, g := range a.live {
+	for _, g := range h.live {
 		if !g.convertsAMR() {
 			continue
 		}

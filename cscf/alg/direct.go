@@ -142,7 +142,7 @@ func (a *ALG) beginHold(l *transaction.Layer, m *sipmsg.Message, e Edge) {
 	g := a.newLeg(m, core, e)
 	g.HoldOnly, g.Terminates, g.Dialogs[0].Talked = true, false, true
 	if e.webRTC() || !g.staysHeld(m, core) || a.negotiate(g, m.ToTag(), m, core) != 0 {
-		a.ports.release(g)
+		a.release(g)
 		return
 	}
 	a.add(g)

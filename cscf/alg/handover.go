@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/media/relay/control"
 )
 
@@ -19,37 +20,43 @@ const (
 // errNotHolder makes a gateway poll again, until its cluster state and ours agree.
 var errNotHolder = errors.New("answer the media gateway's poll: another gateway has the service address")
 
-// handOver gives all sessions to the gateway of a poll, if that holds the group's service address.
-func (a *ALG) handOver(p control.Poll) bool {
+// handOver gives all sessions at an address to the gateway of a poll. It returns nil unless
+// that holds the address. Otherwise the poll counts as waiting, until updateFor.
+func (a *ALG) handOver(p control.Poll) *host {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.cfg.Site.Holder() != p.Node {
-		return false
+	if g, _ := a.cfg.State().Group(p.Host); p.Host != 0 && (g.Kind != state.PCSCF || g.ID == a.cfg.Group) {
+		return nil
 	}
-	if a.gateway != p.Gateway {
-		a.gateway, a.polls = p.Gateway, 0
-	} else if p.Instance == a.position.Instance {
-		return true
+	h := a.hostOf(p.Host)
+	if h.site.Holder() != p.Node {
+		return nil
 	}
-	for _, g := range a.live {
+	h.waiting++
+	if h.gateway != p.Gateway {
+		h.gateway, h.polls = p.Gateway, 0
+	} else if p.Instance == h.position.Instance {
+		return h
+	}
+	for _, g := range h.live {
 		if g.Gateway != p.Gateway {
 			g.Gateway = p.Gateway
 			g.Handovers++ // stored with the gateway's first resume state
 			g.resumeSafe = nil
 			g.handOverKeys()
-			a.publish(g.ID)
+			h.publish(g.ID)
 		}
 	}
-	return true
+	return h
 }
 
 // storeResumes takes the resume states of a poll. It returns the sessions whose state is
 // not safe when the gateway has to get its reply.
-func (a *ALG) storeResumes(p control.Poll) (unstored []string) {
+func (a *ALG) storeResumes(h *host, p control.Poll) (unstored []string) {
 	if len(p.Resume) == 0 {
 		return nil
 	}
-	writes, changed := a.writeResumes(p)
+	writes, changed := a.writeResumes(h, p)
 	timeout, waiting := time.After(resumeWait), changed != nil
 	for id, safe := range writes {
 		if waiting {
@@ -70,16 +77,16 @@ func (a *ALG) storeResumes(p control.Poll) (unstored []string) {
 
 // writeResumes returns a channel for each state, which is closed when it is safe. changed
 // is closed at the next revision, and nil if the gateway is behind.
-func (a *ALG) writeResumes(p control.Poll) (writes map[string]chan struct{}, changed <-chan struct{}) {
+func (a *ALG) writeResumes(h *host, p control.Poll) (writes map[string]chan struct{}, changed <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	current := p.Gateway == a.gateway && p.Number >= a.polls // else a later poll has overtaken it
+	current := p.Gateway == h.gateway && p.Number >= h.polls // else a later poll has overtaken it
 	if current {
-		a.polls = p.Number
+		h.polls = p.Number
 	}
 	writes = map[string]chan struct{}{}
 	for id, resume := range p.Resume {
-		g := a.live[id]
+		g := h.live[id]
 		if writes[id] = nil; g == nil || g.unauthenticated || !current || p.Handovers[id] != g.Handovers && p.Gateway != 0 {
 			continue
 		}
@@ -88,7 +95,7 @@ func (a *ALG) writeResumes(p control.Poll) (writes map[string]chan struct{}, cha
 		}
 		writes[id] = g.resumeSafe
 	}
-	return writes, a.nextRevision(p)
+	return writes, h.nextRevision(p)
 }
 
 // writeResume waits for the disk where the relay encrypts, since a call can outlast a power cut.

@@ -48,6 +48,7 @@ type leg struct {
 	Retried    uint32         `json:",omitempty"` // the caller's CSeq of the INVITE that the phone got twice
 	AMR        bool           `json:",omitempty"` // see amr.go
 
+	Host   state.GroupID `json:",omitempty"` // see control.Poll
 	Ports  session.PortRange
 	Local  [2]netip.Addr
 	Public netip.Addr `json:",omitzero"` // of the access side
@@ -116,7 +117,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 		Edge: e.ID, Trunk: e.Trunk, User: strings.Clone(e.User), Peer: e.Flow.Remote, NAT: e.behindNAT(m, from), Emergency: e.Emergency,
 		Secret: []byte(rand.Text() + rand.Text()), Profile: profile{Proto: protoRTP}, Dialogs: []*dialog{{}},
 	}
-	g.Gateway, g.RequireSDES = a.gateway, e.RequireSDES && !e.Emergency
+	g.Gateway, g.RequireSDES = a.own.gateway, e.RequireSDES && !e.Emergency
 	g.Transit, g.CoreNAT, g.Pinhole = e.Transit, e.CoreNAT, a.cfg.Site.Masqueraded(peer)
 	g.KeepAlive, g.unauthenticated = e.KeepAlive, e.Unauthenticated
 	g.Ports.Low, g.Ports.High = st.MediaPorts()

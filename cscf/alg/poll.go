@@ -18,19 +18,19 @@ import (
 const maxChanges = 4096
 
 // publish makes a revision for a changed or ended session.
-func (a *ALG) publish(id string) {
-	if len(a.changes) == maxChanges {
-		a.changes = nil
+func (h *host) publish(id string) {
+	if len(h.changes) == maxChanges {
+		h.changes = nil
 	}
-	a.changes = append(a.changes, id)
-	a.position.Revision++
-	a.wakePolls()
+	h.changes = append(h.changes, id)
+	h.position.Revision++
+	h.wakePolls()
 }
 
-func (a *ALG) wakePolls() {
-	if a.changed != nil {
-		close(a.changed)
-		a.changed = nil
+func (h *host) wakePolls() {
+	if h.changed != nil {
+		close(h.changed)
+		h.changed = nil
 	}
 }
 
@@ -38,21 +38,28 @@ func (a *ALG) wakePolls() {
 func IsPoll(query []byte) bool { return bytes.HasPrefix(query, []byte(control.QueryPrefix)) }
 
 // Respond answers a control.Poll. It blocks until there is a change, or for the poll's wait.
-// It also answers a SummaryQuery.
+// It also answers a SummaryQuery, a GuestQuery, and another ALG's request for ports.
 func (a *ALG) Respond(query []byte) ([]byte, error) {
 	if callIDs, ok := bytes.CutPrefix(query, []byte(SummaryQuery)); ok {
 		return a.summaries(callIDs)
+	}
+	if request, ok := bytes.CutPrefix(query, []byte(loanQuery)); ok {
+		return a.lend(request)
+	}
+	if string(query) == GuestQuery {
+		return a.countGuests()
 	}
 	var p control.Poll
 	if err := cbor.Unmarshal(bytes.TrimPrefix(query, []byte(control.QueryPrefix)), &p); err != nil {
 		return nil, fmt.Errorf("read the media gateway's poll: %w", err)
 	}
-	if !a.handOver(p) {
+	h := a.handOver(p)
+	if h == nil {
 		return nil, errNotHolder
 	}
-	changed := a.receive(p)
+	changed := a.receive(h, p)
 	a.deliverKeys(p)
-	unstored := a.storeResumes(p)
+	unstored := a.storeResumes(h, p)
 	if changed != nil {
 		select {
 		case <-changed:
@@ -60,7 +67,7 @@ func (a *ALG) Respond(query []byte) ([]byte, error) {
 		case <-a.stopped:
 		}
 	}
-	update, ok := a.updateFor(p)
+	update, ok := a.updateFor(h, p)
 	if a.isStopped() {
 		return nil, role.ErrNotServing
 	}
@@ -73,38 +80,45 @@ func (a *ALG) Respond(query []byte) ([]byte, error) {
 
 // receive takes the reports of a poll. If the gateway is up to date, it returns a channel
 // that the next revision closes.
-func (a *ALG) receive(p control.Poll) <-chan struct{} {
+func (a *ALG) receive(h *host, p control.Poll) <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.wakePolls() // the gateway has given up an earlier one
-	a.codecsDown = p.CodecsDown
-	a.gatewayHasAMR.Store(p.AMR)
+	h.wakePolls() // the gateway has given up an earlier one
+	h.node, h.others, h.codecsDown, h.amr = p.Node, p.Others, p.CodecsDown, p.AMR
+	if h == a.own {
+		a.gatewayHasAMR.Store(p.AMR)
+	}
 	if !p.AMR {
-		a.endAMRCalls(time.Now())
+		a.endAMRCalls(h, time.Now())
 	}
 	if p.Scanned {
-		a.ports.busy = map[uint16]bool{}
+		busy := map[uint16]bool{}
 		for _, port := range p.Busy {
-			a.ports.busy[port&^1] = true
+			busy[port&^1] = true
+		}
+		if h.borrowed.skip(busy); h == a.own {
+			a.ports.busy = busy
+			a.forgetRemoved(a.cfg.State())
 		}
 	}
-	a.takeReports(p, time.Now())
-	return a.nextRevision(p)
+	a.refreshLoan(h)
+	a.takeReports(h, p, time.Now())
+	return h.nextRevision(p)
 }
 
-func (a *ALG) nextRevision(p control.Poll) <-chan struct{} {
-	if p.Position != a.position {
+func (h *host) nextRevision(p control.Poll) <-chan struct{} {
+	if p.Position != h.position {
 		return nil
 	}
-	if a.changes = nil; a.changed == nil {
-		a.changed = make(chan struct{})
+	if h.changes = nil; h.changed == nil {
+		h.changed = make(chan struct{})
 	}
-	return a.changed
+	return h.changed
 }
 
-func (a *ALG) takeReports(p control.Poll, now time.Time) {
+func (a *ALG) takeReports(h *host, p control.Poll, now time.Time) {
 	for _, r := range p.Reports {
-		if g := a.live[r.ID]; g != nil {
+		if g := h.live[r.ID]; g != nil {
 			if !r.LastPacket.Equal(g.report.LastPacket) { // the gateway's clock is not ours
 				g.seen = now
 			}
@@ -116,22 +130,23 @@ func (a *ALG) takeReports(p control.Poll, now time.Time) {
 }
 
 // updateFor fails if another gateway has taken over during the poll.
-func (a *ALG) updateFor(p control.Poll) (control.Update, bool) {
+func (a *ALG) updateFor(h *host, p control.Poll) (control.Update, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if p.Gateway != a.gateway {
+	h.waiting, h.answered = h.waiting-1, time.Now()
+	if p.Gateway != h.gateway {
 		return control.Update{}, false
 	}
-	behind := a.position.Revision - p.Revision
-	u := control.Update{Position: a.position, Refused: a.refused, Full: p.Instance != a.position.Instance || behind > uint64(len(a.changes))}
-	ids := maps.Keys(a.live)
+	behind := h.position.Revision - p.Revision
+	u := control.Update{Position: h.position, Refused: h.refused, Full: p.Instance != h.position.Instance || behind > uint64(len(h.changes))}
+	ids := maps.Keys(h.live)
 	if !u.Full {
-		a.changes = a.changes[len(a.changes)-int(behind):]
-		ids = slices.Values(a.changes)
+		h.changes = h.changes[len(h.changes)-int(behind):]
+		ids = slices.Values(h.changes)
 	}
 	st := a.cfg.State()
 	for _, id := range slices.Compact(slices.Sorted(ids)) {
-		if g := a.live[id]; g != nil {
+		if g := h.live[id]; g != nil {
 			u.Put, g.keysGiven = append(u.Put, g.session(st)), g.Keys.Sent
 		} else {
 			u.Delete = append(u.Delete, id)

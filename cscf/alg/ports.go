@@ -23,15 +23,33 @@ func LacksPort(m *sipmsg.Message) bool { return m.Status() == 500 && m.Reason() 
 
 // ports is a group's use of the port range.
 type ports struct {
-	used      map[uint16]bool // RTP ports of our sessions
+	used      map[uint16]bool // RTP ports of our sessions at our own address
 	busy      map[uint16]bool // RTP ports of the pairs that others have bound
 	streams   map[string]int  // by user
 	next      int             // ports are used in turn, so that late packets reach no other call
 	exhausted time.Time
+
+	lent        map[uint16]bool // RTP ports that guests have
+	lentStreams int             // within counted; see taken
+	counted     portShare
 }
 
-// allocate gives the stream at an index its ports, unless it has some. The groups of one
-// node divide the range among them.
+// portShare is a group's part of the range. The groups of one node divide it among them.
+type portShare struct{ low, slots int }
+
+func (a *ALG) share() portShare {
+	low, high := a.cfg.State().MediaPorts()
+	rank, groups := a.cfg.Site.Share()
+	slots := (high - low + 1) / portsPerStream / groups
+	return portShare{low + rank*slots*portsPerStream, slots}
+}
+
+// isFull reports whether only emergency calls get a port at the own address.
+func (a *ALG) isFull() bool { return a.ports.fill(a.share()) }
+
+func (p *ports) fill(s portShare) bool { return p.taken(s) >= s.slots-s.slots/emergencyShare }
+
+// allocate gives the stream at an index its ports, unless it has some.
 func (a *ALG) allocate(g *leg, index int) bool {
 	for len(g.Streams) <= index {
 		g.Streams = append(g.Streams, stream{})
@@ -39,28 +57,42 @@ func (a *ALG) allocate(g *leg, index int) bool {
 	if has := g.Streams[index].Port != 0; has || g.ended {
 		return has
 	}
-	st, p := a.cfg.State(), &a.ports
-	low, high := st.MediaPorts()
-	rank, groups := a.cfg.Site.Share()
-	slots := (high - low + 1) / portsPerStream / groups
-	for range slots {
-		if !g.Emergency && len(p.used)/2 >= slots-slots/emergencyShare {
-			break
-		}
-		p.next = (p.next + 1) % slots
-		port := uint16(low + (rank*slots+p.next)*portsPerStream)
-		if p.used[port] || p.used[port+2] || p.busy[port] || p.busy[port+2] || !a.isFree(port) {
-			continue
-		}
-		if g.Trunk == "" && !g.Emergency && p.streams[g.User] >= max(slots/userShare, minUserStreams) {
-			return false
-		}
-		g.Streams[index].Port = port
-		p.claim(g.User, port)
-		return true
+	p, own := &a.ports, a.share()
+	overQuota := g.Trunk == "" && !g.Emergency && p.streams[g.User] >= max(own.slots/userShare, minUserStreams)
+	var port uint16
+	switch {
+	case g.Host == 0:
+		port = a.nextFree(own, g.Emergency)
+	case overQuota:
+		return false
+	default:
+		port = a.hostOf(g.Host).borrowed.take()
 	}
-	p.exhausted = time.Now()
-	return false
+	if port == 0 {
+		p.exhausted = time.Now()
+	}
+	if port == 0 || overQuota {
+		return false
+	}
+	g.Streams[index].Port = port
+	p.claim(g, port)
+	return true
+}
+
+// nextFree returns the first port of a free stream at the own address, or 0.
+func (a *ALG) nextFree(s portShare, emergency bool) uint16 {
+	p := &a.ports
+	if !emergency && p.fill(s) {
+		return 0
+	}
+	inUse := func(port uint16) bool { return p.used[port] || p.lent[port] || p.busy[port] }
+	for range s.slots {
+		p.next = (p.next + 1) % s.slots
+		if port := uint16(s.low + p.next*portsPerStream); !inUse(port) && !inUse(port+2) && a.isFree(port) {
+			return port
+		}
+	}
+	return 0
 }
 
 func (a *ALG) isFree(first uint16) bool {
@@ -85,18 +117,24 @@ func rankAtAddress(st *state.State, id state.GroupID) (rank, groups int) {
 	return rank, groups + 1
 }
 
-func (p *ports) claim(user string, port uint16) {
-	p.used[port], p.used[port+2] = true, true
-	p.streams[user]++
+func (p *ports) claim(g *leg, port uint16) {
+	if p.streams[g.User]++; g.Host == 0 {
+		p.used[port], p.used[port+2] = true, true
+	}
 }
 
-func (p *ports) release(g *leg) {
+func (a *ALG) release(g *leg) {
+	p := &a.ports
 	for _, s := range g.Streams {
 		if s.Port == 0 {
 			continue
 		}
-		delete(p.used, s.Port)
-		delete(p.used, s.Port+2)
+		if g.Host == 0 {
+			delete(p.used, s.Port)
+			delete(p.used, s.Port+2)
+		} else {
+			a.hostOf(g.Host).borrowed.freed++
+		}
 		if p.streams[g.User]--; p.streams[g.User] == 0 {
 			delete(p.streams, g.User)
 		}

@@ -39,6 +39,9 @@ type volatileStore interface {
 
 // Load takes a record of the group before the ALG is used, and ignores those of others.
 func (a *ALG) Load(r ha.Record) {
+	if strings.HasPrefix(r.Key, loanPrefix) {
+		a.loadLoan(r)
+	}
 	if !strings.HasPrefix(r.Key, keyPrefix) || r.Expired(time.Now()) {
 		return
 	}
@@ -51,7 +54,7 @@ func (a *ALG) Load(r ha.Record) {
 	defer a.mu.Unlock()
 	for _, s := range g.Streams {
 		if s.Port != 0 {
-			a.ports.claim(g.User, s.Port)
+			a.ports.claim(g, s.Port)
 		}
 	}
 	a.add(g)
@@ -68,6 +71,9 @@ func (a *ALG) Stop() {
 	for _, g := range a.live {
 		a.charge(g)
 	}
+	for _, l := range a.loans {
+		l.codecs.Close()
+	}
 	if a.sweeper != nil {
 		a.sweeper.Stop()
 	}
@@ -77,6 +83,7 @@ func (a *ALG) isStopped() bool { return isClosed(a.stopped) }
 
 func (a *ALG) add(g *leg) {
 	a.calls[g.CallID], a.live[g.ID] = append(a.calls[g.CallID], g), g
+	a.hostOf(g.Host).live[g.ID] = g
 	a.inUse.Store(true)
 	if a.sweeper == nil {
 		a.sweeper = time.AfterFunc(sweepInterval, a.sweep)
@@ -86,7 +93,7 @@ func (a *ALG) add(g *leg) {
 // save stores a session if it has changed, and tells the gateway.
 func (a *ALG) save(l *transaction.Layer, g *leg) {
 	if a.charge(g); a.write(l, g) {
-		a.publish(g.ID)
+		a.hostOf(g.Host).publish(g.ID)
 	}
 }
 
@@ -142,15 +149,16 @@ func (a *ALG) endBefore(l *transaction.Layer, g *leg) {
 		return
 	}
 	g.ended, g.seen, g.stored = true, time.Now(), nil
-	a.ports.release(g)
+	a.release(g)
 	a.charge(g)
 	delete(a.live, g.ID)
+	delete(a.hostOf(g.Host).live, g.ID)
 	if g.unauthenticated {
 		a.forget(g)
 	} else {
 		a.cfg.Store.Delete(a.cfg.Group, keyPrefix+g.ID, g.await(l))
 	}
-	a.publish(g.ID)
+	a.hostOf(g.Host).publish(g.ID)
 }
 
 func (a *ALG) forget(g *leg) {

@@ -3,6 +3,7 @@ package alg
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"bellwether/cscf/sipmsg"
@@ -11,8 +12,21 @@ import (
 )
 
 // SummaryQuery, followed by a JSON array of Call-IDs, asks Respond for the quality of
-// those calls. The reply is a JSON object with a session.Summary for each relayed one.
+// those calls. The reply is a JSON object with a Live for each relayed one.
 const SummaryQuery = control.QueryPrefix + "summaries "
+
+// Live is the state of a relayed call.
+type Live struct {
+	session.Summary
+	Nodes []string `json:",omitempty"` // that relay it, in order of name
+}
+
+// With adds what is known of the call's other sessions.
+func (l Live) With(other Live) Live {
+	nodes := slices.Concat(l.Nodes, other.Nodes)
+	slices.Sort(nodes)
+	return Live{l.Worse(other.Summary), slices.Compact(nodes)}
+}
 
 // maxReportAge is how long a report counts as current.
 const maxReportAge = 5 * time.Second
@@ -42,12 +56,12 @@ func (a *ALG) summaries(query []byte) ([]byte, error) {
 	if err := json.Unmarshal(query, &callIDs); err != nil {
 		return nil, fmt.Errorf("read the query for call quality: %w", err)
 	}
-	found := map[string]session.Summary{}
+	found := map[string]Live{}
 	a.mu.Lock()
 	for _, id := range callIDs {
 		for _, g := range a.calls[id] {
 			if !g.ended && !g.Transit && !g.HoldOnly && time.Since(g.reported) < maxReportAge {
-				found[id] = found[id].Worse(g.report.Summary(g.Caller == access))
+				found[id] = found[id].With(Live{g.report.Summary(g.Caller == access), []string{a.hostOf(g.Host).node}})
 			}
 		}
 	}

@@ -34,12 +34,13 @@ func (a *ALG) Transcode(l *transaction.Layer, callID string, e Edge) (ok, alread
 // beginTranscoding admits a session, or says why not. Without the codec process even an emergency
 // call is refused, so that it can take another way.
 func (a *ALG) beginTranscoding(g *leg) (obstacle string) {
-	if a.codecsDown { // the gateway has logged the cause
-		a.refused.CodecProcess++
+	h := a.hostOf(g.Host)
+	if h.codecsDown { // the gateway has logged the cause
+		h.refused.CodecProcess++
 		return "the codec process is down"
 	}
-	if g.shares[0].Budget = a.cfg.Codecs; !g.shares[0].Take(codecs.Opus) && !g.Emergency {
-		a.refused.CPU++
+	if g.shares[0].Budget = h.codecs; !g.shares[0].Take(codecs.Opus) && !g.Emergency {
+		h.refused.CPU++
 		a.cfg.Log.Warn("refuse a call without a common codec: the node has no processor time left to transcode it", "call", g.CallID)
 		return "no processor time left to transcode"
 	}
@@ -54,7 +55,7 @@ func (a *ALG) CanTranscode(callID string, e Edge) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	g := a.atEdge(callID, e)
-	if g == nil || !g.Plays || a.codecsDown {
+	if g == nil || !g.Plays || a.hostOf(g.Host).codecsDown {
 		return false
 	}
 	sides, _, _ := g.dialog(g.Active).voice()
@@ -84,7 +85,7 @@ func (a *ALG) charge(g *leg) {
 		names[0] = codecs.G722
 	}
 	for i, name := range names {
-		if g.shares[i].Budget = a.cfg.Codecs; g.ended || a.isStopped() {
+		if g.shares[i].Budget = a.hostOf(g.Host).codecs; g.ended || a.isStopped() {
 			g.shares[i].Close()
 		} else {
 			g.shares[i].Force(name)

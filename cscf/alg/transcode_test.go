@@ -71,7 +71,7 @@ func TestASessionTranscodesOnlyWithoutACommonCodec(t *testing.T) {
 	})
 	run(t, "not beside an older node", func(w *world) { w.equal(w.transcodes("call", onlyOpus), false) })
 	runPlaying(t, "within the budget, but for an emergency call", func(w *world) {
-		w.alg.cfg.Codecs = &codec.Budget{Limit: codec.Cost("opus")}
+		w.alg.own.codecs = &codec.Budget{Limit: codec.Cost("opus")}
 		w.equal(w.transcodes("first", onlyOpus), true)
 		w.equal(w.transcodes("second", onlyOpus), false)
 		w.alg.Release("first", w.edge)

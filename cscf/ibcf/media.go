@@ -16,9 +16,9 @@ import (
 func (b *IBCF) edge(c *call, g *leg) alg.Edge {
 	id := fnv.New64a()
 	id.Write([]byte(c.ID))
-	e := alg.Edge{ID: id.Sum64(), Trunk: g.Trunk, Flow: g.Flow, Emergency: c.Emergency}
+	e := alg.Edge{ID: id.Sum64(), Trunk: g.Trunk, Flow: g.Flow, Emergency: c.Emergency, Pinned: true}
 	if t, ok := b.env.State().Trunk(g.Trunk); ok {
-		e.Policy, e.SDES, e.RequireSDES = t.Relay, t.SRTP, t.RequireSRTP
+		e.Policy, e.SDES, e.RequireSDES, e.Pinned = t.Relay, t.SRTP, t.RequireSRTP, !t.SpreadMedia
 	}
 	return e
 }

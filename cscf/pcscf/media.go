@@ -39,7 +39,7 @@ func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Dir
 	if r.Recovered() {
 		edge.Policy = state.RelayNever // the previous worker has decided, and stored the session if there is one
 	} else if m.Method() == "INVITE" {
-		edge.NAT = b.behindNAT()
+		edge.NAT, edge.Pinned = b.behindNAT(), from == alg.FromCore && alg.FromPinnedTrunk(c.core.State(), r.Message)
 	}
 	if m.Method() == "INVITE" {
 		edge.Emergency = from == alg.FromAccess && c.dialsEmergency(m) || from == alg.FromCore && emergency.Marked(r.Message)

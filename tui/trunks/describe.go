@@ -63,6 +63,7 @@ func status(t api.Trunk) []view.Property {
 		{Label: "State", Value: draw.Cell{Text: t.State + at(" since ", t.Since), Style: stateStyle(t)}},
 		view.Prop("Cause", t.Cause), view.Prop("PN", t.PN), view.Prop("Shared", when(t.PN != "", Shared(t))),
 		view.Prop("Our address", when(len(t.Addresses) > 0, strings.Join(t.Addresses, " or ")+when(!t.Register, " (give this to the provider)"))),
+		view.Prop("Media at", strings.Join(t.MediaAddresses, ", ")),
 		view.Prop("Calls", fmt.Sprintf("%s now; %d in, %d out, %d failed", calls(t), t.Incoming, t.Outgoing, t.Failed)),
 	}, Checks(t)...)
 }

@@ -82,7 +82,7 @@ func ringFields(old api.TrunkSettings) []form.Field {
 }
 
 func trunkForm(old api.TrunkSettings, ring bool) form.Spec {
-	var more []form.Field
+	more := []form.Field{choice("media", "Media address", when(old.SpreadMedia, "spread"), "pinned", "spread")}
 	if ring {
 		more = ringFields(old)
 	}
@@ -121,7 +121,7 @@ func trunkForm(old api.TrunkSettings, ring bool) form.Spec {
 			Class: v.word("class"), Number: v.text("number"), Format: v["format"], From: v.word("from"),
 			CA: old.CA, Relay: v["relay"], SRTP: v["srtp"] == "yes", RequireSRTP: v["srtp"] == "required",
 			CallerIDHeader: when(v["callerid"] != api.CallerIDHeaders()[0], v["callerid"]), CalledHeader: v.text("called"), AllowRefer: v["refer"] == "yes",
-			PN: v.text("pn"), Share: v["share"] == "yes", ShareEmergency: v["emergency"] == "yes",
+			PN: v.text("pn"), Share: v["share"] == "yes", ShareEmergency: v["emergency"] == "yes", SpreadMedia: v["media"] == "spread",
 		}}
 		if password := v["password"]; password != "" {
 			change.Password = &password

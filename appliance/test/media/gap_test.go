@@ -40,7 +40,7 @@ func longestPause(ctx context.Context, phones []*phone, count func(*phone) int64
 	return longest
 }
 
-// BenchmarkGapInSound unplugs the relay's node of each phone in turn, during one call
+// BenchmarkGapInSound unplugs the relay's node during one call
 // between two NATs, and gives the node its address back. Run it with -benchtime 20x.
 func BenchmarkGapInSound(b *testing.B) {
 	s := newSite(b)

@@ -99,6 +99,14 @@ func TestTonesThroughTheRelay(t *testing.T) {
 		s.set(t, "media.srtp", "optional")
 		call(t, secure, alice)
 		node := s.relayOf(t, secure)
+		eventually.NoError(t, timeout, func() error {
+			list, err := s.nodes[0].Admin.Calls(t.Context(), api.CallQuery{Match: "sip:" + secure.user + "@"})
+			if len(list.Calls) != 1 || list.Calls[0].RelayedBy != s.nodes[node].Name || s.relayOf(t, alice) != node {
+				return fmt.Errorf("the calls are %+v, %v; want one that only %s relays", list.Calls, err, s.nodes[node].Name)
+			}
+			t.Logf("%s relays between %s and %s", list.Calls[0].RelayedBy, list.Calls[0].POrig, list.Calls[0].PTerm)
+			return nil
+		})
 		s.unplug(t, node)
 		talk(t, secure, alice)
 		s.lan.Plug(t, node+1)

@@ -76,7 +76,7 @@ func (a *Admin) describe(report trunkstatus.Report, failure error, trunks ...*st
 	for _, t := range trunks {
 		s, _ := statusOf(report, t.Name)
 		out := api.Trunk{
-			TrunkSettings: settings(t), HasPassword: t.Password != "", Routes: routes[t.Name],
+			TrunkSettings: settings(t), HasPassword: t.Password != "", Routes: routes[t.Name], MediaAddresses: a.mediaAddresses(t),
 			State: s.State, Cause: s.Cause, Since: s.Since, RegisteredUntil: s.RegisteredUntil,
 			Calls: s.Calls, Incoming: s.Incoming, Outgoing: s.Outgoing, Failed: s.Failed,
 		}

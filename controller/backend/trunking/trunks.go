@@ -57,6 +57,10 @@ func (a *Admin) PutTrunk(ctx context.Context, change api.TrunkChange) (api.DialP
 	if t.AllowRefer {
 		text += ", may transfer calls"
 	}
+	if t.SpreadMedia {
+		text += ", media at any node"
+	}
+	spread := a.spreadWarnings(&t)
 	site, err := a.setSite(ctx, change.Settings)
 	if text += site; err != nil {
 		return api.DialPlanResult{}, err
@@ -68,7 +72,7 @@ func (a *Admin) PutTrunk(ctx context.Context, change api.TrunkChange) (api.DialP
 	if t.SRTP && settings(&t).Transport != "tls" {
 		result.Warnings = append(result.Warnings, "without the transport tls, the keys of SRTP may travel in clear text")
 	}
-	result.Warnings = append(result.Warnings, a.clientCertWarnings(&t)...)
+	result.Warnings = append(append(result.Warnings, spread...), a.clientCertWarnings(&t)...)
 	if s := change.Settings; a.Ring != nil && !change.Replace && !s.Share && !s.ShareEmergency {
 		result.Warnings = append(result.Warnings, "the phones of other PNs cannot use this trunk, also for emergency calls; see --share and --share-emergency")
 	}
@@ -80,6 +84,10 @@ func (a *Admin) parseTrunk(s api.TrunkSettings) (t state.Trunk, err error) {
 		Name: s.Name, User: s.User, AuthUser: s.AuthUser, Register: s.Register, ExpiresSeconds: s.ExpiresSeconds, ProbeSeconds: s.ProbeSeconds,
 		MaxCalls: s.MaxCalls, Class: s.Class, Format: s.Format, From: s.From, CA: s.CA, Relay: s.Relay,
 		SRTP: s.SRTP || s.RequireSRTP, RequireSRTP: s.RequireSRTP, CalledHeader: s.CalledHeader, AllowRefer: s.AllowRefer,
+		SpreadMedia: s.SpreadMedia,
+	}
+	if s.SpreadMedia && a.Ring != nil {
+		return t, errors.New("a ring cannot spread the media of a trunk: the PN that runs the trunk relays it")
 	}
 	headers := api.CallerIDHeaders()
 	if i := slices.IndexFunc(headers, func(h string) bool { return strings.EqualFold(h, s.CallerIDHeader) }); i > 0 {
@@ -170,6 +178,7 @@ func settings(t *state.Trunk) api.TrunkSettings {
 		Name: t.Name, User: t.User, AuthUser: t.AuthUser, Register: t.Register, ExpiresSeconds: t.ExpiresSeconds, ProbeSeconds: t.ProbeSeconds,
 		MaxCalls: t.MaxCalls, Class: t.Class, Number: t.Number, Format: t.Format, From: t.From, CA: t.CA, Relay: t.Relay,
 		SRTP: t.SRTP, RequireSRTP: t.RequireSRTP, CallerIDHeader: t.CallerIDHeader, CalledHeader: t.CalledHeader, AllowRefer: t.AllowRefer,
+		SpreadMedia: t.SpreadMedia,
 	}
 	s.Server, s.Transport, _ = strings.Cut(t.Server, transportParam)
 	s.Proxy, _, _ = strings.Cut(t.Proxy, transportParam)

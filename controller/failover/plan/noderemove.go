@@ -74,6 +74,7 @@ func (m *maker) removeRegistered(n state.Node, force bool) error {
 	m.waitForWebhook(n, force)
 	m.waitForPhones(n, forced)
 	m.waitForCallRecords(n, force, forced)
+	m.waitForGuests(n, forced)
 	if len(m.p.Removal.Waiting) == 0 {
 		m.p.Basis["node "+n.Name] = "empty"
 		return m.finishRemoval(n)

@@ -103,6 +103,8 @@ func TestWhatARemovalWaitsFor(t *testing.T) {
 		{"a later call does not matter", func(c *members) { c.RingingSince = c.At }, ""},
 		{"phones use the address", (*members).phones, "2 phones must change to a proxy other than 10.0.0.1"},
 		{"force is remembered", func(c *members) { c.phones(); c.At--; c.forced(); c.At++ }, ""},
+		{"another node's call is relayed here", func(c *members) { c.Guests = map[state.GroupID]int{1: 1} }, "1 call with media at 10.0.0.1 must end"},
+		{"such calls are not counted", func(c *members) { c.UnknownGuests = 1 }, "did not count its relayed calls"},
 		{"phones are not counted", func(c *members) { c.Uncounted = 1 }, "1 P-CSCF did not count"},
 		{"calls are not listed", func(c *members) { c.Silent = 1 }, "1 worker process did not list"},
 		{"another node joins meanwhile", (*members).joining, "n4 is still joining"},

@@ -52,6 +52,9 @@ type View struct {
 	Uncounted    int                    // P-CSCFs that are missing from Phones
 	Remaining    int                    // phones still bound at the target's P-CSCFs, whose users have moved
 
+	Guests        map[state.GroupID]int // calls that other groups relay at the address of a P-CSCF; only for a removal
+	UnknownGuests int                   // P-CSCFs whose calls are missing from Guests
+
 	WebhookPending map[string]bool // web-call proxies that may have undelivered events; only for a removal
 
 	MediaCalls map[state.GroupID]int // of each voicemail group, which Calls does not name

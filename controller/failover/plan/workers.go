@@ -318,6 +318,9 @@ func (m *maker) empty(w state.Worker, force bool) error {
 		return err.Advise("drain it with 'bellwether worker drain " + w.ID + "' and wait until they have registered elsewhere")
 	}
 	m.warnOfTrunks(w)
+	if err := m.checkGuests(w, force); err != nil {
+		return err
+	}
 	if err := m.checkRecords(w, g, force); err != nil {
 		return err
 	}

@@ -1,5 +1,5 @@
 // Package control keeps the media gateway of a front process in line with the sessions
-// of the ALGs whose service addresses that node holds (the Iq interface of TS 23.334).
+// that the ALGs have at the service addresses of that node (the Iq interface of TS 23.334).
 //
 // There is one exchange: the front polls each ALG with the revision that it has, and
 // the ALG replies as soon as it has a later one. An ALG that does not know the revision
@@ -46,6 +46,11 @@ type Poll struct {
 
 	CodecsDown bool `json:",omitempty"` // the gateway cannot transcode
 	AMR        bool `json:",omitempty"` // its node has the AMR program
+
+	// Host is the group at whose address the sessions are, see Hosts; 0: the polled group.
+	// Each host has its own Position and Gateway.
+	Host   state.GroupID `json:",omitempty"`
+	Others int           `json:",omitempty"` // the gateway's sessions that this poll is not about
 }
 
 // Update leads from the position of a Poll to the current one.

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -57,25 +58,27 @@ type Config struct {
 // assignment is what a node follows. A change interrupts the polls, which may be waiting
 // for a dead worker.
 type assignment struct {
-	epochs    map[state.GroupID]uint64
+	epochs    map[source]uint64
 	low, high int
 }
 
 func assignmentOf(st *state.State, node string) assignment {
-	a := assignment{epochs: map[state.GroupID]uint64{}}
+	a := assignment{epochs: map[source]uint64{}}
 	a.low, a.high = st.MediaPorts()
 	for g := range st.Groups() {
 		if g.Kind == state.PCSCF && st.Schema() >= state.MediaRelayVersion && st.Holder(st.HomeNode(g.ID)) == node {
-			a.epochs[g.ID] = g.Epoch
+			a.epochs[source{group: g.ID}] = g.Epoch
 		}
 	}
+	a.addGuests(st)
 	return a
 }
 
 // Run follows the ALGs at the service addresses that the node holds, until ctx ends.
 func Run(ctx context.Context, cfg Config) {
-	followers := map[state.GroupID]*follower{}
+	followers := map[source]*follower{}
 	shared := &resumeStates{gateway: cfg.Gateway, latest: map[string]resumeState{}}
+	used := new(usage)
 	for st := cfg.State(); st != nil && ctx.Err() == nil; {
 		current := assignmentOf(st, cfg.Node)
 		for g, f := range followers {
@@ -89,7 +92,7 @@ func Run(ctx context.Context, cfg Config) {
 		for g := range current.epochs {
 			f := followers[g]
 			if f == nil {
-				f = &follower{Config: cfg, id: rand.Uint64() | 1, group: g, resume: shared, sessions: map[string]*installed{}, unbound: map[string]bool{}}
+				f = &follower{Config: cfg, id: rand.Uint64() | 1, source: g, usage: used, resume: shared, sessions: map[string]*installed{}, unbound: map[string]bool{}}
 				followers[g] = f
 			}
 			wg.Go(func() { f.run(polls) })
@@ -122,10 +125,11 @@ type installed struct {
 	keys               []session.Key // that came with the one that was sent
 }
 
-// follower mirrors the sessions of one ALG.
+// follower mirrors the sessions of one ALG at one address.
 type follower struct {
 	Config
-	group    state.GroupID
+	source
+	usage    *usage
 	resume   *resumeStates
 	position Position
 	refused  session.Refusals // at position
@@ -136,10 +140,12 @@ type follower struct {
 	urgent            bool            // SRTP may be waiting for a resume state to be stored
 	keyed             <-chan struct{} // of the gateway, from before the last poll
 	reported, scanned time.Time
+	unsent            *[]uint16 // the scan of a poll that failed
+	active            time.Time // of the start, or the last poll with sessions
 }
 
 func (f *follower) run(ctx context.Context) {
-	f.scanned = time.Time{}
+	f.scanned, f.active = time.Time{}, time.Now()
 	for pause := minRetry; ctx.Err() == nil; {
 		if f.exchange(ctx) == nil {
 			pause = minRetry
@@ -163,16 +169,15 @@ func (f *follower) exchange(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, poll.Wait+replyTimeout)
 	defer cancel()
+	stop := func() {}
 	if poll.Wait > 0 && len(f.sessions) > 0 {
-		go func() {
-			select {
-			case <-keyed:
-				cancel()
-			case <-ctx.Done():
-			}
-		}()
+		stop = f.interruptForKeys(keyed, cancel)
 	}
 	reply, err := f.Query(ctx, f.group, append([]byte(QueryPrefix), query...))
+	stop()
+	if err != nil && poll.Scanned {
+		f.unsent = &poll.Busy // a host lends no port before it has a scan
+	}
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return nil // the next poll takes the keys, without a pause
 	}
@@ -209,14 +214,18 @@ func (f *follower) countRefusals(u Update) {
 
 func (f *follower) nextPoll(now time.Time) Poll {
 	f.polls++
-	p := Poll{Position: f.position, Node: f.Node, Gateway: f.id, Number: f.polls, Wait: idleWait, CodecsDown: f.Gateway.CodecsDown(), AMR: f.Gateway.HasAMR()}
+	p := Poll{Position: f.position, Node: f.Node, Gateway: f.id, Number: f.polls, Wait: f.nextIdleWait(), CodecsDown: f.Gateway.CodecsDown(), AMR: f.Gateway.HasAMR()}
+	p.Host, p.Others = f.host, int(f.usage.sessions.Load())-len(f.sessions)
 	if now.Sub(f.scanned) >= scanInterval && f.position.Instance != 0 && !f.urgent { // the sound comes first
 		f.scanned, p.Scanned, p.Busy = now, true, f.busyPorts()
+	} else if f.unsent != nil {
+		p.Scanned, p.Busy = true, *f.unsent
 	}
+	f.unsent = nil
 	if len(f.sessions) == 0 {
 		return p
 	}
-	if now.Sub(f.reported) >= reportInterval {
+	if f.active = now; now.Sub(f.reported) >= reportInterval {
 		f.reported, p.Resume = now, f.unacknowledged()
 		for id := range f.sessions {
 			f.Gateway.KeepAlive(id)
@@ -272,8 +281,8 @@ func (f *follower) busyPorts() (busy []uint16) {
 	}
 	st := f.State()
 	low, high := st.MediaPorts()
-	home, _ := st.Node(st.HomeNode(f.group))
-	for _, at := range f.Bound() {
+	home, _ := st.Node(st.HomeNode(cmp.Or(f.host, f.group)))
+	for _, at := range f.bound() {
 		a, port := at.Addr(), at.Port()
 		if int(port) >= low && int(port) <= high && !own[port] && (a.IsUnspecified() || a == home.Service || a == home.Service6) {
 			busy = append(busy, port)
@@ -283,12 +292,13 @@ func (f *follower) busyPorts() (busy []uint16) {
 }
 
 func (f *follower) apply(u Update) {
+	defer func(before int) { f.usage.sessions.Add(int64(len(f.sessions) - before)) }(len(f.sessions))
 	if f.position = u.Position; u.Full {
 		gone := maps.Clone(f.sessions)
 		for _, s := range u.Put {
 			delete(gone, s.ID)
 		}
-		u.Delete, f.scanned = slices.Collect(maps.Keys(gone)), time.Time{}
+		u.Delete, f.scanned, f.active = slices.Collect(maps.Keys(gone)), time.Time{}, time.Now()
 	}
 	for _, s := range u.Put {
 		if old := f.sessions[s.ID]; old != nil && s.Handovers > old.Handovers { // another gateway has had it since

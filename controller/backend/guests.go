@@ -1,0 +1,42 @@
+package backend
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+
+	"bellwether/controller/api"
+	"bellwether/controller/failover/plan"
+	"bellwether/controller/state"
+	"bellwether/cscf/alg"
+)
+
+// countGuests asks each P-CSCF, before a removal, for the calls that it relays at other nodes.
+func (s *Backend) countGuests(ctx context.Context, v *plan.View, r api.PlanRequest) {
+	if r.Kind != api.NodeRemove && r.Kind != api.WorkerRemove || v.State.Schema() < alg.GuestVersion {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, countWithin)
+	defer cancel()
+	v.Guests = map[state.GroupID]int{}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for g := range v.State.Groups() {
+		if g.Kind != state.PCSCF || g.Serving == "" {
+			continue
+		}
+		wg.Go(func() {
+			reply, err := s.cfg.Hub.Query(ctx, g.ID, []byte(alg.GuestQuery))
+			mu.Lock()
+			defer mu.Unlock()
+			var counts map[state.GroupID]int
+			if err != nil || json.Unmarshal(reply, &counts) != nil {
+				v.UnknownGuests++
+			}
+			for host, calls := range counts {
+				v.Guests[host] += calls
+			}
+		})
+	}
+	wg.Wait()
+}

@@ -1,0 +1,144 @@
+package alg
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/controller/state"
+)
+
+// A guest stores no loan. Its successor knows the ports of its sessions, and returns the others.
+// A port serves one session and then goes back, so that the host still uses its ports in turn.
+
+const (
+	fenceKey    = "mediafence"
+	loanTimeout = 2 * time.Second
+	loanRetry   = 200 * time.Millisecond // after a failure
+	loanRecheck = 5 * time.Second        // of a host that is short of ports or processor time
+)
+
+// borrowed is a guest's view of its loan.
+type borrowed struct {
+	terms   terms
+	settled bool // the host has accepted a request under terms
+	spare   []uint16
+	freed   int // streams that have yet to go back
+	codecs  int // as the host was last told
+	last    loanReply
+
+	asking            bool
+	answered, refused time.Time
+}
+
+// terms are what spare ports are good for. In a new epoch, the host may have lost its records.
+type terms struct {
+	layout layout
+	epoch  uint64
+}
+
+// take returns the first port of a spare stream, or 0.
+func (b *borrowed) take() (port uint16) {
+	if len(b.spare) > 0 {
+		port, b.spare = b.spare[0], b.spare[1:]
+	}
+	return port
+}
+
+// skip gives up the spare streams of which another program has bound a port.
+func (b *borrowed) skip(busy map[uint16]bool) {
+	b.spare = slices.DeleteFunc(b.spare, func(port uint16) bool { return busy[port] || busy[port+2] })
+}
+
+// needsRenewal reports whether enough ports have to change hands to be worth a write at both ends.
+func (b *borrowed) needsRenewal() bool {
+	offered := b.last.Offered
+	return !b.settled || b.freed > b.last.Quota/2 || len(b.spare) < offered && len(b.spare) <= offered/2+keptSpare
+}
+
+// refreshLoan is borrow for any host.
+func (a *ALG) refreshLoan(h *host) {
+	if h != a.own {
+		st := a.cfg.State()
+		a.borrow(h, st, layoutOf(st))
+	}
+}
+
+// borrow drops the spare ports that are no longer good, and asks the host in the background if
+// there is a reason to.
+func (a *ALG) borrow(h *host, st *state.State, l layout) {
+	b := &h.borrowed
+	group, _ := st.Group(h.group)
+	if now := (terms{l, group.Epoch}); now != b.terms {
+		b.terms, b.settled, b.spare, b.last = now, false, nil, loanReply{}
+	}
+	if b.asking || group.Serving == "" || a.cfg.Query == nil || a.isStopped() || time.Since(b.refused) < loanRetry {
+		return
+	}
+	r := loanRequest{Guest: a.cfg.Group, Layout: l}
+	r.Codecs, _ = h.codecs.Balance()
+	short := b.last.Offered < b.last.Quota || !h.hasCodecTime()
+	fenced := make(chan error, 1)
+	switch {
+	case b.needsRenewal() && b.last.Ticket != 0:
+		r.Ticket, r.Used, r.Spare, b.freed, b.settled = b.last.Ticket, h.usedStreams(), slices.Clone(b.spare), 0, false
+		// Once this is stored, no successor has begun before the ticket was issued, and none will
+		// find a session whose ports go back.
+		a.cfg.Store.Put(a.cfg.Group, fenceKey, []byte{0}, time.Now().Add(linger), func(err error) { fenced <- err })
+	case !b.settled, r.Codecs != b.codecs, short && time.Since(b.answered) >= loanRecheck:
+		fenced <- nil
+	default:
+		return
+	}
+	b.asking = true
+	go func(asked terms) {
+		reply, err := a.askHost(h.group, r, fenced)
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if b.asking = false; err != nil { // the next poll or call tries again
+			b.refused = time.Now()
+			return
+		}
+		if asked == b.terms {
+			h.takeLoan(r, reply)
+		}
+		a.refreshLoan(h)
+	}(b.terms)
+}
+
+func (h *host) usedStreams() (used []uint16) {
+	for _, g := range h.live {
+		for _, s := range g.Streams {
+			if s.Port != 0 {
+				used = append(used, s.Port)
+			}
+		}
+	}
+	return used
+}
+
+func (a *ALG) askHost(host state.GroupID, r loanRequest, fenced <-chan error) (reply loanReply, err error) {
+	if err := a.awaitStore(fenced); err != nil {
+		return reply, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), loanTimeout)
+	defer cancel()
+	query, _ := cbor.Marshal(r) // numbers can be encoded
+	answer, err := a.cfg.Query(ctx, host, append([]byte(loanQuery), query...))
+	if err == nil {
+		err = cbor.Unmarshal(answer, &reply)
+	}
+	return reply, err
+}
+
+func (h *host) takeLoan(r loanRequest, reply loanReply) {
+	b := &h.borrowed
+	if reply.Accepted {
+		b.settled, b.spare = true, append(b.spare, reply.More...)
+		reply.Offered = min(reply.Offered, len(r.Spare)+len(reply.More)) // other programs may have the rest
+	}
+	b.last, b.codecs, b.answered = reply, r.Codecs, time.Now()
+	h.codecs.SetLimit(reply.Codecs)
+}
