@@ -133,7 +133,7 @@ func (s *Backend) workers(seen hub.Picture) []api.Worker {
 		_, aw.Alone = alone[w.ID]
 		aw.Sync, aw.Lag = hub.Synced(st, g, seen.Processes, seen.Pairs[w.Group])
 		aw.Synced = aw.Sync == hub.InSync
-		if w.Kind.Is(state.ReportsCalls) {
+		if w.Kind.Is(state.ReportsCalls) || showsMediaCalls(st, w) {
 			aw.Calls = &l.Calls
 		}
 		out = append(out, aw)

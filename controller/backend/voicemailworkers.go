@@ -9,6 +9,7 @@ import (
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
+	"bellwether/cscf/service"
 )
 
 const (
@@ -36,6 +37,9 @@ func (s *Backend) addVoicemailWorkers(ctx context.Context, st *state.State) (add
 	workers := plan.FirstVoicemailWorkers(st, s.cfg.Hub.Picture().Nodes)
 	if len(workers) == 0 {
 		return nil, api.Errorf(api.Unavailable, "%s, and no node is up and in service to run one", api.NoVoicemailWorker).Advise("see bellwether status")
+	}
+	if err := s.commit(ctx, state.Command{Set: &state.Set{Name: plan.VoicemailEverywhereSetting, Value: "yes"}}); err != nil {
+		return nil, err
 	}
 	for _, w := range workers {
 		if err := s.addWorker(ctx, s.Caller(ctx), w); err != nil {
@@ -84,7 +88,7 @@ func (s *Backend) awaitVoicemailWorker(ctx context.Context, withStandby bool) {
 }
 
 // addVoicemailStandby runs on the leader, and gives a lone voicemail worker a partner when the
-// cluster grows.
+// cluster grows, and further nodes their workers.
 func (s *Backend) addVoicemailStandby(ctx context.Context, _ consensus.Leadership) {
 	for rounds := 0; ; {
 		select {
@@ -98,13 +102,22 @@ func (s *Backend) addVoicemailStandby(ctx context.Context, _ consensus.Leadershi
 		}
 		w, needed := plan.VoicemailStandby(st, s.cfg.Hub.Picture().Nodes)
 		err := s.needVoicemailStandby(ctx, needed)
+		if !needed {
+			w = plan.NextVoicemailWorker(st, s.cfg.Hub.Picture().Nodes)
+		}
 		if rounds++; w.ID == "" || s.planning.Load() != nil {
 			rounds = 0
 		} else if rounds > standbyRounds {
 			err = s.addWorker(ctx, "cluster", w)
 		}
 		if err != nil {
-			s.cfg.Log.Debug("add a second voicemail worker; retrying", "err", err)
+			s.cfg.Log.Debug("add a voicemail worker; retrying", "err", err)
 		}
 	}
+}
+
+// showsMediaCalls reports whether a worker is listed with the calls of its media server. The upgrade
+// command of version 0.1.0 would take one without calls for one without records.
+func showsMediaCalls(st *state.State, w state.Worker) bool {
+	return w.Kind == state.Voicemail && st.Schema() >= service.SpreadVersion
 }

@@ -329,7 +329,7 @@ func (w *Hub) childExit(c *link.Conn, pr *peer, payload []byte) error {
 	return w.deliver(topic{Supervisor, rpc.ChildExit}, w.describe(c, pr), payload)
 }
 
-// tick tells every worker process the load of the I-CSCFs each second.
+// tick tells every worker process the load of the I-CSCFs and voicemail groups each second.
 func (w *Hub) tick(ctx context.Context) {
 	for {
 		// All fronts send at once, halfway between two reports of the worker processes.
@@ -346,7 +346,7 @@ func (w *Hub) tick(ctx context.Context) {
 		w.tock(now)
 		w.sample(now, st, loads, m.Leader)
 		for g, l := range loads {
-			if gr, ok := st.Group(g); ok && gr.Kind == state.ICSCF {
+			if gr, ok := st.Group(g); ok && (gr.Kind == state.ICSCF || gr.Kind == state.Voicemail) {
 				m.Loads[g] = l.Load
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -326,5 +327,53 @@ func TestALateRefusalOfTheMailboxLeavesNoPendingInvite(t *testing.T) {
 		c.failOver(6)
 		peer.Silent()
 		c.wantRecords(t, "486 sip:bob@ims.test 0")
+	})
+}
+
+// hasCall is a media server that has the call "held".
+type hasCall struct{ mediaPeer }
+
+func (hasCall) Respond(query []byte) ([]byte, error) {
+	return fmt.Append(nil, string(query) == service.CallQuery+"held"), nil
+}
+
+func TestACallStaysWithItsMediaServer(t *testing.T) {
+	// second adds a voicemail worker, and returns its name and its media server.
+	second := func(c *ims) (string, *Phone) {
+		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+		g, server := c.AddGroup(state.Voicemail, "a"), c.NewPhone("a", "127.0.0.1:40002", "", "")
+		e := c.NewEngineAt(g, "media2")
+		e.Play(hasCall{mediaPeer{g, c.Sealer, server}})
+		c.serve(e)
+		server.Direct = func(m *sipmsg.Message) { e.Deliver(transaction.Peer{Flow: server.Flow}, m) }
+		group, _ := c.State().Group(g)
+		return group.Home, server
+	}
+	withMediaServer(t, "an INVITE with Replaces finds it at a drained worker", func(_ *testing.T, c *ims, alice, _, first *Phone) {
+		id, server := second(c)
+		c.Apply(state.Command{SetMode: &state.SetMode{Worker: id, Mode: state.Drained}})
+		alice.Call("INVITE", "sip:100@ims.test", "Replaces: held;to-tag=b;from-tag=c")
+		server.Expect(0, "INVITE")
+		first.Silent()
+	})
+	withMediaServer(t, "the successor of an S-CSCF does not divert it to another", func(_ *testing.T, c *ims, alice, bob, first *Phone) {
+		id, server := second(c)
+		mailboxes, _ := c.State().VoicemailGroup()
+		invite := alice.Call("INVITE", bobsNumber)
+		for ; service.PlaceMedia(c.State(), invite.CallID(), nil) == mailboxes.ID; invite = alice.Call("INVITE", bobsNumber) {
+			decline(alice, bob, invite, bob.Expect(0, "INVITE"), 488)
+		}
+		bob.Answer(bob.Expect(0, "INVITE"), 180)
+		alice.Expect(180, "INVITE")
+		c.Sleep(ringTime)
+		received := server.Expect(0, "INVITE")
+		server.Answer(received, 100)
+		c.Apply(state.Command{SetMode: &state.SetMode{Worker: id, Mode: state.Drained}})
+		c.failOver(6)
+		c.Sleep(time.Second)
+		first.Silent()
+		alice.Drain() // the successor repeats the 180
+		server.Answer(received, 200)
+		alice.Expect(200, "INVITE")
 	})
 }

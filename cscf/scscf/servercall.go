@@ -128,8 +128,8 @@ func (c *CSCF) isMediaServer(u sipmsg.URI) bool {
 // target is the served user.
 func (s *serverCall) toMediaServer(m *sipmsg.Message, u sipmsg.URI) (transaction.Peer, error) {
 	st := s.c.core.State()
-	g, ok := st.VoicemailGroup()
-	if !ok || !st.Served(g.ID) {
+	g, ok := s.c.placeCall(m)
+	if !ok {
 		return transaction.Peer{}, errNoMediaServer
 	}
 	if s.at.terminating() && !u.Params.Has("target") {
@@ -143,7 +143,7 @@ func (s *serverCall) toMediaServer(m *sipmsg.Message, u sipmsg.URI) (transaction
 		m.Remove(sipmsg.PAssertedIdentity) // the mailbox would show it to the callee
 	}
 	m.SetRequestURI(u.String())
-	return transaction.Peer{Group: g.ID}, nil
+	return transaction.Peer{Group: g}, nil
 }
 
 func (s *serverCall) after(d time.Duration, fn func()) {

@@ -20,6 +20,7 @@ type responseFunc = func(*transaction.Request, *transaction.Target, *sipmsg.Mess
 type serviceCall struct {
 	service.Call
 	decision service.Decision // the first one
+	server   state.GroupID    // 0: that of placeCall
 	c        *CSCF
 	follow   responseFunc // and done: see CSCF.follow
 	done     func(status int)
@@ -30,12 +31,12 @@ func (c *CSCF) newServiceCall(r *transaction.Request, m *sipmsg.Message, u servi
 	if d == (service.Decision{}) {
 		return nil
 	}
-	g, ok := c.core.State().VoicemailGroup()
-	if !ok {
+	groups := service.MediaGroups(c.core.State())
+	if len(groups) == 0 {
 		return nil
 	}
 	call := &serviceCall{decision: d, c: c}
-	call.Call = service.Call{Proxy: call, Request: r, Invite: m, User: u, MediaGroup: g.ID}
+	call.Call = service.Call{Proxy: call, Request: r, Invite: m, User: u, MediaGroups: groups}
 	return call
 }
 
@@ -126,14 +127,6 @@ func (c *CSCF) hasOwnPass(r *transaction.Request, call *serviceCall, s served) b
 	return call != nil && (call.decision.Target != "" || len(s.contacts) == 0 || st.Schema() < state.ServicesVersion)
 }
 
-// send forwards the request to the target of the first decision.
-func (s *serviceCall) send(follow responseFunc, done func(int)) {
-	s.follow, s.done = follow, done
-	if s.Send(s.decision); !s.Request.Recovered() {
-		done(483)
-	}
-}
-
 // ring returns what sees the responses of the phones, whose dialogs have a leg. s may be nil.
 func (s *serviceCall) ring(follow responseFunc, done func(int), leg uint64) responseFunc {
 	if s == nil || s.decision.RingTime == 0 {
@@ -156,7 +149,11 @@ func (s *serviceCall) unreachable(follow responseFunc, done func(int)) {
 
 // Route implements service.Proxy.
 func (s *serviceCall) Route(m *sipmsg.Message) (transaction.Target, bool) {
-	return transaction.Target{Message: m, To: transaction.Peer{Group: s.MediaGroup}}, s.c.core.State().Served(s.MediaGroup)
+	g, ok := s.server, s.c.core.State().Served(s.server)
+	if g == 0 {
+		g, ok = s.c.placeCall(m)
+	}
+	return transaction.Target{Message: m, To: transaction.Peer{Group: g}}, ok
 }
 
 // Pass implements service.Proxy.

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"slices"
 	"time"
 
 	"bellwether/cscf/sipmsg"
@@ -26,8 +27,8 @@ type Call struct {
 	Request *transaction.Request
 	Invite  *sipmsg.Message // as it goes on; nil once it is answered
 	User    User
-	// MediaGroup, if not 0, tells which branch of a recovered request is that of its diversion.
-	MediaGroup uint32
+	// MediaGroups, if any, tell which branch of a recovered request is that of its diversion.
+	MediaGroups []uint32
 
 	diverted bool
 	noPhones bool
@@ -62,7 +63,7 @@ func (c *Call) Unreachable() {
 
 // Response is the transaction.Forward.Response of the phones.
 func (c *Call) Response(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
-	if t != nil && t.To.Group == c.MediaGroup && c.MediaGroup != 0 {
+	if t != nil && slices.Contains(c.MediaGroups, t.To.Group) {
 		return c.targetResponse(r, t, m)
 	}
 	if m.Status() >= 300 && c.fork(EventOf(m.Status())) {
@@ -93,7 +94,7 @@ func (c *Call) pass(t *transaction.Target, m *sipmsg.Message) transaction.Verdic
 }
 
 func (c *Call) decide(e Event) Decision {
-	if c.Invite == nil || c.diverted || c.MediaGroup != 0 && c.Request.SentTo(c.MediaGroup) {
+	if c.Invite == nil || c.diverted || slices.ContainsFunc(c.MediaGroups, c.Request.SentTo) {
 		return Decision{}
 	}
 	return Decide(c.User, c.Invite, e)

@@ -46,6 +46,9 @@ func AttendantURI(host, aor string) string {
 // The answer is a JSON boolean.
 const RoomQuery = "room "
 
+// CallQuery, before a Call-ID, asks in the same way whether it has that call.
+const CallQuery = "call "
+
 // RoomURI returns the Request-URI of a conference room.
 func RoomURI(host, number string) string { return "sip:" + ConferencePrefix + number + "@" + host }
 

@@ -8,7 +8,6 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver/conference"
 	"bellwether/media/mediaserver/ivr"
-	"bellwether/media/mediaserver/ivr/prompt"
 )
 
 func roomNumber(asked ivr.Service) (string, bool) {
@@ -45,9 +44,6 @@ func (s *Server) confer(asked ivr.Service) (func(ivr.Call), int) {
 		caller = conference.Caller{Identity: impi, Subscriber: true}
 	}
 	return func(c ivr.Call) {
-		if s.cfg.RoomLanguage != nil {
-			c.Voice = prompt.Installed().Voice(s.cfg.RoomLanguage())
-		}
 		s.rooms.Enter(c, conference.Room{Number: number, PIN: extension.Room.PIN}, caller)
 	}, 0
 }

@@ -50,9 +50,7 @@ type Config struct {
 	MaxCalls int // 0: 100
 	Store    kv.Store
 	Log      *slog.Logger
-	Options  func() options.Options // nil: the defaults
-	// RoomLanguage, if not nil, replaces the language of Options in a room. It may block briefly.
-	RoomLanguage func() string
+	Options  func() options.Options // may block briefly; nil: the defaults
 
 	// Admit reports whether a request comes from a proxy, and may edit it; nil: all do.
 	Admit func(m *sipmsg.Message, from transaction.Peer) bool
@@ -140,6 +138,9 @@ func Start(cfg Config) (*Server, error) {
 func (s *Server) Stats() Stats {
 	return Stats{Calls: s.calls.count(), Recorded: s.voicemail.Recorded()}
 }
+
+// Has reports whether a call is here.
+func (s *Server) Has(callID string) bool { return len(s.calls.with(callID)) > 0 }
 
 // Stop leaves the calls to the next server, without a word to the callers. It does not wait.
 func (s *Server) Stop() {

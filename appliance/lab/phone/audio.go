@@ -33,6 +33,7 @@ type audio struct {
 	p       *Phone
 	conn    rtp.Conn
 	desc    description
+	first   netip.AddrPort // see Talk.FirstRemote
 	session *rtp.Session
 	far     session
 	began   time.Time
@@ -54,6 +55,7 @@ func (a *audio) connect(far session) error {
 		a.session.Mute(a.p.cfg.Quiet || !far.hears)
 		return nil
 	}
+	a.first = far.addr
 	s, err := a.p.clock.Start(rtp.Config{
 		Conn: a.conn, Remote: far.addr, Law: far.laws[0],
 		ToneHz: float64(a.p.cfg.ToneHz), Window: listenWindow,
@@ -107,3 +109,14 @@ func heard(pcm []int16, far, own float64) (hz, snr float64, ok bool) {
 }
 
 func abs(f float64) float64 { return max(f, -f) }
+
+// FirstRemote returns where the call sent its RTP at the beginning, and zero after the call.
+func (t *Talk) FirstRemote() netip.AddrPort {
+	c := t.call
+	c.audioMu.Lock()
+	defer c.audioMu.Unlock()
+	if c.audio == nil {
+		return netip.AddrPort{}
+	}
+	return c.audio.first
+}

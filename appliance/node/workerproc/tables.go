@@ -31,7 +31,7 @@ type tables struct {
 	minLoad policy.MinLoad
 
 	mu       sync.Mutex
-	reported map[*link.Conn]map[state.GroupID]float64 // I-CSCFs that each front has a link to
+	reported map[*link.Conn]map[state.GroupID]float64 // I-CSCFs and voicemail groups that each front has a link to
 	now, old map[string]state.GroupID                 // I-CSCF chosen for a Call-ID, in two generations
 	turned   time.Time
 }
@@ -133,6 +133,10 @@ func (t *tables) Reachable(g state.GroupID) bool {
 	if gr.Kind != state.ICSCF {
 		return true // the front that relays knows better
 	}
+	return t.hasReport(g)
+}
+
+func (t *tables) hasReport(g state.GroupID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, groups := range t.reported {

@@ -100,7 +100,7 @@ func HandsOverVote(s api.Status) bool {
 // mayHaveRecords reports whether a worker of a kind without users has something to
 // lose: calls, or records that the status does not count.
 func mayHaveRecords(w api.Worker) bool {
-	return state.Kind(w.Kind).RecordsOnly() && (w.Calls == nil || *w.Calls > 0)
+	return state.Kind(w.Kind).RecordsOnly() && (state.Kind(w.Kind) == state.Voicemail || w.Calls == nil || *w.Calls > 0)
 }
 
 // Run carries steps out. Each may take as long as patience.

@@ -33,6 +33,9 @@ func TestANodeWithoutVoicemailRestoresWhatItsHookCopied(t *testing.T) {
 	third := localcluster.NodeSpec{Name: "n3", Address: o.at(3), Service: o.at(13), Workers: []string{"p3", "i3", "s3"}, Setup: []string{"backup: {hook: " + dir + "/hook}"}}
 	o.Cluster = startOffice(t, []string{"alice", "bob"}, o.at.node(1), o.at.node(2), third)
 	n1, n2, n3 := o.Nodes[0], o.Nodes[1], o.Nodes[2]
+	whenLed(t, n1, "worker", "add", "v1", "--kind", "voicemail", "--node", "n1", "--yes")
+	whenLed(t, n1, "worker", "add", "v2", "--kind", "voicemail", "--node", "n2", "--yes")
+	awaitWhole(t, n1)
 	whenLed(t, n1, "voicemail", "set", "alice")
 	whenLed(t, n1, "trunk", "add", "provider", "--server", o.at(50).String())
 	o.call(n1)

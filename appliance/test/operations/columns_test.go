@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/packaging/eventually"
@@ -96,13 +97,23 @@ func (o *office) checkMailbox() error {
 }
 
 // record leaves a message, in the middle of which something happens.
-func (o *office) record(happen func(*office)) {
-	_, err := o.call(o.alice, "carol@"+domain, func(k *phone.Talk) error {
-		o.must(listen(k, 1700*time.Millisecond))
-		happen(o)
-		return listen(k, 700*time.Millisecond)
+func (o *office) record(happen func(*office)) { o.recordAt(nil, happen) }
+
+// recordAt dials until the media server of a node answers; any, for nil. The other calls end in the greeting.
+func (o *office) recordAt(n *localcluster.Node, happen func(*office)) {
+	o.await(func() (elsewhere error) {
+		_, err := o.call(o.alice, "carol@"+domain, func(k *phone.Talk) error {
+			if at := k.FirstRemote().Addr(); n != nil && at != n.Address {
+				elsewhere = fmt.Errorf("the media server at %v has answered, want that of %s", at, n.Name)
+				return nil
+			}
+			o.must(listen(k, 1700*time.Millisecond))
+			happen(o)
+			return listen(k, 700*time.Millisecond)
+		})
+		o.must(err)
+		return elsewhere
 	})
-	o.must(err)
 	o.await(func() error {
 		box, err := o.desk().Admin.Mailbox(o.t.Context(), "carol")
 		if err != nil || len(box.Messages) != len(o.messages)+1 {

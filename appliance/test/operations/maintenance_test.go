@@ -25,8 +25,9 @@ func command(line string) func(*office) { return func(o *office) { o.do(line) } 
 
 func kill(name string) func(*office) { return func(o *office) { o.Node(name).Kill() } }
 
+// duringARecording has the media server of n1 record.
 func duringARecording(happen func(*office)) func(*office) {
-	return func(o *office) { o.record(happen) }
+	return func(o *office) { o.recordAt(o.Node("n1"), happen) }
 }
 
 func duringACall(happen func(*office)) func(*office) {

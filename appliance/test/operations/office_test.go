@@ -157,6 +157,11 @@ func (o *office) settle() {
 		if err = errors.Join(err, crowd.Whole(workers)); err != nil {
 			return err
 		}
+		for _, n := range o.Nodes {
+			if !slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Node == n.Name && w.Kind == "voicemail" }) {
+				return fmt.Errorf("%s has no voicemail worker", n.Name)
+			}
+		}
 		if i := slices.IndexFunc(workers, func(w api.Worker) bool { return w.Serving != w.ID }); i >= 0 {
 			_, err = o.run(o.desk(), "node giveback --yes "+workers[i].Node)
 			return errors.Join(fmt.Errorf("%s is failed over", workers[i].ID), err)

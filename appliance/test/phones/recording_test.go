@@ -4,12 +4,14 @@ package phones
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/wav"
@@ -76,4 +78,12 @@ func (s mediaSystem) recordAcross(t *testing.T, speaker listener, user string, e
 		t.Fatalf("the message has the frames %v, want each once, from both sides of %d", frames, before/frameSamples)
 	}
 	return time.Duration(last-first+1-len(frames)) * frameTime
+}
+
+// gatherRecordings leaves v2 as the only active voicemail worker, so that its node gets the next call.
+func (o *office) gatherRecordings(t *testing.T) {
+	t.Helper()
+	o.awaitStandbys(t)
+	run(t, exec.Command(e2e.Binary(t), "-c", o.server().ConfigFile(), "worker", "failover", "v3", "--yes"))
+	o.awaitStandbys(t)
 }

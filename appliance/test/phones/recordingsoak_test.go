@@ -47,12 +47,15 @@ func TestSpeechLostInAFailover(t *testing.T) {
 					t.Errorf("%s: want at most %v", name, limit)
 				}
 			}
+			o.gatherRecordings(t)
 			measure("node failover", planned, func() { operate("node", "failover", "n2") })
 			measure("node giveback", planned, func() { operate("node", "giveback", "n2") })
+			o.gatherRecordings(t)
 			measure("SIGTERM", planned, func() { must(t, n2.Stop()) })
 			must(t, n2.Start())
 			o.awaitStandbys(t)
 			operate("node", "giveback", "n2")
+			o.gatherRecordings(t)
 			measure("power cut", crash, func() { o.powerOff(t, 1) })
 		})
 	}

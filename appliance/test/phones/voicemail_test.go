@@ -264,6 +264,7 @@ func TestVoicemailInACluster(t *testing.T) {
 			}
 			a, ns := o.subscribe(t, "udp", o.nats[1])
 			speaker := startSpeaker(t, ns, a, ";mediaenc=srtp-mand")
+			o.gatherRecordings(t)
 			mediaSystem{flags: flags}.recordAcross(t, speaker, user, 1, func() { o.powerOff(t, 1) })
 		},
 	}.voicemailAndAttendant(t)

@@ -38,6 +38,7 @@ const (
 type office struct {
 	c              *cluster
 	desk, provider *phone.Phone
+	at             *node    // whose media server takes the messages of the next step; nil: any
 	kept           []string // the messages of the last step, which have to outlast the next one
 }
 
@@ -47,7 +48,7 @@ func withOffice(c *cluster) { c.office = &office{c: c} }
 // Audio costs CPU, so in the gate only these have an office.
 var movesMediaServer = []string{"worker killed", "node rebooted", "node drained", "all nodes rebooted", "node cut from the nodes", "journal full"}
 
-// atMediaServer has a fault of a new cluster hit the node with the mailboxes.
+// atMediaServer has a fault of a new cluster hit the node with the mailboxes, and the recordings there.
 func atMediaServer(f fault) fault {
 	return fault{name: f.name, run: func(s *scene) {
 		st, err := s.a.status()
@@ -57,7 +58,7 @@ func atMediaServer(f fault) fault {
 		if s.b == n {
 			s.b = s.a
 		}
-		s.a = n
+		s.a, s.office.at = n, n
 		s.story.tell("  now a is %v, b is %v", s.a, s.b)
 		f.run(s)
 	}}
@@ -159,9 +160,10 @@ func (o *office) begin() *officeCalls {
 	}
 	o.c.must(o.desk.Register(o.c.t.Context()))
 	calls := &officeCalls{office: o, messages: map[string]*officeCall{
-		"desk@":       o.call(o.desk, mailboxUser, longestMessage),
-		outsideNumber: o.call(o.provider, "sip:"+mailboxNumber+"@"+domain, longestMessage),
+		"desk@":       o.callAt(o.at, o.desk, mailboxUser),
+		outsideNumber: o.callAt(o.at, o.provider, "sip:"+mailboxNumber+"@"+domain),
 	}}
+	o.at = nil
 	time.Sleep(untilBeep + 500*ms)
 	calls.trunk = o.call(o.desk, "tel:"+outsideNumber, 0)
 	return calls

@@ -73,6 +73,8 @@ func TestAConferenceGetsItsCallersWhileAWorkerIsAddedAndDrained(t *testing.T) {
 		low, high := c.member("low", 600), c.member("high", 900)
 		defer low.Close()
 		defer high.Close()
+		c.addWorker("v1", state.Voicemail, "n1")
+		c.addWorker("v2", state.Voicemail, "n2")
 		first := map[string]*officeCall{}
 		for _, room := range []string{"83", "84"} { // which the hash gives to a third worker
 			_, err := n.admin.SetRoom(c.t.Context(), api.RoomChange{Number: room})

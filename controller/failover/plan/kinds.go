@@ -31,6 +31,9 @@ func (m *maker) checkRecords(w state.Worker, g state.Group, force bool) error {
 	case g.Serving != "" && w.Mode != state.Drained:
 		return api.Errorf(api.Conflict, "worker %s is in service and may have records", w.ID).
 			Advise("drain it first, with 'bellwether worker drain " + w.ID + "'")
+	case !force && m.newHome(w) != "" && m.mediaCallsLostWith(w) > 0:
+		return api.Errorf(api.Conflict, "worker %s, which keeps the mailboxes, still has %s in its own group", m.newHome(w), Plural(m.mediaCallsLostWith(w), "call")).
+			Advise("wait until the calls have ended").OrForce()
 	case m.v.State.HasMailboxes(g.ID):
 		return m.checkMailboxHome(w, force)
 	case force:

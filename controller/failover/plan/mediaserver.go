@@ -28,3 +28,27 @@ func (m *maker) switchMediaServerLast() {
 		m.p.Actions[first+i], m.p.Steps[first+i] = s, api.PlanStep{Text: s.Text, Move: s.move}
 	}
 }
+
+// mediaCallsLostWith counts the calls, and the recordings that are not stored yet, of the group that
+// the removal of a worker deletes. For the home of the mailboxes, that is the next home's group.
+func (m *maker) mediaCallsLostWith(w state.Worker) int {
+	if next, ok := m.v.State.Worker(m.newHome(w)); ok {
+		w = next
+	}
+	return m.v.MediaCalls[w.Group]
+}
+
+// waitForMediaCalls is part of a node's removal. Force gives up only recordings that no store can take.
+func (m *maker) waitForMediaCalls(n state.Node, force bool) {
+	calls := 0
+	for _, w := range m.on(n.Name) {
+		calls += m.mediaCallsLostWith(w)
+	}
+	switch b, _ := m.mailboxes(); {
+	case calls == 0:
+	case force && !m.v.Workers[b.active.Node]:
+		m.lose("the recordings of %s, since the mailboxes have no service", Plural(calls, "call"))
+	default:
+		m.wait("%s to mailboxes, attendants or rooms must end", Plural(calls, "call"))
+	}
+}

@@ -71,6 +71,7 @@ func (m *maker) removeRegistered(n state.Node, force bool) error {
 	}
 	m.warnOfTrunks(m.on(n.Name)...)
 	m.waitForWorkers(n, force)
+	m.waitForMediaCalls(n, force)
 	m.waitForWebhook(n, force)
 	m.waitForPhones(n, forced)
 	m.waitForCallRecords(n, force, forced)

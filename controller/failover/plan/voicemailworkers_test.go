@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"bellwether/controller/api"
 	"bellwether/controller/state"
 )
 
@@ -23,4 +24,27 @@ func TestVoicemailWorkersGoToNodesThatAreUp(t *testing.T) {
 	if w, _ := VoicemailStandby(three(t, lone, state.Command{Set: &state.Set{Name: VoicemailStandbySetting, Value: "yes"}}), up); w.Node != "n3" {
 		t.Errorf("a cluster that has grown gets %+v", w)
 	}
+}
+
+func TestEachNodeGetsAVoicemailWorkerUnlessAnOperatorChooses(t *testing.T) {
+	c := withMailboxes(t)
+	c.voicemail("v2", "n2")
+	expect := func(want string) {
+		t.Helper()
+		if w := NextVoicemailWorker(c.State, c.Up); w.ID != want {
+			t.Errorf("got %+v, want %q", w, want)
+		}
+	}
+	expect("")
+	c.commit(state.Command{Set: &state.Set{Name: VoicemailEverywhereSetting, Value: "yes"}})
+	expect("v-n3")
+	c.commit(state.Command{SetMode: &state.SetMode{Worker: "v2", Mode: state.Drained}})
+	p, err := Make(c.View, api.PlanRequest{Kind: api.WorkerRemove, Target: "v2"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, cmd := range p.Commands(c.At) {
+		c.commit(cmd)
+	}
+	expect("")
 }

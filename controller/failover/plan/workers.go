@@ -273,6 +273,7 @@ func (m *maker) remove(w state.Worker, force bool) error {
 	}
 	// First, since a node whose configuration lists it would add it again at once.
 	m.decide(w.ID, Removed, "keep node "+w.Node+" from running "+w.ID+" again, even if its configuration lists it")
+	m.leaveVoicemailToOperator(w)
 	m.forget(w)
 	return nil
 }

@@ -30,8 +30,11 @@ func (g *group) Respond(query []byte) ([]byte, error) {
 	if string(query) == verifyQuery {
 		return json.Marshal(g.store.files == nil || g.store.files.Verified(g.ctx))
 	}
-	if string(query) == languageQuery {
-		return []byte(g.store.options().Language), nil
+	if string(query) == optionsQuery {
+		return json.Marshal(g.store.callOptions())
+	}
+	if callID, ok := bytes.CutPrefix(query, []byte(service.CallQuery)); ok {
+		return json.Marshal(g.server.Has(string(callID)))
 	}
 	if number, ok := bytes.CutPrefix(query, []byte(service.RoomQuery)); ok {
 		return json.Marshal(g.server.Mixes(string(number)))

@@ -13,6 +13,8 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/ha"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
 )
@@ -61,6 +63,12 @@ const (
 	opPut       storeOp = "put"
 	opReadBlob  storeOp = "read"
 	opWriteBlob storeOp = "write"
+
+	// These are for the calls of other groups.
+	opGetOwned   storeOp = "owned"
+	opProbe      storeOp = "probe"
+	opAdoptBlob  storeOp = "adopt"
+	opDeleteBlob storeOp = "delete"
 )
 
 // storeQuery is a call of a method of kv.Store.
@@ -79,11 +87,19 @@ type storeReply struct {
 	Data       []byte
 	Error      string
 	Incomplete bool // the error is kv.ErrIncomplete
+	DiskFull   bool // the error is kv.ErrDiskFull
+	Deposed    bool // the group's next worker may succeed
 }
+
+// diskFull is a kv.ErrDiskFull whose text may name the node.
+type diskFull string
+
+func (e diskFull) Error() string { return string(e) }
+func (diskFull) Unwrap() error   { return kv.ErrDiskFull }
 
 func cutStoreQuery(query []byte) ([]byte, bool) { return bytes.CutPrefix(query, []byte(storePrefix)) }
 
-// respondStore answers a RemoteStore.
+// respondStore answers a RemoteStore or a callStore.
 func (g *group) respondStore(query []byte) ([]byte, error) {
 	var q storeQuery
 	err := cbor.Unmarshal(query, &q)
@@ -92,7 +108,17 @@ func (g *group) respondStore(query []byte) ([]byte, error) {
 	}
 	ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
 	defer cancel()
-	var r storeReply
+	r, err := g.doStore(ctx, q)
+	if err != nil {
+		r = storeReply{
+			Error: err.Error(), Incomplete: errors.Is(err, kv.ErrIncomplete), DiskFull: errors.Is(err, kv.ErrDiskFull),
+			Deposed: errors.Is(err, role.ErrNotServing) || errors.Is(err, ha.ErrNotServing) || !g.env.Serving(),
+		}
+	}
+	return cbor.Marshal(r)
+}
+
+func (g *group) doStore(ctx context.Context, q storeQuery) (r storeReply, err error) {
 	switch q.Op {
 	case opKeys:
 		r.Keys, err = g.store.Keys(ctx, q.Key, q.Limit)
@@ -104,13 +130,18 @@ func (g *group) respondStore(query []byte) ([]byte, error) {
 		r.Data, err = q.Ref.Read(ctx, g.store)
 	case opWriteBlob:
 		_, err = kv.WriteBlob(ctx, g.store, q.Ref.ID, q.Data, q.Ref.TTL)
+	case opGetOwned:
+		r.Records, err = ownedStore{g.store, g.outsideHSS}.Get(ctx, q.Key)
+	case opProbe:
+		err = g.store.Probe(ctx)
+	case opAdoptBlob:
+		err = g.store.files.Adopt(ctx, q.Ref.Blob, q.Ref.TTL)
+	case opDeleteBlob:
+		err = g.store.DeleteBlob(ctx, q.Ref.Blob)
 	default:
 		err = fmt.Errorf("the operation %.20q is unknown", q.Op)
 	}
-	if err != nil {
-		r = storeReply{Error: err.Error(), Incomplete: errors.Is(err, kv.ErrIncomplete)}
-	}
-	return cbor.Marshal(r)
+	return r, err
 }
 
 // RemoteStore sends a query to the group that has the mailboxes. It has the methods of
@@ -151,6 +182,8 @@ func (s RemoteStore) once(ctx context.Context, query []byte) (r storeReply, err 
 	switch {
 	case r.Incomplete:
 		err = kv.ErrIncomplete
+	case r.DiskFull:
+		err = diskFull(r.Error)
 	case r.Error != "":
 		err = errors.New(r.Error)
 	}

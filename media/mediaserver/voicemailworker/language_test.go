@@ -8,7 +8,7 @@ import (
 	"bellwether/controller/state"
 )
 
-func TestEveryWorkersRoomsHaveTheConfiguredLanguage(t *testing.T) {
+func TestEveryWorkersCallsHaveTheConfiguredLanguage(t *testing.T) {
 	holder, down := newDirectory(t, upgrade), false
 	other := &group{env: holder.env, ctx: t.Context()}
 	other.env.Group.ID++
@@ -22,7 +22,7 @@ func TestEveryWorkersRoomsHaveTheConfiguredLanguage(t *testing.T) {
 		_, err := holder.admin.SetVoicemailSettings(t.Context(), api.VoicemailSettingsChange{Language: &want})
 		holder.check(err)
 		for _, down = range []bool{false, true} {
-			if a, b := holder.roomLanguage(), other.roomLanguage(); a != want || b != want {
+			if a, b := holder.options().Language, other.options().Language; a != want || b != want {
 				t.Errorf("got %q and %q, want %q; the first worker is down: %v", a, b, want, down)
 			}
 		}

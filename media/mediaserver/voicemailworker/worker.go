@@ -6,7 +6,7 @@
 //
 // Invariants:
 //   - One group has all mailboxes: state.State.VoicemailGroup. Every group of the
-//     kind mixes the conference rooms that the S-CSCFs send it.
+//     kind serves the calls that the S-CSCFs send it, and keeps a recording until that group has it.
 //   - The media server takes requests only from an S-CSCF, so nobody else can assert
 //     an identity.
 //   - The cluster state lists who has a mailbox or an attendant, as the store says.
@@ -68,7 +68,7 @@ type group struct {
 	outsideHSS  bool
 	changing    chan struct{} // capacity 1; see exclusively
 	unpublished atomic.Bool   // a change of the store has not reached the cluster state
-	language    atomic.Value  // a string; see roomLanguage
+	lastOptions atomic.Value  // see options
 }
 
 var (
@@ -87,10 +87,10 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	g.server, err = mediaserver.Start(mediaserver.Config{
 		Admit: g.admit, NextHop: g.nextHop, RecordRoute: g.recordRoute(),
 		Records: mediaserver.StoreRecords{Store: env.Store, Group: env.Group.ID, Sync: cfg.SyncCalls},
-		Serving: env.Serving, Do: env.Do, Machine: env.Machine, Options: g.store.options, RoomLanguage: g.roomLanguage,
+		Serving: env.Serving, Do: env.Do, Machine: env.Machine, Options: g.options,
 		Domain: cfg.Domain, RTP: cfg.Address, Public: cfg.PublicAddress, RTPLow: cfg.RTPLow, RTPHigh: cfg.RTPHigh,
 		DSCP:     func() int { return env.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
-		MaxCalls: cfg.MaxCalls, State: env.State, Store: ownedStore{g.store, cfg.OutsideHSS}, Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
+		MaxCalls: cfg.MaxCalls, State: env.State, Store: newCallStore(g, files), Log: env.Log.With("role", "voicemail", "group", env.Group.ID),
 	})
 	if err != nil {
 		g.stop()

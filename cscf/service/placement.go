@@ -1,0 +1,43 @@
+package service
+
+import (
+	"strconv"
+
+	"bellwether/controller/state"
+)
+
+const (
+	// SpreadVersion is the first schema whose voicemail workers all reach the mailboxes.
+	SpreadVersion = 4
+	// maxDraws leaves fewer than one call in 10,000 to the fallback while half of the groups take calls.
+	maxDraws = 16
+)
+
+// MediaGroups returns the groups of all voicemail workers.
+func MediaGroups(st *state.State) (groups []state.GroupID) {
+	for g := range st.Groups() {
+		if g.Kind == state.Voicemail {
+			groups = append(groups, g.ID)
+		}
+	}
+	return groups
+}
+
+// PlaceMedia returns the voicemail group for a new call or an empty room, by a hash of its Call-ID
+// or number. up, unless nil, excludes further groups. The fallback is the group with the mailboxes.
+//
+// Each worker gets calls in one group: that with the mailboxes if it serves it, or else its own.
+// So a failover doubles no worker's share, and a group that a removal would delete runs empty.
+func PlaceMedia(st *state.State, key string, up func(state.GroupID) bool) state.GroupID {
+	mailboxes, _ := st.VoicemailGroup()
+	if st.Schema() < SpreadVersion {
+		return mailboxes.ID
+	}
+	for draw, drawn := 0, key; draw < maxDraws; draw, drawn = draw+1, strconv.Itoa(draw)+" "+key {
+		g, _ := st.RoomGroup(drawn)
+		if g.ID == mailboxes.ID || g.Serving == g.Home && g.Home != mailboxes.Serving && !st.Draining(g.ID) && (up == nil || up(g.ID)) {
+			return g.ID
+		}
+	}
+	return mailboxes.ID
+}
