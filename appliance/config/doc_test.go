@@ -1,10 +1,13 @@
 package config
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
+
+	"bellwether/media/stream"
 )
 
 // The page of keys names each key with its default and what a change takes, and
@@ -21,7 +24,11 @@ func TestThePageOfKeysIsTrue(t *testing.T) {
 		byKey[r[1]] = r[2:]
 	}
 	all := values(c)
+	perCore := map[string]int{"webcall.max_calls": stream.WebCallsPerCore, "voicemail.max_calls": stream.ServerCallsPerCore}
 	for _, v := range all {
+		if n, ok := perCore[v.key]; ok {
+			v.value = fmt.Sprint(n, " a core")
+		}
 		row := byKey[v.key]
 		if row == nil {
 			t.Errorf("%s is not on the page", v.key)

@@ -3,6 +3,8 @@ package config
 import (
 	"net/netip"
 	"strconv"
+
+	"bellwether/media/stream"
 )
 
 // Voicemail is about the media server of a node. docs/reference/configuration.md explains the keys.
@@ -17,7 +19,8 @@ func voicemailSection() section {
 	return section{
 		key: "voicemail", example: "voicemail: {storage_mb: 8192}",
 		setDefaults: func(c *Config) {
-			c.Voicemail = Voicemail{RTPPorts: PortRange{30000, 31999}, MaxCalls: 100, StorageMB: 8192}
+			c.Voicemail = Voicemail{RTPPorts: PortRange{30000, 31999}, StorageMB: 8192}
+			c.Voicemail.MaxCalls = c.Voicemail.RTPPorts.callLimit(stream.ServerCallsPerCore)
 		},
 		fields: func(r *reader, c *Config) fields {
 			v := &c.Voicemail

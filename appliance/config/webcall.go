@@ -17,6 +17,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/offer"
+	"bellwether/media/stream"
 	"bellwether/media/webcall/balance"
 	"bellwether/media/webcall/header"
 )
@@ -75,6 +76,8 @@ type PortRange struct{ Low, High uint16 }
 
 func (p PortRange) String() string { return fmt.Sprint(p.Low, "-", p.High) }
 
+func (p PortRange) callLimit(perCore int) int { return stream.CallLimit(perCore, p.Low, p.High) }
+
 // minSecret is the shortest key for HS256 (RFC 7518 §3.2), in bytes.
 const minSecret = 32
 
@@ -85,9 +88,10 @@ func webCallSection() section {
 			c.WebCall = WebCall{
 				Port: 8080, BalancerPort: 8090, Policy: balance.LeastConnection,
 				TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
-				MaxCalls:       1000, VisitorCalls: 3, VisitorRate: 10,
+				VisitorCalls:   3, VisitorRate: 10,
 				SIPPort: 7060, User: "webcall", RTPPorts: PortRange{20000, 29999}, Codecs: offer.Codecs(),
 			}
+			c.WebCall.MaxCalls = c.WebCall.RTPPorts.callLimit(stream.WebCallsPerCore)
 		},
 		fields: func(r *reader, c *Config) fields { return r.webCallFields(&c.WebCall) },
 		values: func(c *Config) []value { return c.WebCall.values() },

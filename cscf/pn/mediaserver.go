@@ -11,11 +11,8 @@ import (
 	"bellwether/media/stream"
 )
 
-const (
-	maxMediaCalls = 100
-	// mediaGroup has the media server's calls in the PN's journal, beside the ring's records.
-	mediaGroup = 1
-)
+// mediaGroup has the media server's calls in the PN's journal, beside the ring's records.
+const mediaGroup = 1
 
 // mediaFlow joins the transaction layers of the PN and of its media server, in memory. The flow
 // of a socket has no Node, so no phone can pass for the server.
@@ -26,7 +23,7 @@ func isMedia(f sipmsg.Flow) bool { return f.Node == mediaFlow.Node }
 // startMedia starts a server that takes SIP from this PN alone. After a crash it continues its calls.
 func (p *PN) startMedia() (*mediaserver.Server, error) {
 	server, err := mediaserver.Start(mediaserver.Config{
-		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public, MaxCalls: maxMediaCalls,
+		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public,
 		RTPLow: uint16(stream.RingMediaPorts.Low), RTPHigh: uint16(stream.RingMediaPorts.High), State: p.state, Options: p.mediaOptions,
 		NextHop: func(*sipmsg.Message) (transaction.Peer, bool) { return transaction.Peer{Flow: mediaFlow}, true },
 		Store:   p, Log: p.cfg.Log, Machine: p.cfg.Machine, Records: mediaserver.StoreRecords{Store: p.cfg.Ring.Store, Group: mediaGroup},

@@ -38,8 +38,7 @@ import (
 const Host = ivr.Host
 
 const (
-	defaultMaxCalls = 100
-	closeTimeout    = 15 * time.Second // for the recordings in progress
+	closeTimeout = 15 * time.Second // for the recordings in progress
 	// retransmitted is how long after the start a message may be one to the predecessor.
 	retransmitted = 32 * time.Second
 )
@@ -47,7 +46,7 @@ const (
 // Config describes a server. Its functions must not block.
 type Config struct {
 	Domain   string
-	MaxCalls int // 0: 100
+	MaxCalls int // 0: stream.CallLimit
 	Store    kv.Store
 	Log      *slog.Logger
 	Options  func() options.Options // may block briefly; nil: the defaults
@@ -106,13 +105,11 @@ func Start(cfg Config) (*Server, error) {
 	case cfg.RTPLow > cfg.RTPHigh || cfg.RTPLow == 0 && cfg.RTPHigh != 0:
 		return nil, fmt.Errorf("start the media server: %d to %d is not a range of RTP ports", cfg.RTPLow, cfg.RTPHigh)
 	}
-	sockets, err := openSockets(cfg)
-	if err != nil {
-		return nil, err
-	}
+	sockets := openSockets(cfg)
+	cfg.MaxCalls = cmp.Or(cfg.MaxCalls, stream.CallLimit(stream.ServerCallsPerCore, cfg.RTPLow, cfg.RTPHigh))
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Server{
-		cfg: cfg, started: time.Now(), sockets: sockets, giveUp: cancel, calls: newCalls(cmp.Or(cfg.MaxCalls, defaultMaxCalls), cfg.Log),
+		cfg: cfg, started: time.Now(), sockets: sockets, giveUp: cancel, calls: newCalls(cfg.MaxCalls, cfg.Log),
 		voicemail: voicemail.Service{Store: cfg.Store, Domain: strings.ToLower(cfg.Domain), Log: cfg.Log, Options: cfg.Options},
 		endpoint: ivr.Endpoint{
 			Context: ctx, Domain: cfg.Domain, RecordRoute: cfg.RecordRoute, Records: cfg.Records, Log: cfg.Log, Serving: cfg.Serving,

@@ -23,20 +23,18 @@ type sockets struct {
 	opened time.Time
 }
 
-func openSockets(cfg Config) (*sockets, error) {
+func openSockets(cfg Config) *sockets {
 	s := &sockets{opened: time.Now(), close: func() {}}
 	if cfg.Machine.Virtual != nil {
 		s.open = func(h udp.Handler) (ivr.Socket, error) { return openVirtual(cfg.Machine, cfg.RTP, h) }
-		return s, nil
+		return s
 	}
-	loop, err := udp.Start(udp.Options{Period: udp.DefaultPeriod, DSCP: cfg.DSCP})
-	if err != nil {
-		return nil, err
-	}
-	ports := stream.NewPorts(loop, cfg.RTP, cfg.RTPLow, cfg.RTPHigh)
+	// The members of a room are spread too: a loop decodes into a buffer of the member's own.
+	loops := udp.NewPool(udp.Processors(), udp.Options{Period: udp.DefaultPeriod, DSCP: cfg.DSCP})
+	ports := stream.NewPorts(loops, cfg.RTP, cfg.RTPLow, cfg.RTPHigh)
 	s.open = func(h udp.Handler) (ivr.Socket, error) { return ports.Take(true, h, nil) }
-	s.close = func() { _ = loop.Close() } // nothing is left to lose
-	return s, nil
+	s.close = func() { _ = loops.Close() } // nothing is left to lose
+	return s
 }
 
 // listen takes a former port only if the range has no other.

@@ -15,10 +15,9 @@ func TestAudioHasPriority(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	loop, err := udp.NewLoop()
-	check(err)
-	defer func() { check(loop.Close()) }()
-	ports := NewPorts(loop, netip.MustParseAddr("127.0.0.1"), 0, 0)
+	loops := udp.NewPool(4, udp.Options{Period: udp.DefaultPeriod})
+	defer func() { check(loops.Close()) }()
+	ports := NewPorts(loops, netip.MustParseAddr("127.0.0.1"), 0, 0)
 	socket, err := ports.Take(true, func([]byte, netip.AddrPort) {}, nil)
 	check(err)
 	phone, err := net.ListenUDP("udp4", &net.UDPAddr{IP: ports.Addr().AsSlice()})

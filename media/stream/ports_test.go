@@ -9,12 +9,9 @@ import (
 )
 
 func TestPortsAreEvenAndWithinTheRange(t *testing.T) {
-	loop, err := udp.NewLoop()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = loop.Close() }()
-	ports := NewPorts(loop, netip.MustParseAddr("127.77.20.5"), 9001, 9005)
+	loops := udp.NewPool(4, udp.Options{Period: udp.DefaultPeriod})
+	defer func() { _ = loops.Close() }()
+	ports := NewPorts(loops, netip.MustParseAddr("127.77.20.5"), 9001, 9005)
 	var got []uint16
 	for range 3 {
 		if socket, err := ports.Take(true, nil, nil); err == nil {

@@ -56,12 +56,9 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	defer cancel()
 	cfg := n.cfg
 	dscp := func() int { return p.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
-	loop, err := udp.Start(udp.Options{Period: udp.DefaultPeriod, DSCP: dscp})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, loop.Close()) }()
-	s := &sockets{ports: stream.NewPorts(loop, cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
+	loops := udp.NewPool(udp.Processors(), udp.Options{Period: udp.DefaultPeriod, DSCP: dscp})
+	defer func() { err = errors.Join(err, loops.Close()) }()
+	s := &sockets{ports: stream.NewPorts(loops, cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
 	s.destinations = stream.NewDestinations(cfg.Address, cfg.PublicAddress, p.State, p.Log)
 	s.transcoder = bridge.NewTranscoder(codec.ProcessBudget, p.Log)
 	defer s.transcoder.Close()
@@ -74,7 +71,7 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 		}
 		p.Trace(m)
 	}
-	s.webrtc, err = webrtc.Listen(webrtc.Config{Loop: loop, Addr: netip.AddrPortFrom(cfg.Address, cfg.Port), Public: cfg.PublicAddress, TCP: true, Log: p.Log})
+	s.webrtc, err = webrtc.Listen(webrtc.Config{Loops: loops, Addr: netip.AddrPortFrom(cfg.Address, cfg.Port), Public: cfg.PublicAddress, TCP: true, Log: p.Log})
 	if err != nil {
 		return fmt.Errorf("open webcall.port: %w", err)
 	}

@@ -33,8 +33,8 @@ func CheckFingerprint(s string) error {
 // NewEndpoint returns an endpoint that waits for Configure. o.Changed may be called from
 // another goroutine. It is not called for a new Pair. After a handshake, keyed follows it.
 func NewEndpoint(socket *udp.Socket, certificate tls.Certificate, o secure.Options, keyed func(), log *slog.Logger) *Endpoint {
-	l := &Listener{socket: socket, log: log, pairs: map[netip.AddrPort]*pair{}}
-	return &Endpoint{&Transport{listener: l, certificate: certificate, options: o, keyed: keyed}}
+	l := &Listener{log: log}
+	return &Endpoint{&Transport{listener: l, socket: socket, certificate: certificate, options: o, keyed: keyed}}
 }
 
 // Configure sets what SDP has negotiated; active makes the endpoint the DTLS client.
@@ -70,9 +70,7 @@ func (e *Endpoint) Receive(b []byte, from netip.AddrPort) (packet []byte, ok boo
 	if isSTUN(b) {
 		return nil, l.check(b, from, nil) != nil
 	}
-	l.mu.RLock()
-	p := l.pairs[from]
-	l.mu.RUnlock()
+	p := l.pair(from)
 	switch {
 	case p == nil:
 		return nil, false

@@ -30,7 +30,7 @@ func (p *pair) write(b []byte) error {
 	if p.tcp != nil {
 		return p.tcp.enqueue(b)
 	}
-	return p.transport.listener.socket.WriteTo(b, p.remote)
+	return p.transport.socket.WriteTo(b, p.remote)
 }
 
 // check answers a connectivity check (RFC 8445 §7.3) and returns its pair. For
@@ -109,9 +109,7 @@ func (t *Transport) addPair(from netip.AddrPort, conn *tcpConn) *pair {
 		t.pairs = append(t.pairs, &pair{transport: t, remote: from, tcp: conn})
 	}
 	if conn == nil {
-		t.listener.mu.Lock()
-		t.listener.pairs[from] = t.pairs[i]
-		t.listener.mu.Unlock()
+		t.listener.pairs.Store(from, t.pairs[i])
 	}
 	return t.pairs[i]
 }
@@ -129,10 +127,5 @@ func (t *Transport) removePair(p *pair) {
 		p.tcp.close()
 		return
 	}
-	l := t.listener
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.pairs[p.remote] == p {
-		delete(l.pairs, p.remote)
-	}
+	t.listener.pairs.CompareAndDelete(p.remote, p)
 }

@@ -43,7 +43,7 @@ const (
 
 // Config configures a Listener.
 type Config struct {
-	Loop   *udp.Loop
+	Loops  *udp.Pool
 	Addr   netip.AddrPort // of the UDP socket; port 0 picks a free one
 	Public netip.Addr     // the address in candidates, behind a 1:1 NAT; zero: that of Addr
 	TCP    bool           // also advertise a passive TCP candidate at the same port number
@@ -52,16 +52,16 @@ type Config struct {
 
 // Listener is the UDP port that all transports share. It is safe for concurrent use.
 type Listener struct {
-	socket *udp.Socket
+	port   *udp.SharedPort // nil for an Endpoint
 	public netip.AddrPort
 	tcp    bool
 	log    *slog.Logger
 	wg     sync.WaitGroup
+	pairs  sync.Map // *pair by netip.AddrPort; all loops read it for each packet
 
 	mu         sync.RWMutex
 	closed     bool
 	transports map[string]*Transport // by local username fragment
-	pairs      map[netip.AddrPort]*pair
 	conns      map[*tcpConn]struct{}
 }
 
@@ -74,12 +74,12 @@ func Listen(c Config) (*Listener, error) {
 	if !ip.IsValid() || public.IsUnspecified() {
 		return nil, fmt.Errorf("listen for WebRTC on %s: no address to advertise", c.Addr)
 	}
-	l := &Listener{tcp: c.TCP, log: c.Log, transports: map[string]*Transport{}, pairs: map[netip.AddrPort]*pair{}, conns: map[*tcpConn]struct{}{}}
+	l := &Listener{tcp: c.TCP, log: c.Log, transports: map[string]*Transport{}, conns: map[*tcpConn]struct{}{}}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)
 	}
 	var err error
-	if l.socket, err = c.Loop.Listen(c.Addr, socketBuffer, l.receive); err != nil {
+	if l.port, err = c.Loops.Listen(c.Addr, socketBuffer, l.receive); err != nil {
 		return nil, fmt.Errorf("listen for WebRTC: %w", err)
 	}
 	l.public = netip.AddrPortFrom(public, l.Addr().Port())
@@ -87,7 +87,7 @@ func Listen(c Config) (*Listener, error) {
 }
 
 // Addr returns the address of the UDP socket.
-func (l *Listener) Addr() netip.AddrPort { return l.socket.Addr() }
+func (l *Listener) Addr() netip.AddrPort { return l.port.Addr() }
 
 // Public returns the address in the candidates.
 func (l *Listener) Public() netip.AddrPort { return l.public }
@@ -115,7 +115,7 @@ func (l *Listener) Close() {
 	for c := range conns {
 		c.close()
 	}
-	l.socket.Close()
+	l.port.Close()
 	l.wg.Wait()
 }
 
@@ -125,12 +125,16 @@ func (l *Listener) receive(b []byte, from netip.AddrPort) {
 		l.check(b, from, nil)
 		return
 	}
-	l.mu.RLock()
-	p := l.pairs[from]
-	l.mu.RUnlock()
-	if p != nil {
+	if p := l.pair(from); p != nil {
 		p.transport.receive(p, b)
 	}
+}
+
+// pair returns the checked UDP pair of an address, or nil.
+func (l *Listener) pair(from netip.AddrPort) *pair {
+	v, _ := l.pairs.Load(from)
+	p, _ := v.(*pair)
+	return p
 }
 
 // The first byte tells the protocols apart (RFC 7983 §7).

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"bellwether/media/stream/secure"
+	"bellwether/media/stream/udp"
 )
 
 // ErrNotReady means that a transport has no keys or no consent to send.
@@ -25,7 +26,7 @@ type Parameters struct {
 }
 
 // Handler receives a decrypted RTP or RTCP packet (see IsRTCP), which it may
-// change and must not keep. It runs on the goroutine of the
+// change and must not keep. It runs on the goroutine of any
 // udp.Loop, or on that of a TCP connection, so it must not block. A call may
 // still be under way when Transport.Close returns.
 type Handler func(t *Transport, packet []byte)
@@ -34,6 +35,7 @@ type Handler func(t *Transport, packet []byte)
 // none of its methods waits for the peer.
 type Transport struct {
 	listener    *Listener
+	socket      *udp.Socket // for sending
 	handler     Handler
 	certificate tls.Certificate
 	options     secure.Options
@@ -60,7 +62,7 @@ func (l *Listener) NewTransport(remote Parameters, h Handler) (*Transport, error
 	if err != nil {
 		return nil, fmt.Errorf("create transport: %w", err)
 	}
-	t := &Transport{listener: l, handler: h, peer: peer}
+	t := &Transport{listener: l, socket: l.port.Sender(), handler: h, peer: peer}
 	if t.certificate, t.local.Fingerprint, err = newCertificate(); err != nil {
 		return nil, fmt.Errorf("create transport: %w", err)
 	}
@@ -134,7 +136,7 @@ func (t *Transport) write(packet []byte, audio bool) (err error) {
 		return fmt.Errorf("encrypt packet: %w", err)
 	}
 	if audio && t.selected.tcp == nil {
-		return t.listener.socket.WriteAudioTo(packet, t.selected.remote)
+		return t.socket.WriteAudioTo(packet, t.selected.remote)
 	}
 	return t.selected.write(packet)
 }

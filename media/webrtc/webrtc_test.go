@@ -37,10 +37,9 @@ type echo struct {
 }
 
 func newEcho(t testing.TB) *echo {
-	loop, err := udp.NewLoop()
-	must(t, err)
-	t.Cleanup(func() { must(t, loop.Close()) })
-	l, err := Listen(Config{Loop: loop, Addr: netip.MustParseAddrPort("127.0.0.1:0")})
+	loops := udp.NewPool(4, udp.Options{Period: udp.DefaultPeriod})
+	t.Cleanup(func() { must(t, loops.Close()) })
+	l, err := Listen(Config{Loops: loops, Addr: netip.MustParseAddrPort("127.0.0.1:0")})
 	must(t, err)
 	t.Cleanup(l.Close)
 	e := &echo{Peer: webrtctest.NewPeer(t, l.Addr()), listener: l}
@@ -155,9 +154,11 @@ func TestPairsAreBounded(t *testing.T) {
 	e.Conn = selected
 	e.Send(media(1))
 	e.expect(t, media(1))
-	e.listener.mu.Lock()
-	defer e.listener.mu.Unlock()
-	if got := len(e.listener.pairs); got != maxPairs {
+	got := 0
+	for range e.listener.pairs.Range {
+		got++
+	}
+	if got != maxPairs {
 		t.Fatalf("got %d pairs, want %d", got, maxPairs)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"bellwether/appliance/lab/echo"
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/controller/api"
+	"bellwether/media/stream/udp"
 	"bellwether/media/webcall/protocol"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
@@ -302,7 +303,7 @@ func (g guarded) manyCalls(t *testing.T) {
 func (c cluster) descriptorsAreClosed(t *testing.T) {
 	t.Helper()
 	eventually.Holds(t, soak.HangTimeout, "the calls' descriptors are closed", func() error {
-		if n := c.descriptors(t); n > 60 {
+		if n := c.descriptors(t); n > 56+4*udp.Processors() { // a media loop keeps four
 			return fmt.Errorf("%d are open", n)
 		}
 		return nil

@@ -34,13 +34,18 @@ type Socket struct {
 	handler Handler
 	loop    *Loop
 	addr    netip.AddrPort
+	reuse   bool // it joins a SharedPort
 }
 
 // Listen opens a socket; port 0 picks a free one. buffer, unless 0, is the size in
 // bytes that is requested for its buffers; the kernel may grant less. The error wraps
 // that of the system, such as unix.EADDRINUSE.
 func (l *Loop) Listen(addr netip.AddrPort, buffer int, h Handler) (*Socket, error) {
-	s := &Socket{loop: l, reader: l, addr: netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), handler: h}
+	return l.listen(addr, buffer, h, false)
+}
+
+func (l *Loop) listen(addr netip.AddrPort, buffer int, h Handler, reuse bool) (*Socket, error) {
+	s := &Socket{loop: l, reader: l, reuse: reuse, addr: netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), handler: h}
 	err := s.open(buffer)
 	if err == nil {
 		err = l.add(s)
@@ -66,6 +71,9 @@ func (s *Socket) open(buffer int) (err error) {
 	if buffer > 0 {
 		_ = unix.SetsockoptInt(s.fd, unix.SOL_SOCKET, unix.SO_RCVBUF, buffer)
 		_ = unix.SetsockoptInt(s.fd, unix.SOL_SOCKET, unix.SO_SNDBUF, buffer)
+	}
+	if s.reuse {
+		s.allowReuse()
 	}
 	if err := bind(s.fd, &local); err != nil {
 		return err

@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"github.com/pion/dtls/v3"
+
+	"bellwether/media/stream"
+	"bellwether/media/stream/udp"
 )
 
 // exchange returns a function that has one packet forwarded in each direction.
@@ -47,9 +50,13 @@ func TestCallAllocatesLittleMemory(t *testing.T) {
 	}
 	first := newCall(t)
 	first.connectPage(false, gcm)
+	loop := udp.NewPool(1, udp.Options{}) // the buffers of further loops are not those of a call
+	defer func() { must(t, loop.Close()) }()
+	config := first.config
+	config.Ports = stream.NewPorts(loop, local, 61000, 61099)
 	before, goroutines := measure(), runtime.NumGoroutine()
 	for range calls {
-		c := &call{Bridge: New(first.config), t: t}
+		c := &call{Bridge: New(config), t: t}
 		defer c.Close()
 		c.connectPage(false, gcm)
 		c.offer()

@@ -58,7 +58,7 @@ type Config struct {
 	// OnDTMF is called once for each RFC 4733 event of the SIP peer, at its end.
 	OnDTMF func(digit byte, d time.Duration)
 	// OnFrame is called in frame mode with the SIP peer's audio, which is valid
-	// until OnFrame returns. Both callbacks run on the goroutine of the udp.Loop or
+	// until OnFrame returns. Both callbacks run on the goroutine of a udp.Loop or
 	// the Transcoder, without a lock, and must not block. One may still run after Close.
 	OnFrame func(ts uint32, pcmu []byte)
 	// OnKeyFrameNeeded is called, on a goroutine of its own, to ask a SIP peer that has agreed
@@ -248,7 +248,8 @@ func (b *Bridge) open(local offer.Session) error {
 			continue
 		}
 		var err error
-		if taken[k], err = b.config.Ports.Take(k == audio, b.handler(k, false), b.handler(k, true)); err != nil {
+		other := cmp.Or(taken[audio], b.streams[audio].sockets, b.streams[video].sockets)
+		if taken[k], err = b.config.Ports.TakeBeside(other, k == audio, b.handler(k, false), b.handler(k, true)); err != nil {
 			taken[audio].Close()
 			return err
 		}

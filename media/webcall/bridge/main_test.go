@@ -83,15 +83,14 @@ type call struct {
 	heard  chan []byte
 }
 
-func newLoop(t testing.TB) *udp.Loop {
-	loop, err := udp.NewLoop()
-	must(t, err)
-	t.Cleanup(func() { must(t, loop.Close()) })
-	return loop
+func newLoops(t testing.TB) *udp.Pool {
+	loops := udp.NewPool(4, udp.Options{Period: udp.DefaultPeriod})
+	t.Cleanup(func() { must(t, loops.Close()) })
+	return loops
 }
 
 func newCall(t testing.TB) *call {
-	l, err := webrtc.Listen(webrtc.Config{Loop: newLoop(t), Addr: netip.MustParseAddrPort("127.0.0.1:0")})
+	l, err := webrtc.Listen(webrtc.Config{Loops: newLoops(t), Addr: netip.MustParseAddrPort("127.0.0.1:0")})
 	must(t, err)
 	return newCallOn(t, l)
 }
@@ -99,7 +98,7 @@ func newCall(t testing.TB) *call {
 func newCallOn(t testing.TB, l *webrtc.Listener) *call {
 	c := &call{t: t, digits: make(chan event, 64), heard: make(chan []byte, 64)}
 	c.Bridge = New(Config{
-		Listener: l, Ports: stream.NewPorts(newLoop(t), local, 61000, 61099), Advertise: local,
+		Listener: l, Ports: stream.NewPorts(newLoops(t), local, 61000, 61099), Advertise: local,
 		OnDTMF:  func(digit byte, d time.Duration) { c.digits <- event{digit, d} },
 		OnFrame: func(_ uint32, pcmu []byte) { c.heard <- append([]byte(nil), pcmu...) },
 	})

@@ -177,7 +177,7 @@ func TestPortsSkipRotateAndRunOut(t *testing.T) {
 	defer func() { must(t, busy.Close()) }()
 	c := newCall(t)
 	config := c.config
-	config.Ports = stream.NewPorts(newLoop(t), local, 61199, 61206)
+	config.Ports = stream.NewPorts(newLoops(t), local, 61199, 61206)
 	for _, want := range []uint16{61200, 61204, 61200} {
 		c.Close()
 		c.Bridge = New(config)

@@ -38,7 +38,7 @@ func listenBoth(t *testing.T) *webrtc.Listener {
 	for attempt := 0; ; attempt++ {
 		tcp, err := net.Listen("tcp4", "127.0.0.1:0")
 		must(t, err)
-		l, err := webrtc.Listen(webrtc.Config{Loop: newLoop(t), Addr: netip.MustParseAddrPort(tcp.Addr().String()), TCP: true})
+		l, err := webrtc.Listen(webrtc.Config{Loops: newLoops(t), Addr: netip.MustParseAddrPort(tcp.Addr().String()), TCP: true})
 		if err != nil && attempt < 10 {
 			must(t, tcp.Close())
 			continue
