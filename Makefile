@@ -138,6 +138,7 @@ bench-rtpengine: have-go ## compare CPU and delay of relayed calls with rtpengin
 docs: have-go ## write the generated pages and pictures of docs/
 	$(GO) test -run 'TestConformanceIsDocumented|TestAlarmsAreDocumented' -count=1 ./appliance/test/repo -update
 	$(GO) test -count=1 ./controller/admin/openapi -update
+	$(GO) test -run TestThePage -count=1 ./appliance/lab/simulate -update
 	$(GO) test -run TestTheHandbookShowsTheScreens -count=1 ./tui/app -update
 	$(GO) test -tags integration -run 'TestAnOperatorsFirstHour|TestANewcomer' -count=1 ./appliance/test/acceptance -update
 

@@ -16,16 +16,17 @@ func (a *app) simulations() *cobra.Command {
 func (a *app) capacity() *cobra.Command {
 	subscribers, most, memory := 0, simulate.MaxNodes, int64(simulate.Small.Memory>>30)
 	load, machine, costs := simulate.Usual, simulate.Small, simulate.Measured
+	var checkMedia func() error
 	c := &cobra.Command{
 		Use:   "capacity",
 		Short: "Estimate the nodes needed for a number of subscribers",
 		Long: "Estimate how many nodes and clusters a number of subscribers needs, and which limit is reached\n" +
 			"first, with room on each node for its partner's users. It uses measured costs (docs/reference/limits.md)\n" +
 			"or yours; nothing is started.",
-		Example: "  bellwether simulate capacity\n  bellwether simulate capacity --subscribers 3000000 --cores 16 --json",
+		Example: "  bellwether simulate capacity\n  bellwether simulate capacity --subscribers 3000000 --cores 16 --kernel --json",
 		Args:    exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			sizes := []int{1_000_000, 10_000_000, 100_000_000}
+			sizes := []int{1000, 100_000, 1_000_000, 10_000_000, 100_000_000}
 			if subscribers != 0 {
 				sizes = []int{subscribers}
 			}
@@ -34,6 +35,9 @@ func (a *app) capacity() *cobra.Command {
 			}
 			if sum := machine.Cores + load.Peak + load.Calls + load.Registrations + float64(memory); math.IsNaN(sum) || sum > 1e6 || most > 1000 || subscribers > 1e12 {
 				return usagef("a value is out of range; write smaller numbers")
+			}
+			if err := checkMedia(); err != nil {
+				return err
 			}
 			machine.Memory = memory << 30
 			plans := make([]simulate.Plan, len(sizes))
@@ -51,11 +55,14 @@ func (a *app) capacity() *cobra.Command {
 				t.add(fmt.Sprint(p.Subscribers), fmt.Sprintf("%.0f", p.Calls), fmt.Sprintf("%.0f", p.Registrations),
 					fmt.Sprint(p.Cells), fmt.Sprint(p.Nodes), fmt.Sprintf("%s, at %d subscribers", first.What, first.Subscribers))
 			}
-			return t.end()
+			if err := t.end(); err != nil {
+				return err
+			}
+			return a.printCapacityMedia(plans, load.Traffic, machine)
 		},
 	}
 	f := c.Flags()
-	f.IntVar(&subscribers, "subscribers", 0, "`NUMBER` of subscribers (default: 1, 10 and 100 million)")
+	f.IntVar(&subscribers, "subscribers", 0, "`NUMBER` of subscribers (default: five sizes from 1,000 to 100 million)")
 	f.Float64Var(&load.Calls, "calls", load.Calls, "`NUMBER` of calls of a subscriber in the busy hour")
 	f.Float64Var(&load.Registrations, "registrations", load.Registrations, "`NUMBER` of registrations of a subscriber in that hour")
 	f.Float64Var(&load.Peak, "peak", load.Peak, "the busiest minute of that hour is `TIMES` its mean")
@@ -65,5 +72,6 @@ func (a *app) capacity() *cobra.Command {
 	f.DurationVar(&costs.Call, "call-cpu", costs.Call, "CPU `TIME` of a call, of all nodes together")
 	f.DurationVar(&costs.Registration, "registration-cpu", costs.Registration, "CPU `TIME` of a registration")
 	f.Int64Var(&costs.User, "user-bytes", costs.User, "`BYTES` of memory of a registered user at its node")
+	checkMedia = capacityMediaFlags(c, &load.Traffic, &machine, &costs)
 	return c
 }

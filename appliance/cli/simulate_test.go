@@ -12,7 +12,7 @@ import (
 
 func TestSimulateCapacity(t *testing.T) {
 	r := run(t, Hooks{}, "", "simulate", "capacity")
-	for _, size := range []string{"1000000 ", "10000000 ", "100000000 "} {
+	for _, size := range []string{"1000 ", "100000 ", "1000000 ", "10000000 ", "100000000 "} {
 		if !strings.Contains(r.out, "\n"+size) {
 			t.Errorf("no line for %s:\n%s", size, r.out)
 		}
@@ -22,7 +22,10 @@ func TestSimulateCapacity(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.out), &plans); err != nil || len(plans) != 1 || plans[0].Calls != 1 || plans[0].Cells != 1 {
 		t.Errorf("%v, %+v", err, plans)
 	}
-	for _, wrong := range []string{"--subscribers=-1", "--nodes=2", "--cores=0", "--peak=0", "--calls=NaN", "--nodes=9223372036854775807"} {
+	if r := run(t, Hooks{}, "", "simulate", "capacity", "--subscribers", "1000", "--kernel", "--media-ports", "80"); !strings.Contains(r.out, "media ports, at ") {
+		t.Errorf("the ports are not the limit:\n%s%s", r.out, r.err)
+	}
+	for _, wrong := range []string{"--trunk=30", "--relayed=NaN", "--talk=-1s", "--media-ports=0", "--bandwidth=0", "--subscribers=-1", "--nodes=2", "--cores=0", "--peak=0", "--calls=NaN", "--nodes=9223372036854775807"} {
 		if r := run(t, Hooks{}, "", "simulate", "capacity", wrong); r.code != Usage {
 			t.Errorf("%s: exit code %d, %s", wrong, r.code, r.err)
 		}

@@ -23,20 +23,27 @@ type Load struct {
 	Calls         float64 // of a subscriber in the busy hour
 	Registrations float64 // the same, repeated ones included
 	Peak          float64 // the busiest minute of that hour, as a multiple of its mean
+	Traffic
 }
 
 // Machine is one node.
 type Machine struct {
 	Cores  float64
 	Memory int64   // bytes
-	Use    float64 // share of both that may be in use while the partner is dead
+	Use    float64 // share of both, and of Mbit, that may be in use while the partner is dead
+
+	Mbit   float64 // a second, in each direction
+	Ports  int     // of the relay, at the service address
+	Kernel bool    // forwards plain RTP
 }
 
 // Costs are what was measured.
 type Costs struct {
 	Registration time.Duration // CPU of all processes, with a partner
 	Call         time.Duration
-	Peer         float64 // cores that a node spends on each other one, whatever happens
+	Peer         float64       // cores that a node spends on each other one, whatever happens
+	Trunk        time.Duration // what a call adds at the IBCF
+	Media        MediaCosts
 
 	Subscriber int64 // bytes of the cluster state, in each process that has it
 	User       int64 // bytes of a registered user at the node that serves
@@ -47,14 +54,24 @@ type Costs struct {
 // The defaults, and what measures them.
 var (
 	// Usual is a telephone network's busy hour.
-	Usual = Load{Calls: 1.3, Registrations: 2, Peak: 1.5}
+	Usual = Load{Calls: 1.3, Registrations: 2, Peak: 1.5,
+		Traffic: Traffic{Talk: 3 * time.Minute, Voicemail: 0.1, Trunk: 0.3, Relayed: 1, Transcoded: 0.02, Messages: 0.25}}
 	// Small is a cheap machine.
-	Small = Machine{Cores: 4, Memory: 16 << 30, Use: 0.8}
+	Small = Machine{Cores: 4, Memory: 16 << 30, Use: 0.8, Mbit: 1000, Ports: 10_000}
 	// Measured are the costs in a cluster of nine nodes; a smaller one needs less CPU.
+	// After a change, this package's tests with -update write the tables of limits.md.
 	Measured = Costs{
 		Registration: 2800 * time.Microsecond, // bellwether bench register --nodes 9 --rate 400
 		Call:         4300 * time.Microsecond, // bellwether bench call --nodes 9 --rate 200
 		Peer:         0.004,                   // BenchmarkIdleBySize: what each node adds at the leader
+		Trunk:        1100 * time.Microsecond, // not measured: that of bellwether bench call on one node
+
+		Media: MediaCosts{
+			Go:         0.10 / 100, // make bench-rtpengine
+			Kernel:     0.02 / 100, // the same
+			Transcoded: 1.7 / 100,  // BenchmarkCalls of media/relay/transcode: Opus with PCMA
+			Voicemail:  0.22 / 100, // not measured: that of a member in BenchmarkRoomBeside
+		},
 
 		Subscriber: 280,       // bellwether bench scale: HSS and assignment
 		User:       1100,      // the same: store, P-CSCF and S-CSCF
@@ -85,14 +102,18 @@ func Limits(nodes int, l Load, m Machine, c Costs) []Limit {
 	n := float64(nodes)
 	cores := m.Cores*m.Use - c.Peer*(n-1)
 	perUser := l.Peak * (l.Calls*c.Call.Seconds() + l.Registrations*c.Registration.Seconds()) / 3600
+	rate := l.Peak * l.Calls / 3600
+	perUser += l.media(rate, m.Kernel, c.Media).Cores
+	atIBCF := rate * l.trunkShare() * c.Trunk.Seconds() // one node has that of all users
 	bytes := float64(m.Memory)*m.Use/garbage - float64(c.Process)
 	everywhere := float64(processes * c.Subscriber)
 	limits := []Limit{
-		{"CPU", whole(n * cores / (partners * perUser))},
+		{"CPU", whole(n * cores / (partners*perUser + n*atIBCF))},
 		{"memory", whole(bytes / (everywhere + float64(partners*c.User+c.Copy)/n))},
 		{"phones at one front", whole(n * MaxFlows / partners)},
 		{"subscribers of one cluster", MaxSubscribers},
 	}
+	limits = append(limits, l.limits(n, rate, m, c.Media)...)
 	slices.SortStableFunc(limits, func(a, b Limit) int { return cmp.Compare(a.Subscribers, b.Subscribers) })
 	return limits
 }
@@ -108,6 +129,7 @@ type Plan struct {
 	Cells         int     `json:"cells"`               // clusters; 0: no cluster of such machines serves anybody
 	Nodes         int     `json:"nodes"`               // of each
 	Limits        []Limit `json:"limits"`              // of each, the lowest first
+	Media         Media   `json:"media"`               // of all clusters
 }
 
 // Capacity plans for subscribers: the smallest cluster with partners that can serve
@@ -116,6 +138,7 @@ type Plan struct {
 func Capacity(subscribers, most int, l Load, m Machine, c Costs) Plan {
 	second := float64(subscribers) * l.Peak / 3600
 	p := Plan{Subscribers: subscribers, Calls: second * l.Calls, Registrations: second * l.Registrations}
+	p.Media = l.media(p.Calls, m.Kernel, c.Media)
 	able := 0
 	for nodes := 3; nodes <= most && able < subscribers; nodes++ {
 		if limits := Limits(nodes, l, m, c); p.Limits == nil || limits[0].Subscribers > able {
