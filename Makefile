@@ -73,6 +73,8 @@ interop: build ## test trunks and web calls with Asterisk, Rx with a PCRF, IPsec
 		$(GO) test -tags integration,interop -count=1 -v -run TestPCRF $(TESTFLAGS) ./appliance/test/diameter
 	@packaging/deps.sh qemu-system-x86_64:qemu-system-x86 xz:xz-utils tcpdump:tcpdump tshark:tshark
 	E2E_BINARY="$(CURDIR)/bin/bellwether" $(GO) test -tags integration,interop -count=1 -v -timeout 20m -run TestHandsets $(TESTFLAGS) ./appliance/test/volte
+	$(GO) test -tags integration,interop -count=1 -v -run TestDebianKernel $(TESTFLAGS) ./appliance/sys/rtpbpf
+	E2E_BINARY="$(CURDIR)/bin/bellwether" $(GO) test -tags integration,interop -count=1 -v -run TestTonesThroughTheKernel $(TESTFLAGS) ./appliance/test/media
 
 chaos: have-go ## break a cluster for CHAOS (10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos

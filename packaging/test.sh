@@ -32,7 +32,7 @@ echo "installed size: $size kB"
 [ "$size" -le $((75000000 / 1024)) ]
 dpkg-deb --extract "$deb" "$work/files"
 "$work/files/usr/bin/bellwether" version | grep -F "bellwether $(dpkg-deb --field "$deb" Version) ("
-for unit in bellwether bellwether-addresses bellwether-esp@ bellwether-pn; do
+for unit in bellwether bellwether-addresses bellwether-esp@ bellwether-offload@ bellwether-pn; do
 	systemd-analyze security --offline=true --threshold=20 "packaging/debian/units/$unit.service" >"$work/score" || { cat "$work/score"; exit 1; }
 	tail -n 1 "$work/score"
 done

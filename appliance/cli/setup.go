@@ -45,7 +45,8 @@ func (a *app) setup() *cobra.Command {
 			"proxy (with proxy_address); presence (yes or no), port, address, public_address and administrator are optional.\n\n" +
 			"With --answers nothing is asked, and a node that has started counts as confirmed. For a cluster the file may also\n" +
 			"set address (of a node that is added), administrator and certificate (built-in, none, or import with certificate_file\n" +
-			"and key_file); for a ring, address, public_address, certificate (none or import) and, when joining, tier (super or ordinary).",
+			"and key_file); for a ring, address, public_address, certificate (none or import) and, when joining, tier (super or ordinary).\n" +
+			"With offload: yes, the kernel of a cluster's node forwards relayed RTP, which then bypasses the machine's firewall.",
 		Example: "  bellwether setup\n  bellwether setup --answers - <<END\n  cluster: new\n  name: n1\n  address: 192.0.2.1\n  nodes: n2=192.0.2.2 n3=192.0.2.3\n" +
 			"  domain: example.org\n  service_address: 192.0.2.11\n  END\n" +
 			"  bellwether setup --answers - <<END\n  cluster: join\n  token: bwjoin1-...\n  fingerprint: 1a2b-...\n  service_address: 192.0.2.12\n  END\n" +

@@ -83,6 +83,9 @@ func refused(s api.Status) string {
 
 func (a *app) printStatus(s api.Status) error {
 	head(a.out, s)
+	if o := s.Offload; o != nil {
+		fmt.Fprintf(a.out, "RTP offload  %s\n", clean(strings.TrimSuffix(o.Summary()+": "+o.Cause, ": ")))
+	}
 	if in := s.Incident; in != nil {
 		fmt.Fprintf(a.out, "Incidents    %d in 24 h; %s %s\n", s.Incidents, stamp(in.Start), clean(in.Summary()))
 	}

@@ -47,6 +47,8 @@ type Status struct {
 	Incidents int `json:"incidents,omitempty"`
 	// Incident is the newest of them that was not planned, or else the newest.
 	Incident *Incident `json:"incident,omitempty"`
+	// Offload is that of the answering node; a witness and a PN have none.
+	Offload *Offload `json:"offload,omitempty"`
 	// Ring is set where a PN answers. Nodes are the PNs then, and there is no leader, quorum or worker.
 	Ring *Ring `json:"ring,omitempty"`
 }

@@ -49,6 +49,8 @@ type Config struct {
 	BackUp func(ctx context.Context, occasion string) error
 
 	EmergencyNumbers []string // sip.emergency_numbers of this node
+
+	Offload func() *api.Offload // may be nil
 }
 
 // Backend is what the admin API reads and changes: all of admin.Source that

@@ -37,6 +37,9 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 	}
 	out.DesiredVoters = monitor.DesiredVoters(st, s.cfg.Controller.Members())
 	out.Schema = st.Schema()
+	if s.cfg.Offload != nil {
+		out.Offload = s.cfg.Offload()
+	}
 	out.Received = s.cfg.Front.Stats().Received
 	out.Refused, out.Bans = s.cfg.Monitor.Refusals(time.Now())
 	seen := s.cfg.Hub.Picture()

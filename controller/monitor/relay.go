@@ -23,6 +23,9 @@ var (
 	descRelayJitter   = relayDesc("bellwether_media_jitter_seconds", "Mean interarrival jitter of the relayed sessions with sound; 0 without any.")
 	descRelayMOS      = relayDesc("bellwether_media_mos", "Mean estimated MOS of the relayed sessions with sound in both directions, 1 to 4.5; 0 without any.")
 
+	descOffloaded        = relayDesc("bellwether_media_offloaded_streams", "Streams of the media relay that the kernel forwards: one for each direction.")
+	descOffloadedPackets = relayDesc("bellwether_media_offloaded_packets_total", "The part of bellwether_media_packets_total that the kernel forwarded.")
+
 	descTranscoded    = relayDesc("bellwether_media_transcoded_sessions", "Sessions of the media relay that convert between two codecs.")
 	descCodecsUp      = relayDesc("bellwether_media_codec_process_up", "0 while the codec process of the media relay cannot start, else 1.")
 	descNotTranscoded = prometheus.NewDesc("bellwether_media_transcoding_refused_total", "Calls without a common codec that were not admitted for transcoding.", []string{"cause"}, nil)
@@ -51,6 +54,8 @@ func collectRelay(ch chan<- prometheus.Metric, relay Relay) {
 	gauge(descRelayMOS, mos/max(scored, 1))
 	ch <- prometheus.MustNewConstMetric(descRelayPackets, prometheus.CounterValue, float64(totals.Packets))
 	ch <- prometheus.MustNewConstMetric(descRelayDropped, prometheus.CounterValue, float64(totals.Dropped))
+	gauge(descOffloaded, float64(totals.Offloaded))
+	ch <- prometheus.MustNewConstMetric(descOffloadedPackets, prometheus.CounterValue, float64(totals.OffloadedPackets))
 	gauge(descTranscoded, float64(totals.Transcoded))
 	collectAMR(ch, descRelayAMR, totals.AMRFailures)
 	if totals.CodecsDown {

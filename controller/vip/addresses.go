@@ -164,15 +164,18 @@ func (a *Addresses) lent() time.Duration {
 }
 
 // may reports whether this node may hold addresses at now.
-func (a *Addresses) may(now time.Duration) bool {
-	ends := a.cfg.LeaseEnds()
+func (a *Addresses) may(now time.Duration) bool { return now < a.deadline() }
+
+// deadline is when this node may no longer hold addresses, unless a lease is renewed.
+func (a *Addresses) deadline() time.Duration {
+	ends, worker := a.cfg.LeaseEnds(), time.Duration(a.until.Load())
 	switch {
-	case now < ends:
-		return true
-	case ends == 0 || int64(now) >= a.until.Load():
-		return false // it never had the state, or nobody lets it
+	case ends == 0:
+		return 0 // it never had the state
+	case a.extended.Load():
+		return max(ends, worker)
 	}
-	return a.extended.Load() || now-ends < withoutLeader
+	return max(ends, min(worker, ends+withoutLeader))
 }
 
 // Run works until ctx ends, and then resets the connections and takes away what it added.

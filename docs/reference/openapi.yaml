@@ -5009,6 +5009,19 @@ components:
         - executors
         - delay_ms
       type: object
+    Offload:
+      properties:
+        cause:
+          type: string
+        state:
+          type: string
+        streams:
+          format: int64
+          type: integer
+      required:
+        - state
+        - streams
+      type: object
     OpeningHours:
       properties:
         closed:
@@ -6089,6 +6102,8 @@ components:
             $ref: '#/components/schemas/Node'
           nullable: true
           type: array
+        offload:
+          $ref: '#/components/schemas/Offload'
         quorum:
           type: boolean
         rates:

@@ -76,9 +76,13 @@ func identity(c *view.Context, n api.Node) []view.Property {
 	case !end.IsZero():
 		certificate = draw.Cell{Text: "expired " + end.Format(time.DateOnly), Style: draw.Bad}
 	}
-	return []view.Property{
+	all := []view.Property{
 		{Label: "Service", Value: service}, view.Prop("Cluster", n.Address), view.Prop("Version", n.Versions()), {Label: "Certificate", Value: certificate},
 	}
+	if o := c.Status.Offload; o != nil && n.Name == c.Status.Node {
+		all = append(all, view.Prop("RTP offload", o.Summary()))
+	}
+	return all
 }
 
 // process describes the worker process and its event router.

@@ -113,7 +113,7 @@ func (p *Process) ownAlarms() []api.Alarm {
 	if err := p.ipsec.err(); err != nil {
 		alarms = append(alarms, alarm.IPsecUnavailable.Alarm(node, node, "node "+node+" cannot do IPsec: "+err.Error()))
 	}
-	return alarms
+	return append(alarms, p.offloadAlarms()...)
 }
 
 var (

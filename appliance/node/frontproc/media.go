@@ -21,7 +21,7 @@ func (p *Process) newRelay() *relay.Gateway {
 		return within(p.cfg.Voicemail.RTPPorts, port) || within(p.cfg.WebCall.RTPPorts, port) || stream.IsRingRTP(port) && hasRing(p.ctl.State())
 	}
 	dscp := func() int { return p.ctl.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
-	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.log).Frames})
+	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Offload: &p.offload.client, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.log).Frames})
 }
 
 // hasRing reports whether a PN may share a machine with a node.

@@ -48,7 +48,7 @@ var descTLSEnd = prometheus.NewDesc("bellwether_tls_certificate_end_seconds", "E
 type nodeCollector struct{ p *Process }
 
 func (nodeCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{monitor.DescInfo, monitor.DescDiskFree, monitor.DescDiskSize, descTLSEnd} {
+	for _, d := range []*prometheus.Desc{monitor.DescInfo, monitor.DescDiskFree, monitor.DescDiskSize, descTLSEnd, descOffloadUp} {
 		ch <- d
 	}
 }
@@ -58,6 +58,7 @@ func (c nodeCollector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
 	gauge(monitor.DescInfo, 1, c.p.cfg.Node.Name, c.p.version)
+	c.p.collectOffload(ch)
 	var fs unix.Statfs_t
 	if unix.Statfs(c.p.cfg.Node.DataDir, &fs) == nil {
 		gauge(monitor.DescDiskFree, float64(fs.Bavail)*float64(fs.Bsize))

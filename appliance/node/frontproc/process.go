@@ -93,6 +93,7 @@ type Process struct {
 	front       *front.Front
 	relay       *relay.Gateway
 	ipsec       ipsecState
+	offload     offloadState
 	hep         *hep.Exporter
 	hub         *hub.Hub
 	broadcasts  map[state.Kind]chan []byte // for the Front hooks
@@ -228,6 +229,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		wg.Go(func() { p.backend.FollowInstallation(ctx, o.Installation) })
 	}
 	wg.Go(func() { p.runRelay(ctx) })
+	wg.Go(func() { p.runOffload(ctx) })
 	wg.Go(func() { p.runIPsec(ctx) })
 	p.keepSecure(ctx, &wg)
 	p.startHooks(ctx, &wg, o.Kinds)

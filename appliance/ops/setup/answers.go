@@ -16,7 +16,7 @@ import (
 var answerKeys = []string{
 	cluster, token, fingerprint, name, address, nodes, witness, domain, service, administrator, certificate, certificateFile, keyFile, publicAddress, tier,
 	pbx, pbxUser, password, agents, presence, site, publicName, webPort, acmeDirectory, proxyAddress,
-	mcc, mnc, hss, hssIdentity, pcrf, pcrfIdentity,
+	mcc, mnc, hss, hssIdentity, pcrf, pcrfIdentity, offload,
 }
 
 // ParseAnswers reads a file of answers: YAML as [config.Document] accepts it, with a

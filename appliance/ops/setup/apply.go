@@ -72,12 +72,12 @@ func (j Job) Apply() (cfg *config.Config, err error) {
 	if err != nil {
 		return nil, err
 	}
-	forbidESP, err := permitESP(j.Answers)
+	forbid, err := permitUnits(j.Answers)
 	if err == nil {
 		err = j.steps(cfg, text)
 	}
 	if err != nil {
-		forbidESP()
+		forbid()
 		disarm()
 		_ = run("systemctl", "stop", Unit) // it may never have begun
 		_ = run("systemctl", "reset-failed", Unit)

@@ -160,12 +160,3 @@ func mobileReview(a wizard.Answers) (lines []string) {
 	}
 	return append(lines, "IPsec: "+espUnit+" gives the node raw sockets for ESP")
 }
-
-// permitESP enables espUnit if the node needs it. undo takes that back.
-func permitESP(a wizard.Answers) (undo func(), err error) {
-	if !IsMobile(a) || run("systemctl", "is-enabled", espUnit) == nil {
-		return func() {}, nil
-	}
-	undo = func() { _ = run("systemctl", "disable", "--now", espUnit) } // the setup has failed already
-	return undo, run("systemctl", "enable", "--now", espUnit)
-}

@@ -206,7 +206,7 @@ func (m *Machine) common(a wizard.Answers) []wizard.Question {
 	if m.Hook.Installed() {
 		all[0].Text = append(all[0].Text, "This machine has an address hook, so the address may also be outside its subnet.")
 	}
-	return append(all, importQuestions(a)...)
+	return append(append(all, importQuestions(a)...), offloadQuestion())
 }
 
 func administratorQuestion() wizard.Question {

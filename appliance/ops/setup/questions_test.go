@@ -58,6 +58,8 @@ func TestAnswersAreRefusedByTheirKey(t *testing.T) {
 		founder + "address: 192.0.2.9":   "address: ",
 		with("_address", "-address"):     `"service-address" is not a known key; did you mean service_address?`,
 		founder + "certifcate: none":     `"certifcate" is not a known key`,
+		founder + "offload: yes":         "<nil>",
+		founder + "offload: maybe":       `offload: "maybe" is not a choice`,
 		founder + "certificate: import":  "certificate_file: an answer is required",
 		founder + "domain: other.test":   "answers:5: domain is written twice, first on line 2",
 		joiner("late", ""):               "token: the clock is off",

@@ -78,7 +78,7 @@ func ofMachine(ctx context.Context, version string, since time.Duration, units .
 
 // Gather returns the parts for the node of a configuration file, with the log of so long.
 func Gather(ctx context.Context, file, version string, since time.Duration) ([]File, error) {
-	all := ofMachine(ctx, version, since, "bellwether", "bellwether-addresses", "bellwether-esp.socket")
+	all := ofMachine(ctx, version, since, "bellwether", "bellwether-addresses", "bellwether-esp.socket", "bellwether-offload.socket")
 	all.add(ctx, "check.json", func(context.Context) ([]byte, error) { return indented(checkup.All(file), nil) })
 	cfg, err := config.Load(file)
 	if err != nil { // check.json tells

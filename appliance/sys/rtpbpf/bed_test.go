@@ -10,12 +10,16 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"bellwether/appliance/test/e2e/netns"
 	"bellwether/media/relay/offload"
+	"bellwether/packaging/eventually"
 )
 
 const (
@@ -34,6 +38,7 @@ func must(t testing.TB, err error) {
 type datagram struct {
 	from, to netip.AddrPort
 	data     []byte
+	control  []unix.SocketControlMessage
 }
 
 // bed is a node with a caller at eth0 and a callee at eth1. Both phones are in one namespace.
@@ -62,6 +67,12 @@ func (b *bed) addr(subnet, host int) netip.Addr {
 func (b *bed) addAddress(ns netns.Namespace, device string, a netip.Addr) {
 	if b.ipv6 {
 		ns.Run(b, "ip addr add %v/64 dev %s nodad", a, device)
+		eventually.NoError(b, hang, func() error { // the kernel adds the local route in the background
+			if out, _ := ns.Command("ip", "route", "get", a.String()).Output(); !bytes.HasPrefix(out, []byte("local")) {
+				return fmt.Errorf("the route to %v is %s", a, out)
+			}
+			return nil
+		})
 	} else {
 		ns.Run(b, "ip addr add %v/24 dev %s", a, device)
 	}
@@ -80,6 +91,12 @@ func newBed(t *testing.T, ipv6, clsact bool) *bed {
 		T: t, node: netns.New(t), phones: netns.New(t), ipv6: ipv6, clsact: clsact, seq: math.MaxUint16 - 2,
 		sockets: map[netip.AddrPort]*net.UDPConn{}, arrived: make(chan datagram, 100), reports: make(chan error, 100),
 	}
+	for _, ns := range []netns.Namespace{b.node, b.phones} {
+		// DAD would delay neighbour discovery, and a namespace inherits the machine's rp_filter.
+		for _, key := range []string{"ipv6/conf/default/accept_dad", "ipv4/conf/default/rp_filter", "ipv4/conf/all/rp_filter"} {
+			ns.Do(t, func() { must(t, os.WriteFile("/proc/sys/net/"+key, []byte("0"), 0)) })
+		}
+	}
 	b.connect(0)
 	b.connect(1)
 	b.route = offload.Route{
@@ -94,6 +111,7 @@ func newBed(t *testing.T, ipv6, clsact bool) *bed {
 
 // eachBed covers both families and both ways to attach.
 func eachBed(t *testing.T, test func(*bed)) {
+	t.Parallel()
 	t.Run("IPv4 clsact", func(t *testing.T) { t.Parallel(); test(newBed(t, false, true)) })
 	t.Run("IPv6 tcx", func(t *testing.T) { t.Parallel(); test(newBed(t, true, false)) })
 }
@@ -131,12 +149,13 @@ func (b *bed) listen(ns netns.Namespace, a netip.Addr, port uint16) netip.AddrPo
 		b.sockets[at] = conn
 		go func() {
 			for {
-				data := make([]byte, 4096)
-				n, from, err := conn.ReadFromUDPAddrPort(data)
+				data, oob := make([]byte, 4096), make([]byte, 128)
+				n, oobN, _, from, err := conn.ReadMsgUDPAddrPort(data, oob)
 				if err != nil {
 					return
 				}
-				b.arrived <- datagram{from, at, data[:n]}
+				control, _ := unix.ParseSocketControlMessage(oob[:oobN])
+				b.arrived <- datagram{from, at, data[:n], control}
 			}
 		}()
 	})

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"bellwether/media/stream/reception"
 )
 
 func TestOnlyTheNextPacketIsForwarded(t *testing.T) {
@@ -55,13 +57,15 @@ func TestJitterIsThatOfRFC3550(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, false, false)
 	last := b.entry.Read()
-	for _, ticks := range []int32{160, 160, 0, 4000, -4800, 160} {
+	for _, ticks := range []int32{160, 160, 0, 4000, -4800, 1 << 30, 160} {
 		p, before := b.next(), time.Now()
 		binary.BigEndian.PutUint32(p[4:], last.Timestamp+uint32(ticks))
 		b.forwards(p)
 		got, want := b.entry.Read(), last.Jitter
 		if ticks != 0 {
-			want += ((got.Heard.Sub(last.Heard) - time.Duration(ticks)*time.Second/8000).Abs() - want) >> 4
+			if d := (got.Heard.Sub(last.Heard) - time.Duration(ticks)*time.Second/8000).Abs(); d < reception.MaxSkew {
+				want += (d - want) >> 4
+			}
 			last = got
 		}
 		if got.Jitter != want || got.Timestamp != binary.BigEndian.Uint32(p[4:]) || got.Heard.Before(before.Add(-time.Millisecond)) || got.Heard.After(time.Now()) {

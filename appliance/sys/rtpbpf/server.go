@@ -132,19 +132,20 @@ func (s *server) close() {
 
 func (s *server) loop() error {
 	message := make([]byte, offload.MaxMessage)
-	fds := []unix.PollFd{{Fd: int32(s.xfrmNews), Events: unix.POLLIN}, {Fd: int32(s.routeNews), Events: unix.POLLIN}, {Fd: int32(s.node), Events: unix.POLLIN}}
+	// The node is polled first and served last, so a request sees every change before it.
+	fds := []unix.PollFd{{Fd: int32(s.node), Events: unix.POLLIN}, {Fd: int32(s.routeNews), Events: unix.POLLIN}, {Fd: int32(s.xfrmNews), Events: unix.POLLIN}}
 	for {
 		_, err := unix.Poll(fds, int(max(time.Until(s.sweep.next).Milliseconds()+1, 0)))
 		if errors.Is(err, unix.EINTR) {
 			continue
 		}
-		if fds[0].Revents != 0 {
+		if fds[2].Revents != 0 {
 			err = s.policiesChanged()
 		}
 		if fds[1].Revents != 0 {
 			s.networkChanged()
 		}
-		if err == nil && fds[2].Revents != 0 {
+		if err == nil && fds[0].Revents != 0 {
 			n, _, _ := unix.Recvfrom(s.node, message, unix.MSG_DONTWAIT)
 			if n <= 0 {
 				return nil

@@ -26,6 +26,7 @@ func (l *life) grow(t *testing.T) {
 	tty.at("5. Service address", l.n2.service().String()+" Enter")
 	tty.at("6. Administrator", "Enter")
 	tty.at("7. Certificate", "Enter")
+	tty.at("8. Media offload", "Enter")
 	tty.at("joins a running cluster", "Enter")
 	tty.at("Press Enter within", "Enter")
 	tty.at("exit 0", "")

@@ -90,7 +90,7 @@ func (l *life) unconfigured(t *testing.T) {
 // takenBack sets a lone node up by the numbered menu, and its operator is cut off.
 func (l *life) takenBack(t *testing.T) {
 	m := l.n3
-	m.do(t, `printf '1\n\n1\nnone\nlone.test\n192.0.2.77\n\n3\n1\n' | bellwether setup --plain || true`, "2) join", "serves phones at 192.0.2.77", "not confirmed")
+	m.do(t, `printf '1\n\n1\nnone\nlone.test\n192.0.2.77\n\n3\n\n1\n' | bellwether setup --plain || true`, "2) join", "serves phones at 192.0.2.77", "not confirmed")
 	m.do(t, "systemctl show bellwether-revert.timer", "OnActiveUSec=2min", "ActiveState=active")
 	for _, then := range []string{"bellwether setup --confirm; bellwether status; bellwether setup --revert", "test ! -e /etc/bellwether/bellwether.yaml"} {
 		_, _ = m.try("systemctl start bellwether-revert.service") // as the timer would
@@ -116,7 +116,8 @@ func (l *life) wizard(t *testing.T) {
 	tty.at("6. Service address", l.n1.service().String()+" Enter")
 	tty.at("7. Administrator", "ada Enter")
 	tty.at("8. Certificate", "Enter")
-	t.Log("\n" + tty.at("9. Review", "Enter"))
+	tty.at("9. Media offload", "Enter")
+	t.Log("\n" + tty.at("10. Review", "Enter"))
 	tty.at("Press Enter within", "Enter")
 	screen := tty.at("exit 0", "")
 	l.tokens, l.fingerprint = regexp.MustCompile(`bwjoin1-\S+`).FindAllString(screen, -1), regexp.MustCompile(`(\w{4}-){4}\w{4}\s`).FindString(screen)

@@ -44,6 +44,9 @@ func longestPause(ctx context.Context, phones []*phone, count func(*phone) int64
 // between two NATs, and gives the node its address back. Run it with -benchtime 20x.
 func BenchmarkGapInSound(b *testing.B) {
 	s := newSite(b)
+	if *withOffload {
+		s.permitOffload(b)
+	}
 	phones := []*phone{s.behindNAT(b, 0, ""), s.behindNAT(b, 1, "")}
 	call(b, phones[0], phones[1])
 	gaps := map[string][]time.Duration{}
@@ -55,6 +58,9 @@ func BenchmarkGapInSound(b *testing.B) {
 	}
 	for i := 0; b.Loop(); i++ {
 		node := s.relayOf(b, phones[i%2])
+		if *withOffload {
+			s.awaitKernel(b, node)
+		}
 		measure("unplug", func() { s.unplug(b, node) })
 		measure("return", func() {
 			s.lan.Plug(b, node+1)

@@ -28,13 +28,14 @@ type site struct {
 	namespaces []netns.Namespace
 	nats       [2]netns.NAT // the second one chooses random ports
 	phones     int
+	dir        string // for the helpers of offload
 }
 
 func ipv6(host int) netip.Addr { return netip.MustParseAddr(fmt.Sprint("fd00:88::", host)) }
 
 func newSite(t testing.TB) *site {
 	t.Helper()
-	s := &site{lan: netns.NewLAN(t, [3]byte{10, 88, 0})}
+	s := &site{dir: t.TempDir(), lan: netns.NewLAN(t, [3]byte{10, 88, 0})}
 	for i, flags := range []string{"", "fully-random"} {
 		s.nats[i] = netns.NewNAT(t, s.lan, 201+i, [3]byte{192, 168, 1}, flags)
 	}
@@ -45,7 +46,7 @@ func newSite(t testing.TB) *site {
 		s.namespaces = append(s.namespaces, ns)
 		spec.Nodes = append(spec.Nodes, localcluster.NodeSpec{
 			Name: fmt.Sprint("n", i), Address: s.lan.Addr(i), Service: s.lan.Addr(10 + i), Address6: ipv6(10 + i),
-			Workers: []string{fmt.Sprint("p", i), fmt.Sprint("i", i), fmt.Sprint("s", i)}, Within: ns.Prefix(),
+			Workers: []string{fmt.Sprint("p", i), fmt.Sprint("i", i), fmt.Sprint("s", i)}, Within: s.within(i - 1),
 			Setup: []string{"tls:", "  certificate: built-in"},
 		})
 	}

@@ -48,6 +48,9 @@ var (
 	IPsecUnavailable = define(Definition{Code: "ipsec_unavailable", About: "node", Severity: Warning,
 		Means: "the setting ipsec.mode is on, but a node cannot send or receive ESP; handsets at its service addresses cannot register or call",
 		Do:    "run 'systemctl enable --now bellwether-esp.socket' on node NODE, and free its ports 6100 and 5100 to 5103"})
+	OffloadUnavailable = define(Definition{Code: "offload_unavailable", About: "node", Severity: Warning, After: 5 * time.Second,
+		Means: "a node should forward RTP in the kernel, and cannot; its calls go on, and take more CPU",
+		Do:    "fix the cause on node NODE, or run 'bellwether settings set media.offload off'"})
 	TLSEnding = define(Definition{Code: "tls_certificate_ending", About: "node", Severity: Warning,
 		Means: "the SIP TLS certificate expires soon: a sixth of its lifetime is left, and at most 30 days",
 		Do:    "replace the tls.certificate and tls.key files (no restart needed); with acme, check the leader's log"})

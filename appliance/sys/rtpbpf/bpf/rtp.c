@@ -84,6 +84,8 @@ struct udp_rtp {
 
 enum { PASS = TC_ACT_UNSPEC, ARMED = 1 << 23, DONT_FRAGMENT = 0x4000, FAMILY_IPV4 = 2, FAMILY_IPV6 = 10 };
 
+#define MAX_SKEW_NS 10000000000 // reception.MaxSkew: beyond it, the timestamps have restarted
+
 // measure follows RFC 3550 A.8.
 INLINE void measure(volatile struct slot *s, __u32 timestamp, __u32 clock_rate) {
 	__u64 now = monotonic_ns();
@@ -94,7 +96,10 @@ INLINE void measure(volatile struct slot *s, __u32 timestamp, __u32 clock_rate) 
 	if (clock_rate) {
 		__s64 span = (__u64)(ticks < 0 ? -ticks : ticks) * 1000000000 / clock_rate; // eBPF divides only unsigned
 		__s64 d = now - s->arrival - (ticks < 0 ? -span : span);
-		s->jitter += ((d < 0 ? -d : d) - s->jitter) >> 4;
+		if (d < 0)
+			d = -d;
+		if (d < MAX_SKEW_NS)
+			s->jitter += (d - s->jitter) >> 4;
 	}
 	s->arrival = now;
 	s->timestamp = timestamp;

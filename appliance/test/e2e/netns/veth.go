@@ -9,4 +9,7 @@ func (ns Namespace) Join(t testing.TB, other Namespace, device string) {
 	for _, end := range []Namespace{ns, other} {
 		end.Run(t, "ip link set %s up", device)
 	}
+	for _, end := range []Namespace{ns, other} {
+		end.Run(t, "ip link show %s", device) // has the kernel act on the carrier now, not up to a second later
+	}
 }
