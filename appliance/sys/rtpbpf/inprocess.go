@@ -56,12 +56,28 @@ func within(namespace *os.File, f func() error) error {
 		return err
 	}
 	if err = unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err == nil {
-		err = f()
+		err = asInTheUnit(f)
 	}
 	if unix.Setns(int(home.Fd()), unix.CLONE_NEWNET) == nil {
 		runtime.UnlockOSThread()
 	}
 	return errors.Join(err, home.Close())
+}
+
+// asInTheUnit leaves the thread only the helper's capabilities. The verifier is stricter then, and
+// adds barriers against speculation.
+func asInTheUnit(f func() error) error {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var all [2]unix.CapUserData
+	if err := unix.Capget(&header, &all[0]); err != nil {
+		return err
+	}
+	few := all
+	few[0].Effective, few[1].Effective = 1<<unix.CAP_NET_ADMIN, 1<<(unix.CAP_BPF-32)
+	if err := unix.Capset(&header, &few[0]); err != nil {
+		return err
+	}
+	return errors.Join(f(), unix.Capset(&header, &all[0]))
 }
 
 func socketPair() (*net.UnixConn, *os.File, error) {

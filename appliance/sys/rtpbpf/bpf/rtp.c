@@ -150,7 +150,7 @@ INLINE __u16 header_checksum(struct ipv4 *ip) {
 }
 
 INLINE int forward4(struct __sk_buff *skb) {
-	struct { struct ipv4 ip; struct udp_rtp udp; } p;
+	struct { struct ipv4 ip; struct udp_rtp udp; } p = {}; // without CAP_PERFMON, the verifier wants it initialised
 	if (load_bytes(skb, ETH_HLEN, &p, sizeof p) || p.ip.protocol != IPPROTO_UDP || p.ip.version_length != 0x45 ||
 	    be16(p.ip.fragment) & ~DONT_FRAGMENT || be16(p.ip.length) != skb->len - ETH_HLEN || header_checksum(&p.ip))
 		return PASS;
@@ -169,7 +169,7 @@ INLINE int forward4(struct __sk_buff *skb) {
 }
 
 INLINE int forward6(struct __sk_buff *skb) {
-	struct { struct ipv6 ip; struct udp_rtp udp; } p;
+	struct { struct ipv6 ip; struct udp_rtp udp; } p = {};
 	if (load_bytes(skb, ETH_HLEN, &p, sizeof p) || p.ip.next_header != IPPROTO_UDP ||
 	    be32(p.ip.version_class_label) >> 28 != 6 || p.ip.length != p.udp.length || !p.udp.checksum)
 		return PASS;
