@@ -47,9 +47,7 @@ func load() (*ebpf.Collection, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the eBPF program: %w", err)
 	}
-	for _, m := range spec.Maps {
-		m.MaxEntries = offload.Slots
-	}
+	spec.Maps["routes"].MaxEntries, spec.Maps["slots"].MaxEntries = offload.Slots, offload.Slots
 	loaded, err := ebpf.NewCollection(spec)
 	switch {
 	case errors.Is(err, unix.EPERM):

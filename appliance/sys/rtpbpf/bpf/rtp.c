@@ -82,6 +82,16 @@ struct udp_rtp {
 	__u32 timestamp, ssrc;
 };
 
+// In place of the stack, where Linux 6.1 refuses many writes below 8 bytes without CAP_PERFMON.
+struct scratch {
+	struct packet4 { struct ipv4 ip; struct udp_rtp udp; } packet4;
+	struct packet6 { struct ipv6 ip; struct udp_rtp udp; } packet6;
+	struct flow in;
+	struct route route;
+};
+
+struct map scratch SECTION("maps") = {BPF_MAP_TYPE_PERCPU_ARRAY, sizeof(__u32), sizeof(struct scratch), 1, 0};
+
 enum { PASS = TC_ACT_UNSPEC, ARMED = 1 << 23, DONT_FRAGMENT = 0x4000, FAMILY_IPV4 = 2, FAMILY_IPV6 = 10 };
 
 #define MAX_SKEW_NS 10000000000 // reception.MaxSkew: beyond it, the timestamps have restarted
@@ -113,7 +123,7 @@ INLINE int claim(struct __sk_buff *skb, __u32 family, __u32 udp, struct udp_rtp 
 	if (!found)
 		return 0;
 	*r = *found; // the map may reuse the element
-	__u32 zero = 0;
+	__u64 zero = 0;
 	volatile struct slot *lease = lookup(&slots, &zero), *s = lookup(&slots, &r->slot);
 	if (!lease || !s || s->generation != r->generation || boot_ns() >= lease->word)
 		return 0;
@@ -149,48 +159,50 @@ INLINE __u16 header_checksum(struct ipv4 *ip) {
 	return ~(sum + (sum >> 16));
 }
 
-INLINE int forward4(struct __sk_buff *skb) {
-	struct { struct ipv4 ip; struct udp_rtp udp; } p = {}; // without CAP_PERFMON, the verifier wants it initialised
-	if (load_bytes(skb, ETH_HLEN, &p, sizeof p) || p.ip.protocol != IPPROTO_UDP || p.ip.version_length != 0x45 ||
-	    be16(p.ip.fragment) & ~DONT_FRAGMENT || be16(p.ip.length) != skb->len - ETH_HLEN || header_checksum(&p.ip))
+INLINE int forward4(struct __sk_buff *skb, struct scratch *w) {
+	struct packet4 *p = &w->packet4;
+	if (load_bytes(skb, ETH_HLEN, p, sizeof *p) || p->ip.protocol != IPPROTO_UDP || p->ip.version_length != 0x45 ||
+	    be16(p->ip.fragment) & ~DONT_FRAGMENT || be16(p->ip.length) != skb->len - ETH_HLEN || header_checksum(&p->ip))
 		return PASS;
-	struct route r;
-	struct flow in = {.ports = p.udp.ports};
-	copy(in.addresses, p.ip.addresses, sizeof p.ip.addresses);
-	if (!claim(skb, FAMILY_IPV4, ETH_HLEN + sizeof p.ip, &p.udp, &in, &r))
+	struct route *r = &w->route;
+	w->in = (struct flow){.ports = p->udp.ports};
+	copy(w->in.addresses, p->ip.addresses, sizeof p->ip.addresses);
+	if (!claim(skb, FAMILY_IPV4, ETH_HLEN + sizeof p->ip, &p->udp, &w->in, r))
 		return PASS;
-	copy(p.ip.addresses, r.out.addresses, sizeof p.ip.addresses);
-	p.ip.tos = r.tos;
-	p.ip.ttl = r.ttl;
-	p.ip.fragment = be16(DONT_FRAGMENT);
-	p.ip.checksum = 0;
-	p.ip.checksum = header_checksum(&p.ip);
-	return send(skb, &p.ip, sizeof p.ip, sizeof p.ip.addresses, &in, &r);
+	copy(p->ip.addresses, r->out.addresses, sizeof p->ip.addresses);
+	p->ip.tos = r->tos;
+	p->ip.ttl = r->ttl;
+	p->ip.fragment = be16(DONT_FRAGMENT);
+	p->ip.checksum = 0;
+	p->ip.checksum = header_checksum(&p->ip);
+	return send(skb, &p->ip, sizeof p->ip, sizeof p->ip.addresses, &w->in, r);
 }
 
-INLINE int forward6(struct __sk_buff *skb) {
-	struct { struct ipv6 ip; struct udp_rtp udp; } p = {};
-	if (load_bytes(skb, ETH_HLEN, &p, sizeof p) || p.ip.next_header != IPPROTO_UDP ||
-	    be32(p.ip.version_class_label) >> 28 != 6 || p.ip.length != p.udp.length || !p.udp.checksum)
+INLINE int forward6(struct __sk_buff *skb, struct scratch *w) {
+	struct packet6 *p = &w->packet6;
+	if (load_bytes(skb, ETH_HLEN, p, sizeof *p) || p->ip.next_header != IPPROTO_UDP ||
+	    be32(p->ip.version_class_label) >> 28 != 6 || p->ip.length != p->udp.length || !p->udp.checksum)
 		return PASS;
-	struct route r;
-	struct flow in = {.ports = p.udp.ports};
-	copy(in.addresses, p.ip.addresses, sizeof p.ip.addresses);
-	if (!claim(skb, FAMILY_IPV6, ETH_HLEN + sizeof p.ip, &p.udp, &in, &r))
+	struct route *r = &w->route;
+	w->in = (struct flow){.ports = p->udp.ports};
+	copy(w->in.addresses, p->ip.addresses, sizeof p->ip.addresses);
+	if (!claim(skb, FAMILY_IPV6, ETH_HLEN + sizeof p->ip, &p->udp, &w->in, r))
 		return PASS;
-	copy(p.ip.addresses, r.out.addresses, sizeof p.ip.addresses);
-	p.ip.version_class_label = be32(6 << 28 | r.tos << 20);
-	p.ip.hop_limit = r.ttl;
-	return send(skb, &p.ip, sizeof p.ip, sizeof p.ip.addresses, &in, &r);
+	copy(p->ip.addresses, r->out.addresses, sizeof p->ip.addresses);
+	p->ip.version_class_label = be32(6 << 28 | r->tos << 20);
+	p->ip.hop_limit = r->ttl;
+	return send(skb, &p->ip, sizeof p->ip, sizeof p->ip.addresses, &w->in, r);
 }
 
 SECTION("tc") int bellwether_rtp(struct __sk_buff *skb) {
-	if (skb->pkt_type != PACKET_HOST || skb->vlan_present || skb->gso_size)
+	__u64 zero = 0;
+	struct scratch *w = lookup(&scratch, &zero);
+	if (!w || skb->pkt_type != PACKET_HOST || skb->vlan_present || skb->gso_size)
 		return PASS;
 	if (skb->protocol == be16(ETH_P_IP))
-		return forward4(skb);
+		return forward4(skb, w);
 	if (skb->protocol == be16(ETH_P_IPV6))
-		return forward6(skb);
+		return forward6(skb, w);
 	return PASS;
 }
 

@@ -36,7 +36,7 @@ func RunOtherTests(t *testing.T, modules string, programs ...string) {
 	must(t, os.WriteFile(initramfs, a.Bytes(), 0o600))
 	console := output(t, "qemu-system-x86_64", "-accel", "tcg", "-cpu", "qemu64,+rdrand", "-m", "512", "-nodefaults", "-no-user-config", "-no-reboot",
 		"-display", "none", "-serial", "stdio", "-kernel", filepath.Join(kernelDir, "vmlinuz"), "-initrd", initramfs,
-		"-append", kernelArgs+" PATH=/bin -- -test.v -test.timeout=8m -test.skip="+t.Name())
+		"-append", kernelArgs+" PATH=/bin -- -test.v -test.failfast -test.timeout=8m -test.skip="+t.Name())
 	if t.Log(console); !strings.Contains(console, "\nPASS") {
 		t.Fail()
 	}
