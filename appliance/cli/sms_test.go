@@ -26,6 +26,8 @@ func TestSMSCommands(t *testing.T) {
 		{"send alice hello --valid 2d", "", true, "stored"},
 		{"send alice hello --valid 300h", "", false, "from 1m to 7d"},
 		{"list --limit 0", "", false, "--limit"},
+		{"cancel 2", "", true, "cancelled message 2\n"},
+		{"cancel two", "", false, "write a number"},
 	} {
 		r := run(t, Hooks{}, tt.input, append(strings.Fields("sms "+tt.line), "--socket", socket)...)
 		if (r.code == OK) != tt.ok || !strings.Contains(r.out+r.err, tt.want) {
