@@ -48,7 +48,7 @@ func GuestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	var errs []error
-	for dir, kind := range map[string]string{"/proc": "proc", "/dev": "devtmpfs"} {
+	for dir, kind := range map[string]string{"/proc": "proc", "/dev": "devtmpfs", "/sys": "sysfs"} {
 		errs = append(errs, os.MkdirAll(dir, 0o755), unix.Mount(kind, dir, kind, 0, ""))
 	}
 	modules, _ := filepath.Glob("/*.ko")
