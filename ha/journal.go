@@ -261,7 +261,9 @@ func newRecord(group uint32, key string, epoch uint64, value []byte, expires tim
 		Group: group, Key: strings.Clone(key), Epoch: epoch,
 		Expires: expiryTime(expiryNanos(expires)), Value: value,
 	}
-	r.sum = summand(r)
+	if !summedLate(r) {
+		r.sum = summand(r)
+	}
 	return r
 }
 

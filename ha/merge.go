@@ -19,7 +19,7 @@ func difference(group uint32, ours, theirs *table, tombstones map[string]uint64,
 		have, want := ours.part(group, uint8(i)), theirs.part(group, uint8(i))
 		for key, k := range want {
 			switch own, rec := have[key], k.record(group, key); {
-			case own != nil && own.sum == k.sum, own == nil && rec.Expired(now):
+			case own != nil && own.summand(key) == k.summand(key), own == nil && rec.Expired(now):
 			case own != nil && own.seq > seq, tombstones[key] > seq:
 				superseded++
 			default:

@@ -27,8 +27,10 @@ type table struct {
 
 type bucket struct {
 	gen     uint64
-	digest  uint64 // sum over the records, the same on every node
+	digest  uint64 // sum over the records but that of unsummed; with it, the same on every node
 	records records
+
+	unsummed string // key of the one record whose summand is put off, if any
 }
 
 // records are those of a bucket, by key.
@@ -37,8 +39,8 @@ type records map[string]*kept
 // kept is what the table has of a Record beside its group and key. It never changes.
 type kept struct {
 	epoch, seq uint64
-	expires    int64 // as in a file
-	sum        uint64
+	expires    int64  // as in a file
+	sum        uint64 // 0: put off
 	value      string // shares the memory of Record.Value; a slice would take more
 }
 
@@ -113,7 +115,12 @@ func (t *table) put(r Record) {
 	b := t.bucket(r.Group, r.Key)
 	t.own(b)
 	t.bytes += cost(r.Key, len(r.Value))
-	if r.sum == 0 {
+	b.forgetUnsummed(r.Key)
+	switch {
+	case r.sum != 0:
+	case summedLate(r):
+		b.putOff(r.Key)
+	default:
 		r.sum = summand(r)
 	}
 	if old := b.records[r.Key]; old != nil {
@@ -137,6 +144,7 @@ func (t *table) remove(group uint32, key string) {
 	}
 	t.own(b)
 	delete(b.records, key)
+	b.forgetUnsummed(key)
 	b.digest -= old.sum
 	t.bytes -= cost(key, len(old.value))
 	t.count--
@@ -152,7 +160,7 @@ func (t *table) digests(group uint32) *pair.Digests {
 	d := new(pair.Digests)
 	if g := t.groups[group]; g != nil {
 		for i := range g {
-			d[i] = g[i].digest
+			d[i] = g[i].wholeDigest()
 		}
 	}
 	return d
