@@ -72,13 +72,19 @@ func (l *dialogs) inside(m *sipmsg.Message, leg uint64, sender string, now time.
 // the set that has the dialog.
 func (l *dialogs) of(m *sipmsg.Message, leg uint64, now time.Time) (k hash, e *dialogSet, tag hash, answerer bool) {
 	callID, from, to := m.CallID(), m.FromTag(), m.ToTag()
-	began, answered := setKey(callID, from, leg), setKey(callID, to, leg)
-	first, second := l.sets[began], l.sets[answered]
-	if second != nil && now.Before(second.ends()) && (first == nil || first.find(hashOf("", to)) == nil) {
-		return answered, second, hashOf("", from), true
+	began := setKey(callID, from, leg)
+	first := l.sets[began]
+	if first != nil {
+		tag = hashOf("", to)
+	}
+	if first == nil || first.find(tag) == nil {
+		answered := setKey(callID, to, leg)
+		if second := l.sets[answered]; second != nil && now.Before(second.ends()) {
+			return answered, second, hashOf("", from), true
+		}
 	}
 	if first != nil && now.Before(first.ends()) {
-		return began, first, hashOf("", to), false
+		return began, first, tag, false
 	}
 	return began, nil, hash{}, false
 }

@@ -198,7 +198,7 @@ func (m *Message) parseLines(s string) int {
 	crlfs := 0
 	if m.lines == nil {
 		head, _, _ := strings.Cut(s, "\r\n\r\n")
-		m.lines = make([]line, 0, min(strings.Count(head, "\n"), MaxHeaders)+2)
+		m.lines = make([]line, 0, min(strings.Count(head, "\n"), MaxHeaders)+3) // two spare lines, for a session timer
 	}
 	for {
 		end, folded := 0, false
