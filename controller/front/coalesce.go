@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/front/guard"
@@ -29,13 +30,22 @@ const (
 // the disks, so each is needed only every second period. A phone that responds to its challenge
 // within a period finds that the next turn is its own. REGISTERs of different turns may
 // overtake each other; a phone sends one at a time (RFC 3261 §10.2).
+//
+// Nothing else overtakes a source's REGISTER. A reader waits for a batch only for that reason,
+// or if it has filled the next one.
 type coalescer struct {
-	mu       sync.Mutex          // held while a batch is handled, so that no other method overtakes a source's REGISTER
-	since    time.Time           // start of the window
-	count    int                 // REGISTERs in the window, or while active in the period
-	active   bool                // a timer is set for the end of the period
-	queues   [2][]queuedDatagram // by turn
+	unhandled atomic.Int32 // datagrams in queues and inHand
+
+	handling sync.Mutex // held while a batch is handled; taken before mu
 	receiver receiver
+
+	mu     sync.Mutex
+	since  time.Time           // start of the window
+	count  int                 // REGISTERs in the window, or while active in the period
+	active bool                // a timer is set for the end of the period
+	queues [2][]queuedDatagram // by turn
+	inHand []queuedDatagram    // the batch that is being handled; changes under both locks
+	turn   int                 // of inHand
 }
 
 type queuedDatagram struct {
@@ -47,14 +57,36 @@ type queuedDatagram struct {
 // coalesce reports whether a datagram waits for its batch, and copies the datagram if so.
 func (r *receiver) coalesce(raw []byte, flow sipmsg.Flow) bool {
 	c := &r.at.registers
+	register := bytes.HasPrefix(raw, []byte("REGISTER "))
+	if !register && c.unhandled.Load() == 0 {
+		return false
+	}
+	var due [2]bool // by turn
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !bytes.HasPrefix(raw, []byte("REGISTER ")) || c.count >= maxCoalesced {
+	waits := register && c.admit(r)
+	if waits {
+		turn := turnOf(raw)
+		c.unhandled.Add(1)
+		c.queues[turn] = append(c.queues[turn], queuedDatagram{bytes.Clone(raw), flow, r.from})
+		due[turn] = len(c.queues[turn]) == wire.Batch
+	} else {
+		earlier := func(d queuedDatagram) bool { return d.flow.Remote == flow.Remote }
 		for turn, queue := range c.queues {
-			if slices.ContainsFunc(queue, func(d queuedDatagram) bool { return d.flow.Remote == flow.Remote }) {
-				c.handle(turn)
-			}
+			due[turn] = slices.ContainsFunc(queue, earlier) || turn == c.turn && slices.ContainsFunc(c.inHand, earlier)
 		}
+	}
+	c.mu.Unlock()
+	for turn := range due {
+		if due[turn] {
+			c.handle(r.Front, r.at, turn)
+		}
+	}
+	return waits
+}
+
+// admit counts a REGISTER, and reports whether it is for a batch. The caller holds mu.
+func (c *coalescer) admit(r *receiver) bool {
+	if c.count >= maxCoalesced {
 		return false
 	}
 	if !c.active {
@@ -64,14 +96,9 @@ func (r *receiver) coalesce(raw []byte, flow sipmsg.Flow) bool {
 		if c.count++; c.count <= coalesceAfter {
 			return false
 		}
-		c.receiver.Front, c.receiver.at = r.Front, r.at
-		c.beginPeriod()
+		c.beginPeriod(r.Front, r.at)
 	}
 	c.count++
-	turn := turnOf(raw)
-	if c.queues[turn] = append(c.queues[turn], queuedDatagram{bytes.Clone(raw), flow, r.from}); len(c.queues[turn]) == wire.Batch {
-		c.handle(turn)
-	}
 	return true
 }
 
@@ -84,37 +111,49 @@ func turnOf(raw []byte) int {
 	return 0
 }
 
-func (c *coalescer) beginPeriod() {
+func (c *coalescer) beginPeriod(f *Front, at *listener) {
 	c.active, c.count = true, 0
-	period := c.receiver.cluster.State().RegisterPeriod()
+	period := f.cluster.State().RegisterPeriod()
 	end := cadence.Next(time.Now(), period)
-	time.AfterFunc(time.Until(end), func() { c.endPeriod(int(end.UnixNano() / int64(period) & 1)) })
+	time.AfterFunc(time.Until(end), func() { c.endPeriod(f, at, int(end.UnixNano()/int64(period)&1)) })
 }
 
-func (c *coalescer) endPeriod(turn int) {
+func (c *coalescer) endPeriod(f *Front, at *listener, turn int) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.handle(turn)
-	if c.active = c.count >= smallestBatch; c.active {
-		c.beginPeriod()
-	} else {
-		c.handle(1 - turn)
+	active := c.count >= smallestBatch
+	if c.active = active; active {
+		c.beginPeriod(f, at)
+	}
+	c.mu.Unlock()
+	if c.handle(f, at, turn); !active {
+		c.handle(f, at, 1-turn)
 	}
 }
 
-func (c *coalescer) handle(turn int) {
+// handle returns when all that was queued for a turn has been handled.
+func (c *coalescer) handle(f *Front, at *listener, turn int) {
+	c.handling.Lock()
+	defer c.handling.Unlock()
+	c.mu.Lock()
+	c.inHand, c.queues[turn], c.turn = c.queues[turn], c.inHand, turn
+	c.mu.Unlock()
+
 	r := &c.receiver
+	r.Front, r.at = f, at
 	r.refresh()
 	cause, takes := r.takes()
 	r.Begin()
-	defer r.End()
-	for _, d := range c.queues[turn] {
+	for _, d := range c.inHand {
 		if r.from, r.socket = d.from, r.at.toward(d.flow.Remote); takes {
 			r.parse(d.raw, d.flow)
 		} else {
 			r.count.drop(cause)
 		}
 	}
-	clear(c.queues[turn])
-	c.queues[turn] = c.queues[turn][:0]
+	r.End()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unhandled.Add(-int32(len(c.inHand)))
+	c.inHand = slices.Delete(c.inHand, 0, len(c.inHand))
 }

@@ -1,8 +1,10 @@
 package front
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
 
@@ -85,4 +87,48 @@ func TestRegistersWithAndWithoutCredentialsTakeTurns(t *testing.T) {
 			}
 		}
 	})
+}
+
+// stalledCluster holds up the first batch, when that looks at the state.
+type stalledCluster struct {
+	Cluster
+	entered, resume chan struct{}
+}
+
+func (c stalledCluster) State() *state.State {
+	if stack := make([]byte, 4096); bytes.Contains(stack[:runtime.Stack(stack, false)], []byte("(*coalescer).handle")) {
+		select {
+		case c.entered <- struct{}{}:
+			<-c.resume
+		case <-c.resume:
+		}
+	}
+	return c.Cluster.State()
+}
+
+func TestABatchInHandHoldsUpOnlyItsOwnSources(t *testing.T) {
+	cl := stalledCluster{newCluster(t), make(chan struct{}), make(chan struct{})}
+	f := newFront(t, cl)
+	w, r, alice, bob := connect(t, f, p1), settled(f), newPhone(t), newPhone(t)
+	f.Bind(alice.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+	f.Bind(bob.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+	expect := func(want string) {
+		t.Helper()
+		if got := w.next(t); string(got.Raw) != want {
+			t.Fatalf("got\n%s\nwant\n%s", got.Raw, want)
+		}
+	}
+	register := message("REGISTER sip:ims.test SIP/2.0", "Call-ID: 1")
+	ofBob, ofAlice := message("MESSAGE sip:alice@ims.test SIP/2.0", "Call-ID: 2"), message("MESSAGE sip:bob@ims.test SIP/2.0", "Call-ID: 3")
+	r.at.registers.active, r.at.registers.count = true, 0
+	r.datagram([]byte(register), alice.addr)
+	go r.at.registers.endPeriod(f, r.at, 0)
+	<-cl.entered
+
+	r.datagram([]byte(ofBob), bob.addr)
+	expect(ofBob)
+	go close(cl.resume)
+	r.datagram([]byte(ofAlice), alice.addr)
+	expect(register)
+	expect(ofAlice)
 }

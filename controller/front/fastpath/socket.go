@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -29,10 +28,7 @@ type socket struct {
 	until   atomic.Int64 // end of the grant, on Config.Clock
 	steered bool         // belongs to Worker.Run
 	sent    atomic.Uint64
-
-	writing sync.Mutex
-	writer  *wire.Writer
-	out     [1]wire.Datagram
+	senders senders
 
 	reading    chan struct{} // a lock for the rest, which may be held during a renewal
 	unreported []Datagram
@@ -47,7 +43,7 @@ func (w *Worker) open(front *link.Conn, addr netip.AddrPort) *socket {
 		return nil
 	}
 	raw, _ := conn.SyscallConn() // fails for nil only
-	s := &socket{w: w, front: front, addr: addr, conn: conn, writer: wire.NewWriter(raw), reading: make(chan struct{}, 1)}
+	s := &socket{w: w, front: front, addr: addr, conn: conn, senders: senders{conn: raw}, reading: make(chan struct{}, 1)}
 	w.sockets.Store(new(append(slices.Clone(*w.sockets.Load()), s)))
 	go s.read(raw)
 	return s
@@ -69,13 +65,7 @@ func (s *socket) granted() bool { return int64(s.w.cfg.Clock()) < s.until.Load()
 func (s *socket) stale() bool { return int64(s.w.cfg.Clock()-idleAfter) > s.until.Load() }
 
 func (s *socket) send(raw []byte, to netip.AddrPort) bool {
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	if !s.granted() {
-		return false
-	}
-	s.out[0] = wire.Datagram{Bytes: raw, Peer: to}
-	if n, _ := s.writer.Write(s.out[:], false); n == 0 {
+	if !s.granted() || !s.senders.send(wire.Datagram{Bytes: raw, Peer: to}) {
 		return false
 	}
 	s.sent.Add(1)
