@@ -30,7 +30,7 @@ func (a *app) profile() *cobra.Command {
 				return &usageError{err.Error()}
 			}
 			file := cmp.Or(file, fmt.Sprintf("bellwether-%s-%s.pprof", q.Process, q.Kind))
-			if q.Kind == "cpu" {
+			if q.Kind == "cpu" || q.Kind == "mutex" {
 				fmt.Fprintf(a.err, "profiling the %s process for %v ...\n", q.Process, q.For)
 			}
 			p, err := c.Profile(ctx, q)
@@ -49,8 +49,8 @@ func (a *app) profile() *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVar(&q.Process, "process", api.FrontProcess, "`PROCESS` of the node: front or worker; with isolation none, front is the whole node")
-	f.StringVar(&q.Kind, "kind", "cpu", "`KIND` of profile: cpu, heap or goroutine")
-	f.DurationVar(&q.For, "for", 10*time.Second, "`TIME` to profile the CPU, up to 1m")
+	f.StringVar(&q.Kind, "kind", "cpu", "`KIND` of profile: cpu, mutex, heap or goroutine")
+	f.DurationVar(&q.For, "for", 10*time.Second, "`TIME` to profile the CPU or the locks, up to 1m")
 	f.StringVar(&file, "out", "", "`FILE` to write (default bellwether-PROCESS-KIND.pprof)")
 	return c
 }

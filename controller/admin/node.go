@@ -43,8 +43,8 @@ func (h *handler) nodeRoutes() []Route {
 		ID: "getProfile", Method: "GET", Path: api.PathProfile, Role: api.Administrator, // it costs the node
 		Summary: "Get a pprof profile of a process of this node",
 		Params: []Param{
-			oneOf("process", "The process.", true, api.FrontProcess, api.WorkerProcess), oneOf("kind", "The kind of profile.", true, "cpu", "heap", "goroutine"),
-			required("for", "How long the CPU is sampled, at most 1m.", "10s"),
+			oneOf("process", "The process.", true, api.FrontProcess, api.WorkerProcess), oneOf("kind", "The kind of profile.", true, "cpu", "mutex", "heap", "goroutine"),
+			required("for", "How long the CPU or the locks are sampled, at most 1m.", "10s"),
 		}, Response: api.Profile{},
 		answer: h.profile,
 	}}

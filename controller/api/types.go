@@ -345,8 +345,8 @@ const (
 // ProfileQuery asks for a profile of a process of the node.
 type ProfileQuery struct {
 	Process string
-	Kind    string        // cpu, heap or goroutine
-	For     time.Duration // how long the CPU is watched; at most a minute
+	Kind    string        // cpu, mutex, heap or goroutine
+	For     time.Duration // how long the CPU or the locks are watched; at most a minute
 }
 
 // Check says what is wrong with it.
@@ -354,8 +354,8 @@ func (q ProfileQuery) Check() error {
 	switch {
 	case q.Process != FrontProcess && q.Process != WorkerProcess:
 		return Errorf(Invalid, "there is no process %q", q.Process).Advise("name front or worker")
-	case q.Kind != "cpu" && q.Kind != "heap" && q.Kind != "goroutine":
-		return Errorf(Invalid, "there is no profile of %q", q.Kind).Advise("ask for cpu, heap or goroutine")
+	case q.Kind != "cpu" && q.Kind != "mutex" && q.Kind != "heap" && q.Kind != "goroutine":
+		return Errorf(Invalid, "there is no profile of %q", q.Kind).Advise("ask for cpu, mutex, heap or goroutine")
 	case q.For <= 0 || q.For > time.Minute:
 		return Errorf(Invalid, "the CPU profile duration is out of range").Advise("give a time up to a minute, such as 10s")
 	}

@@ -1234,11 +1234,11 @@ paths:
           in: query
           description: The kind of profile.
           required: true
-          schema: {enum: [cpu, heap, goroutine], type: string}
+          schema: {enum: [cpu, mutex, heap, goroutine], type: string}
           example: cpu
         - name: for
           in: query
-          description: How long the CPU is sampled, at most 1m.
+          description: How long the CPU or the locks are sampled, at most 1m.
           required: true
           schema: {type: string}
           example: 10s

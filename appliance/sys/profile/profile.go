@@ -19,7 +19,8 @@ import (
 var ErrBusy = errors.New("a CPU profile of this process is being taken already")
 
 // Take returns a profile of this process: cpu, of the time d from now, or what it
-// holds at the moment: heap, goroutine.
+// holds at the moment: heap, goroutine. mutex is the waiting for locks during d, added to
+// that of earlier mutex profiles.
 func Take(ctx context.Context, kind string, d time.Duration) ([]byte, error) {
 	var out bytes.Buffer
 	if kind == "cpu" {
@@ -38,6 +39,11 @@ func Take(ctx context.Context, kind string, d time.Duration) ([]byte, error) {
 	p := pprof.Lookup(kind)
 	if p == nil {
 		return nil, fmt.Errorf("there is no profile %q", kind)
+	}
+	if kind == "mutex" {
+		if err := watchLocks(ctx, d); err != nil {
+			return nil, err
+		}
 	}
 	if kind == "heap" {
 		runtime.GC() // else it shows what was there at the last collection

@@ -84,7 +84,7 @@ func TestProfilesOfTheProcessesOfANode(t *testing.T) {
 	n := sharedCluster(t).Node("n1")
 	for _, args := range [][]string{
 		{"--process", "front", "--for", "100ms"}, {"--process", "worker", "--for", "100ms"},
-		{"--process", "worker", "--kind", "heap"}, {"--kind", "goroutine"},
+		{"--process", "worker", "--kind", "heap"}, {"--kind", "goroutine"}, {"--process", "worker", "--kind", "mutex", "--for", "50ms"},
 	} {
 		file := filepath.Join(t.TempDir(), "profile")
 		r := bellwether(t, "", append([]string{"debug", "profile", "--socket", n.AdminSocket(), "--out", file}, args...)...)
