@@ -146,6 +146,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	defer wg.Wait()
 	defer cancel()
 	wg.Go(func() { reports.run(ctx) })
+	go procs.Trim(ctx)
 	return supervisor.Run(ctx, supervisor.Config{
 		Children: children, Log: n.log, Output: n.Log, Held: held,
 		Exited: reports.add, Leave: handOver,
@@ -185,6 +186,7 @@ func (n *Node) Front(ctx context.Context) error {
 	}
 	defer n.reloads(ctx)()
 	go procs.Govern(ctx)
+	go procs.Trim(ctx)
 	return frontproc.Run(ctx, cfg, id, frontproc.Options{
 		Version: n.Version, Log: n.log, Ready: n.readier(parent), Reload: reload, OnReload: n.onReload,
 		Installation: n.installation(os.Getppid()), Kinds: kinds.All(n.current.Load),
@@ -200,6 +202,7 @@ func (n *Node) Worker(ctx context.Context) error {
 	}
 	defer n.reloads(ctx)()
 	go procs.Govern(ctx)
+	go procs.Trim(ctx)
 	return n.worker(ctx, cfg, id, n.readier(parent))
 }
 
@@ -227,6 +230,7 @@ func (n *Node) alone(ctx context.Context, cfg *config.Config, id *identity.Ident
 	g, ctx := errgroup.WithContext(ctx)
 	defer n.reloads(ctx)()
 	go procs.Govern(ctx)
+	go procs.Trim(ctx)
 	parts := 0
 	up := make(chan struct{}, 2)
 	part := func(run func(ready func()) error) {

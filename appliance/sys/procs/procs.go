@@ -1,10 +1,10 @@
-// Package procs adapts GOMAXPROCS to the load of the process.
+// Package procs adapts GOMAXPROCS to the load of the process, and trims its heap when it is idle.
 //
 // With one processor, the thread that reads a message also runs all its hops and writes
 // the result. With idle processors, every handoff between goroutines wakes another thread,
 // which costs more than most hops do.
 //
-// It does nothing if the environment sets GOMAXPROCS, and never exceeds the value at
+// Govern does nothing if the environment sets GOMAXPROCS, and never exceeds the value at
 // startup. A burst finds too few processors for at most two sampling periods.
 package procs
 
