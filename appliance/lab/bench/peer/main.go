@@ -10,6 +10,8 @@
 // A lone PN of a P2P-SIP ring is measured beside a plain Kamailio with digest. With -ring
 // only a ring of five is measured: registrations at their owners and at other PNs, or memory.
 //
+// With -beside, the program is compared with another build of itself.
+//
 // A run in which some operations fail is measured all the same, and its row says so.
 package main
 
@@ -99,9 +101,9 @@ func choose(all []row, only string) (rows []row, runs []*run, err error) {
 
 // options are the flags.
 type options struct {
-	binary, only, ring string
-	rounds, children   int
-	json, quick        bool
+	binary, only, ring, beside string
+	rounds, children           int
+	json, quick                bool
 }
 
 // seconds is the duration of a load.
@@ -121,6 +123,7 @@ func main() {
 	flag.BoolVar(&o.quick, "quick", false, "load for 5 s, and measure neither clean-up nor idle cost")
 	flag.IntVar(&o.children, "children", 1, "SIP and Diameter workers of each Kamailio instance")
 	flag.StringVar(&o.ring, "ring", "", "measure \"cpu\" or \"memory\" of a ring of five, and nothing else")
+	flag.StringVar(&o.beside, "beside", "", "compare CPU and idle memory with this other build of Bellwether, and nothing else")
 	flag.Parse()
 	if o.rounds < 1 {
 		if o.rounds = 3; o.quick {
@@ -139,6 +142,9 @@ func compare(ctx context.Context, o options) error {
 	binary, err := filepath.Abs(o.binary)
 	if err != nil {
 		return err
+	}
+	if o.beside != "" {
+		return compareBuilds(ctx, os.Stdout, binary, o)
 	}
 	// sipp has a socket for each phone; a program that was told so lets what it starts have as many.
 	var files syscall.Rlimit

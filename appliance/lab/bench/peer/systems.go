@@ -56,6 +56,7 @@ type system interface {
 type bellwether struct {
 	binary string
 	nodes  int
+	apart  bool // each node runs its own copy of the program, as on its own machine
 	c      *localcluster.Cluster
 }
 
@@ -86,6 +87,12 @@ func (b *bellwether) start(ctx context.Context, dir string, in subnet, users []s
 	for i := range b.nodes {
 		n := fmt.Sprint(i + 1)
 		nodes = append(nodes, localcluster.NodeSpec{Name: "n" + n, Address: in.host(i + 1), Workers: []string{"p" + n, "i" + n, "s" + n}})
+		if b.apart {
+			nodes[i].Binary = filepath.Join(dir, "bellwether"+n)
+			if err := copyProgram(nodes[i].Binary, b.binary); err != nil {
+				return err
+			}
+		}
 	}
 	b.c, err = localcluster.Create(localcluster.Spec{
 		Dir: dir, Binary: b.binary, Domain: realm, Nodes: nodes,
