@@ -54,6 +54,7 @@ type configSummary struct {
 	Metrics     string          `json:"metrics"`
 	Log         string          `json:"log"`
 	Standalone  bool            `json:"standalone,omitempty"` // only web calls
+	Strangers   int             `json:"flood_strangers"`      // its default depends on the machine
 }
 
 type workerSummary struct {
@@ -66,6 +67,7 @@ func summary(c *config.Config) configSummary {
 		File: c.File, OK: true, Standalone: c.Standalone, Node: c.Node.Name, Isolation: string(c.Node.Isolation), DataDir: c.Node.DataDir, AdminSocket: c.AdminSocket(),
 		Cluster: c.Cluster.Address.String(), Domain: c.SIP.Domain, Entries: []string{}, Workers: []workerSummary{},
 		Metrics: c.Metrics.Listen.String(), Log: strings.ToLower(c.Log.Level.String()) + " " + c.Log.Format,
+		Strangers: c.Flood.Strangers,
 	}
 	for _, m := range c.Cluster.Controllers {
 		s.Controllers = append(s.Controllers, m.Name)
@@ -110,6 +112,7 @@ func (a *app) printSummary(s configSummary) error {
 		t.add("SIP", "none: this node is a witness")
 	}
 	t.add("Workers", strings.Join(workers, " "))
+	t.add("Limits", fmt.Sprint("flood.strangers ", s.Strangers))
 	t.add("Metrics", s.Metrics)
 	t.add("Log", s.Log)
 	return t.end()

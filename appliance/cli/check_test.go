@@ -19,6 +19,7 @@ Cluster       10.0.0.1:7400, controllers n1 n2 n3
 Domain        example.test
 SIP           P-CSCF 10.0.0.1:5060, I-CSCF 10.0.0.1:4060, S-CSCF 10.0.0.1:6060
 Workers       n1-p (p-cscf) n1-i (i-cscf) n1-s (s-cscf)
+Limits        flood.strangers 1000
 Metrics       127.0.0.1:9090
 Log           info text
 `, "", OK)

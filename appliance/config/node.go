@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"bellwether/controller/machine/size"
 	"bellwether/controller/state"
 )
 
@@ -52,7 +53,7 @@ func defaults() *Config {
 			NATKeepAlive: 25 * time.Second, EmergencyNumbers: []string{"112", "911"},
 		},
 		TLS:     TLS{ACMEListen: netip.MustParseAddrPort("0.0.0.0:80")},
-		Flood:   Flood{PerSource: 2000, PerPhone: 2000, Failures: 20, Connections: 100, Strangers: 1000, Ban: time.Minute},
+		Flood:   Flood{PerSource: 2000, PerPhone: 2000, Failures: 20, Connections: 100, Strangers: size.Scale(1000), Ban: time.Minute},
 		Metrics: Metrics{Listen: netip.MustParseAddrPort("127.0.0.1:9090")},
 		Log:     Log{Level: slog.LevelInfo, Format: "text"},
 		Console: Console{Idle: 30 * time.Minute},

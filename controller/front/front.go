@@ -44,6 +44,7 @@ import (
 	"bellwether/controller/front/policy"
 	"bellwether/controller/link"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/size"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/routing/token"
@@ -193,10 +194,10 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.workers.init()
-	f.flows.init(maxFlows)
-	f.shared.init(maxShared)
-	f.claims.init(maxClaims)
-	f.calls.init(maxCalls)
+	f.flows.init(size.Scale(maxFlows))
+	f.shared.init(size.Scale(maxShared))
+	f.claims.init(size.Scale(maxClaims))
+	f.calls.init(size.Scale(maxCalls))
 	f.waiting.init(f)
 	f.limit.init()
 	f.streams.init(cfg.Streams)

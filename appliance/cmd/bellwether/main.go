@@ -21,6 +21,7 @@ import (
 	"bellwether/appliance/lab/demo"
 	"bellwether/appliance/lab/drill"
 	"bellwether/appliance/node"
+	"bellwether/controller/machine/size"
 	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/media/relay/transcode"
 	"bellwether/tui/app"
@@ -30,6 +31,7 @@ import (
 var version = "development"
 
 func main() {
+	size.Measure()
 	transcode.UseChildProcess()
 	prompt.UseInstalled()
 	at := func(file string) *node.Node { return &node.Node{Version: version, File: file, Log: os.Stderr} }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/size"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/cdr/replica"
 )
@@ -17,7 +18,8 @@ const (
 	// chargeGather is how long a record waits for others: they share the disk's
 	// attention.
 	chargeGather = 100 * time.Millisecond
-	// chargeGatherBusy replaces chargeGather after a batch of at least busyBatch records.
+	// chargeGatherBusy replaces chargeGather after a batch of at least busyBatch records,
+	// or twice as many within chargeGatherBusy: each batch costs a sync on two nodes.
 	chargeGatherBusy = time.Second
 	busyBatch        = 5
 	chargeRetry      = 2 * time.Second
@@ -53,7 +55,7 @@ func (c *charges) put(r cdr.Record, wanted func() bool, written func()) {
 // add reports false if the queue is full.
 func (c *charges) add(next charge) bool {
 	c.mu.Lock()
-	full := len(c.queue) >= maxCharges
+	full := len(c.queue) >= size.Scale(maxCharges)
 	if full {
 		c.lost++
 	} else {
@@ -133,11 +135,16 @@ func (p *Process) writeCharges(ctx context.Context, appended func(at time.Time, 
 		return missedLog.AppendMissed(missed, now)
 	}
 	said := ""
+	recent, since := 0, time.Now()
 	for {
 		pause := chargeGather
 		batch := p.charges.next()
 		if len(batch) > 0 {
 			now := time.Now()
+			if now.Sub(since) >= chargeGatherBusy {
+				recent, since = 0, now
+			}
+			recent += len(batch)
 			err := write(batch, now)
 			switch {
 			case err == nil:
@@ -156,7 +163,7 @@ func (p *Process) writeCharges(ctx context.Context, appended func(at time.Time, 
 			}
 			if p.charges.done(len(batch), err); err != nil {
 				pause = chargeRetry
-			} else if len(batch) >= busyBatch && len(batch) < chargeBatch/2 {
+			} else if (len(batch) >= busyBatch || recent >= 2*busyBatch) && len(batch) < chargeBatch/2 {
 				pause = chargeGatherBusy
 			}
 		} else {

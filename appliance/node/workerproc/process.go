@@ -61,6 +61,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/crew"
+	"bellwether/controller/machine/size"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
@@ -225,9 +226,9 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		crew:    crew.New(ctx.Done()),
 
 		registering: transaction.NewBudget(maxRegistering),
-		refusals:    transaction.NewBudget(maxRefusals),
-		ringing:     transaction.NewBudget(maxRinging),
-		shares:      transaction.NewShares(maxWaiting),
+		refusals:    transaction.NewBudget(size.Scale(maxRefusals)),
+		ringing:     transaction.NewBudget(size.Scale(maxRinging)),
+		shares:      transaction.NewShares(size.Scale(maxWaiting)),
 		overload:    newOverload(),
 		services:    map[string]nodeService{},
 		counts:      map[string]uint64{},

@@ -10,6 +10,7 @@ import (
 	"bellwether/controller/front/dispatch"
 	"bellwether/controller/front/policy"
 	"bellwether/controller/link"
+	"bellwether/controller/machine/size"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
@@ -95,7 +96,7 @@ func (t *tables) remember(callID string, g state.GroupID) {
 func (t *tables) turn() {
 	age := time.Since(t.turned)
 	keep := 64 * t.p.now().SIP.T1
-	if age < keep && len(t.now) < maxCallIDs {
+	if age < keep && len(t.now) < size.Scale(maxCallIDs) {
 		return
 	}
 	t.old, t.now, t.turned = t.now, map[string]state.GroupID{}, time.Now()
