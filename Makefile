@@ -14,7 +14,7 @@ export CGO_ENABLED := 0
 export GOFLAGS += -trimpath -buildvcs=false
 export GO PKG TESTFLAGS
 
-.PHONY: help build install uninstall conformance deb demo test test-all test-integration test-deb soak interop chaos sim lint widget fuzz bench bench-peer bench-ring bench-janus bench-rtpengine docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-all test-integration test-deb soak interop chaos mixed sim lint widget fuzz bench bench-peer bench-ring bench-janus bench-rtpengine docs deps have-go clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -78,6 +78,9 @@ interop: build ## test trunks and web calls with Asterisk, Rx with a PCRF, IPsec
 
 chaos: have-go ## break a cluster for CHAOS (10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos
+
+mixed: build ## run all kinds of calls and faults for MIXED (1h); needs root
+	MIXED=$(or $(MIXED),1h) E2E_BINARY=$(CURDIR)/bin/bellwether $(GO) test -C appliance/test/chaos -tags soak -v -timeout 0 -run TestMixedLoad
 
 sim: have-go ## simulate FAULTS (1000) faults and CHANGES (1000) of membership
 	SIM_FAULTS=$(or $(FAULTS),1000) SIM_CHANGES=$(or $(CHANGES),1000) $(GO) test -C appliance/test/sim -tags soak -v -timeout 0 -run TestRandom

@@ -40,7 +40,12 @@ type bed struct {
 }
 
 // size is how much there is to lose.
-type size struct{ users, calls, ringing int }
+type size struct {
+	users, calls, ringing int
+
+	load crowd.Load
+	node func(i int, n *localcluster.NodeSpec) // adds to a node; may be nil
+}
 
 var small = size{users: 48, calls: 8, ringing: 5}
 
@@ -102,6 +107,9 @@ func launch(t testing.TB, binary string, stalls bool, s size, disks []string) *b
 	for i := range nodes {
 		n := i + 1
 		spec.Nodes = append(spec.Nodes, nodeSpec(i))
+		if s.node != nil {
+			s.node(i, &spec.Nodes[i])
+		}
 		proxies = append(proxies, netip.AddrPortFrom(address(serviceAt+n), spec.PortP))
 		for _, d := range disks {
 			folder := filepath.Join(dir, nodeName(i), "data", d)
@@ -140,7 +148,7 @@ func launch(t testing.TB, binary string, stalls bool, s size, disks []string) *b
 
 	cfg := crowd.Config{
 		Domain: domain, Password: password, Proxies: proxies, Local: address(phonesAt),
-		Calls: s.calls, Ringing: s.ringing, AllowSlowCalls: !soak.Enabled, Ordinary: true,
+		Calls: s.calls, Ringing: s.ringing, Load: s.load, AllowSlowCalls: !soak.Enabled, Ordinary: true,
 		Pace: 100 * time.Millisecond, // more would keep two processors busy, with the race detector
 	}
 	for i := range s.users {

@@ -14,6 +14,7 @@
 // CHAOS_METHOD=two has all workers route by method two.
 // CHAOS_LOGS=dir keeps the logs of the nodes there. The tag also adds a cluster that
 // grows from one node to nine and shrinks to three, under calls by sipp, and BenchmarkRedial.
+// MIXED=1h is the length of TestMixedLoad, which has all kinds of calls and looks for leaks.
 //
 // What it does not do: the clock of the machine is left alone; where the time of day
 // is to jump, it does so in the processes of one node. A crash within a compaction of

@@ -22,19 +22,6 @@ const shortly = 45 * time.Second
 // large is what is at stake in TestRandomFaults.
 var large = size{users: 100, calls: 20, ringing: 10}
 
-// chaosFor is how long random faults go on.
-func chaosFor(t *testing.T) time.Duration {
-	s := os.Getenv("CHAOS")
-	if s == "" {
-		return shortly
-	}
-	d, err := time.ParseDuration(s)
-	if err != nil {
-		t.Fatalf("CHAOS is %q, want a time such as 10m", s)
-	}
-	return d
-}
-
 // number reads a number that the environment may ask for.
 func number(t testing.TB, name string, otherwise uint64) uint64 {
 	s := os.Getenv(name)
@@ -60,7 +47,7 @@ type report struct {
 // TestRandomFaults breaks one thing after the other, each when the cluster is
 // whole again: for a time, or as many as CHAOS_FAULTS says.
 func TestRandomFaults(t *testing.T) {
-	d, wanted := chaosFor(t), int(number(t, "CHAOS_FAULTS", 0))
+	d, wanted := duration(t, "CHAOS", shortly), int(number(t, "CHAOS_FAULTS", 0))
 	b := startFull(t, large, journal, raftLog)
 	b.atRandom(t, append(b.processFaults(), b.nodeFaults()...), d, wanted)
 }
