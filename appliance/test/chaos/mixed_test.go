@@ -32,7 +32,10 @@ const (
 func TestMixedLoad(t *testing.T) {
 	length, every := duration(t, "MIXED", 3*time.Minute), duration(t, "MIXED_EVERY", time.Minute)
 	t.Setenv("GODEBUG", "memprofilerate=16384") // of the nodes
-	b := launch(t, e2e.Binary(t), false, size{users: 32, calls: 2, ringing: 3, load: crowd.Load{Registrations: 2, Calls: 1}, node: mixedNode}, nil)
+	sockets := e2e.Dir(t)
+	node := func(i int, n *localcluster.NodeSpec) { mixedNode(i, n); withOffloadSocket(n, sockets) }
+	b := launch(t, e2e.Binary(t), false, size{users: 32, calls: 2, ringing: 3, load: crowd.Load{Registrations: 2, Calls: 1}, node: node}, nil)
+	b.startOffload()
 	c := openCompany(b)
 
 	e2e.Progress("    warming up")
@@ -54,9 +57,13 @@ func TestMixedLoad(t *testing.T) {
 			}
 		}
 	})
+	c.during("no fault", gapAtRest, func() {
+		eventually.True(t, callTimeout, "the kernel still forwards", func() bool { return b.offloaded() > 0 })
+	})
 	e2e.Progress("    %d faults; the crowd: %+v; calls with checked audio: %v", faults, b.crowd.Done(), c.made)
 	b.rest()
 	b.returnTo(before)
+	eventually.True(t, callTimeout, "no stream outlives its call in the kernel", func() bool { return b.offloaded() == 0 })
 }
 
 // rest precedes a footprint. A leader holds more than a follower, so the same node leads each time.
