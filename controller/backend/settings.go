@@ -31,7 +31,7 @@ var settings = append([]api.Setting{
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
 	{Name: rx.RequiredSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: a handset's call is ended if the PCRF gives it no voice bearer; off: it goes on, with an alarm"},
 	{Name: membership.WaitSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the voter of two nodes serves after a start only when the other answers, or after a takeover; on in new clusters"},
-	{Name: ipsec.ModeSetting, Value: ipsec.Off, Words: []string{ipsec.Off, ipsec.On, ipsec.PreferNull}, Text: "on: a SIM registers with IPsec, or else over TLS; null: the same without encryption, so that captures can be read"},
+	{Name: ipsec.ModeSetting, Value: ipsec.Off, Words: []string{ipsec.Off, ipsec.On, ipsec.PreferNull}, Text: "on: a SIM must register with IPsec; null: the same without encryption, so that captures can be read"},
 	trunking.DSCPSetting,
 	{Name: api.OffloadSetting, Value: api.OffloadAuto, Words: []string{api.OffloadAuto, api.OffloadOn, api.OffloadOff}, Text: "auto: the kernel forwards plain RTP where root has enabled bellwether-offload.socket; on: other nodes raise an alarm"},
 	{Name: state.MediaPortsSetting, Value: state.DefaultMediaPorts, Text: "UDP ports of the media relay at each service address; a relayed phone takes four for each stream"},

@@ -47,9 +47,6 @@ func answerBySIM(t *testing.T, p *Phone, sim *aka.SIM, resp *sipmsg.Message) *si
 	} else if err != nil {
 		t.Fatal(err)
 	}
-	if opaque, ok := params.Value("opaque"); ok {
-		more += ", opaque=" + sipmsg.Quote(opaque)
-	}
 	cred := bwdigest.Credentials{
 		Username: p.IMPI, Realm: Domain, Nonce: nonce, URI: "sip:" + Domain, Algorithm: bwdigest.AKAv1MD5, QOP: "auth", CNonce: "c", NC: "00000001",
 	}

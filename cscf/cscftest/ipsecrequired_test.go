@@ -43,7 +43,7 @@ func TestASIMMustUseIPsec(t *testing.T) {
 			h.exchange(h.RegisterRequest(), 421)
 		})
 	}
-	for _, transport := range []sipmsg.Transport{sipmsg.UDP, sipmsg.TCP, sipmsg.WS} {
+	for _, transport := range []sipmsg.Transport{sipmsg.UDP, sipmsg.TCP, sipmsg.WS, sipmsg.TLS} {
 		runVoLTE(t, "a right response is refused over "+transport.String(), func(t *testing.T, c *ims, h *volte) {
 			h.leavesIPsec(transport)
 			c.setIPsec(ipsec.Off)
@@ -53,9 +53,9 @@ func TestASIMMustUseIPsec(t *testing.T) {
 			h.exchange(m, 421)
 		})
 	}
-	runVoLTE(t, "but not over TLS", func(t *testing.T, _ *ims, h *volte) {
+	runVoLTE(t, "nor is it challenged over TLS", func(t *testing.T, _ *ims, h *volte) {
 		h.leavesIPsec(sipmsg.TLS)
-		h.exchange(answerBySIM(t, h.Phone, h.sim, h.exchange(h.RegisterRequest(), 401)), 200)
+		wantText(t, h.exchange(h.RegisterRequest(), 421), "!WWW-Authenticate:")
 	})
 }
 
@@ -70,8 +70,7 @@ func TestAResponseCountsOnlyOverTheSetOfItsChallenge(t *testing.T) {
 		{"not in clear", sipmsg.UDP, false, "", 421},
 		{"not with a Security-Client", sipmsg.UDP, true, "", 401},
 		{"not as a resynchronisation", sipmsg.UDP, true, `, auts="x"`, 401},
-		{"not over TLS", sipmsg.TLS, false, "", 401},
-		{"not over TLS with a guessed opaque", sipmsg.TLS, false, `, opaque="00"`, 401},
+		{"not over TLS", sipmsg.TLS, false, "", 421},
 	} {
 		runVoLTE(t, tt.name, func(_ *testing.T, _ *ims, h *volte) {
 			second := h.accept(h.exchange(h.offer(), 401))

@@ -15,7 +15,7 @@ import (
 // Schema is the first schema whose nodes all know security associations.
 const Schema = 4
 
-// ModeSetting is the cluster setting that switches IPsec on. A SIM then needs it, or TLS.
+// ModeSetting is the cluster setting that switches IPsec on. A SIM then needs it.
 const ModeSetting = "ipsec.mode"
 
 // The values of ModeSetting.

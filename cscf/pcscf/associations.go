@@ -142,18 +142,6 @@ func (s *associations) rejected(source netip.Addr, nonce string) (open bool) {
 	return open
 }
 
-// awaits reports whether a nonce is that of a temporary set.
-func (s *associations) awaits(nonce string) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for e := s.temporary.Front(); e != nil; e = e.Next() {
-		if e.Value.(*association).temporary.nonce == nonce {
-			return true
-		}
-	}
-	return false
-}
-
 // binding returns the binding of a flow's established set, 0 if there is none.
 func (s *associations) binding(flow sipmsg.Flow) uint64 {
 	s.mu.RLock()

@@ -23,8 +23,7 @@ const (
 	sealParam = "seal"
 	sealSize  = 10 // bytes
 
-	ipsecRequired = "it registers with its SIM without IPsec (no usable Security-Client); switch IPsec on in its IMS settings and any SIP ALG off, or use TLS"
-	ipsecBypassed = "its response over TLS lacks the opaque of its 401, or answers a 401 that was for IPsec; if the phone does not use TLS, somebody reads its packets"
+	ipsecRequired = "it registers with its SIM without IPsec (no usable Security-Client); switch IPsec on in its IMS settings and any SIP ALG off"
 )
 
 func (c *CSCF) ipsecOn() bool {
@@ -33,49 +32,29 @@ func (c *CSCF) ipsecOn() bool {
 	return ipsec.Enabled(mode) && st.Schema() >= handsetSchema
 }
 
-func (c *CSCF) seal(purpose string, texts ...string) string {
-	mac := hmac.New(sha256.New, c.core.State().Secret())
-	mac.Write(fmt.Appendf(nil, "p-cscf %s %q", purpose, texts))
-	return hex.EncodeToString(mac.Sum(nil)[:sealSize])
-}
-
-// authParam returns a parameter of a challenge or of credentials; "" if there is none.
-func authParam(value, name string) string {
-	_, params, _ := sipmsg.ParseAuth(value) // a malformed one has no parameters
-	v, _ := params.Value(name)
-	return v
-}
-
 func isAKAChallenge(value string) bool {
-	return strings.EqualFold(authParam(value, "algorithm"), string(digest.AKAv1MD5))
+	_, params, _ := sipmsg.ParseAuth(value) // a malformed one has no parameters
+	algorithm, _ := params.Value("algorithm")
+	return strings.EqualFold(algorithm, string(digest.AKAv1MD5))
 }
 
-// admitWithoutIPsec is agree for a REGISTER that makes no agreement. A SIM needs TLS then, and
-// a challenge that was sent over TLS.
+// admitWithoutIPsec is agree for a REGISTER that makes no agreement. A SIM is refused even over
+// TLS, to which AKA is not bound: the challenge could be passed on to a handset (RFC 4169).
 func (c *CSCF) admitWithoutIPsec(r *transaction.Request, m *sipmsg.Message, reg *registration) bool {
 	if !c.ipsecOn() {
 		return true
 	}
 	for v := range m.Values(sipmsg.Authorization) {
-		switch cred, err := digest.Parse(v); {
-		case err != nil || cred.Algorithm != digest.AKAv1MD5:
-		case !reg.flow.Transport.Secure():
+		if cred, err := digest.Parse(v); err == nil && cred.Algorithm == digest.AKAv1MD5 {
 			r.ReplyStateless(c.requireIPsec(r.Message, reg), "", addRequirement)
 			return false
-		case cred.Response == "":
-		// An outside HSS's vector is offered until it is answered, and so may have gone both ways.
-		case !hmac.Equal([]byte(authParam(v, "opaque")), []byte(c.seal("nonce", cred.Nonce))) || c.sas.awaits(cred.Nonce):
-			c.counters.Inc("ipsec_bypassed")
-			c.noteHandset(reg.aor, cred.Username, time.Now(), ipsecBypassed)
-			setAuthorization(m, v, false, false)
-			return true
 		}
 	}
 	return true
 }
 
-// challengeWithoutIPsec edits a 401 that makes no set: its AKA challenge is sealed over TLS, and
-// else removed. If no challenge is left, m becomes the refusal.
+// challengeWithoutIPsec edits a 401 that makes no set: its AKA challenge is removed.
+// If no challenge is left, m becomes the refusal.
 func (c *CSCF) challengeWithoutIPsec(r *transaction.Request, m *sipmsg.Message, reg *registration) {
 	if !c.ipsecOn() {
 		return
@@ -85,8 +64,6 @@ func (c *CSCF) challengeWithoutIPsec(r *transaction.Request, m *sipmsg.Message, 
 	for _, v := range values {
 		if !isAKAChallenge(v) {
 			m.Add(sipmsg.WWWAuthenticate, v)
-		} else if reg.flow.Transport.Secure() {
-			m.Add(sipmsg.WWWAuthenticate, v+`, opaque="`+c.seal("nonce", authParam(v, "nonce"))+`"`)
 		}
 	}
 	if _, left := m.Value(sipmsg.WWWAuthenticate); !left {
@@ -122,7 +99,9 @@ func (c *CSCF) waySeal(m *sipmsg.Message, flow sipmsg.Flow) string {
 		via, _ := sipmsg.ParseVia(element)
 		texts = append(texts, strings.ToLower(via.Branch()))
 	}
-	return c.seal("way", texts...)
+	mac := hmac.New(sha256.New, c.core.State().Secret())
+	mac.Write(fmt.Appendf(nil, "p-cscf way %q", texts))
+	return hex.EncodeToString(mac.Sum(nil)[:sealSize])
 }
 
 // sealWay marks the S-CSCF's Via in a request for a phone. Our own is gone when Stray sees the response.
