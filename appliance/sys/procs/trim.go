@@ -4,7 +4,6 @@ import (
 	"context"
 	"runtime/debug"
 	"runtime/metrics"
-	"sync"
 	"time"
 
 	"bellwether/controller/machine/cadence"
@@ -49,7 +48,6 @@ func (t *trimmer) due(now usage, scannable uint64) bool {
 // buffers that an idle process has never touched.
 func Trim(ctx context.Context) {
 	var t trimmer
-	var started sync.Once
 	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	for {
 		select {
@@ -58,7 +56,6 @@ func Trim(ctx context.Context) {
 		case <-cadence.After(trimEvery):
 		}
 		if metrics.Read(s); t.due(usage{cpuTime(), s[0].Value.Uint64()}, s[1].Value.Uint64()) {
-			started.Do(releaseProgram)
 			debug.FreeOSMemory()
 		}
 	}

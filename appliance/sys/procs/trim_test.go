@@ -1,8 +1,6 @@
 package procs
 
 import (
-	"fmt"
-	"slices"
 	"testing"
 	"time"
 )
@@ -42,18 +40,4 @@ func TestAProcessIsTrimmedAtMostOnceAMinute(t *testing.T) {
 	if n != 10 {
 		t.Errorf("%d collections in ten minutes", n)
 	}
-}
-
-func smapsEntry(span, permissions, file string, anonymous, swap int) string {
-	return fmt.Sprintf("%s %s 00000000 fe:00 7   %s\nRss: 8 kB\nAnonymous: %d kB\nSwap: %d kB\nVmFlags: rd mr\n", span, permissions, file, anonymous, swap)
-}
-
-func TestOnlyUnchangedPagesOfTheProgramAreReleased(t *testing.T) {
-	smaps := smapsEntry("1000-2000", "r-xp", "/p", 0, 0) + smapsEntry("2000-3000", "r--p", "/p", 4, 0) +
-		smapsEntry("3000-4000", "r--p", "/p", 0, 4) + smapsEntry("4000-5000", "rw-p", "/p", 0, 0) +
-		smapsEntry("5000-6000", "r--s", "/raft.db", 0, 0) + smapsEntry("6000-7000", "r--p", "", 0, 0) + smapsEntry("a000-b000", "r--p", "/p", 0, 0)
-	if got, want := unchanged(smaps, "/p"), []mapping{{0x1000, 0x2000}, {0xa000, 0xb000}}; !slices.Equal(got, want) {
-		t.Errorf("got %x, want %x", got, want)
-	}
-	releaseProgram() // the process survives it
 }
