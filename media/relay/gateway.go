@@ -26,7 +26,6 @@ import (
 	"maps"
 	"net"
 	"net/netip"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -95,7 +94,7 @@ func New(c Config) *Gateway {
 		calls: map[string]*call{}, ports: map[netip.AddrPort]*port{}, changes: map[*call]struct{}{},
 	}
 	g.addresses.Store(new([]netip.Addr))
-	for range runtime.GOMAXPROCS(0) {
+	for range cores {
 		g.shards = append(g.shards, &shard{gateway: g})
 	}
 	return g

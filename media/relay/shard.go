@@ -8,6 +8,8 @@ import (
 	"bellwether/media/stream/udp"
 )
 
+var cores = udp.Processors()
+
 // shard is the part of a gateway that runs on one core: a loop, and the lock of its sessions.
 // Sessions that are chained have the same shard.
 type shard struct {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -13,9 +12,10 @@ import (
 	"bellwether/media/relay/session"
 )
 
-func withCores(t *testing.T, cores int) {
-	before := runtime.GOMAXPROCS(cores)
-	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
+func withCores(t *testing.T, n int) {
+	before := cores
+	cores = n
+	t.Cleanup(func() { cores = before })
 }
 
 func TestCallsThatComeAndGoStaySpreadOverTheLoops(t *testing.T) {
