@@ -67,8 +67,8 @@ var (
 		Trunk:        1100 * time.Microsecond, // not measured: that of bellwether bench call on one node
 
 		Media: MediaCosts{
-			Go:         0.10 / 100, // make bench-rtpengine
-			Kernel:     0.02 / 100, // the same
+			Go:         0.17 / 100, // make bench-rtpengine
+			Kernel:     0.03 / 100, // the same
 			Transcoded: 1.7 / 100,  // BenchmarkCalls of media/relay/transcode: Opus with PCMA
 			Voicemail:  0.22 / 100, // not measured: that of a member in BenchmarkRoomBeside
 		},
