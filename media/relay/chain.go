@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 )
@@ -14,14 +15,17 @@ func (c *call) register(old []netip.AddrPort) {
 	g.mu.Lock()
 	for _, addr := range old {
 		delete(g.ports, addr)
+		if g.portsAt[addr.Addr()]--; g.portsAt[addr.Addr()] == 0 {
+			delete(g.portsAt, addr.Addr())
+		}
 	}
 	for local, p := range c.ports {
 		for _, addr := range [2]netip.AddrPort{local, p.public} {
-			if g.ports[addr] = p; !g.hasAddress(addr.Addr()) {
-				g.addresses.Store(new(append(slices.Clone(*g.addresses.Load()), addr.Addr())))
-			}
+			g.ports[addr] = p
+			g.portsAt[addr.Addr()]++
 		}
 	}
+	g.addresses.Store(new(slices.Collect(maps.Keys(g.portsAt))))
 	g.mu.Unlock()
 	g.revision.Add(1)
 	for _, s := range c.sides {
@@ -46,7 +50,7 @@ func (g *Gateway) sideAt(addr netip.AddrPort) *side {
 	return nil
 }
 
-// hasAddress reports whether any session has had a port at a local or public address.
+// hasAddress reports whether any session has a port at a local or public address.
 func (g *Gateway) hasAddress(a netip.Addr) bool { return slices.Contains(*g.addresses.Load(), a) }
 
 // hasPort takes no lock for the address of another machine, so that loops share none.

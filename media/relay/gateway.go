@@ -75,6 +75,7 @@ type Gateway struct {
 	mu         sync.RWMutex             // a write also needs control, except to refused
 	calls      map[string]*call         // by ID
 	ports      map[netip.AddrPort]*port // by local and by public address
+	portsAt    map[netip.Addr]int       // the uses of each of addresses
 	transcoder *transcode.Client        // nil until it is needed
 	converting map[uint32]*side         // by converter.id
 	refused    session.Refusals
@@ -90,7 +91,7 @@ func New(c Config) *Gateway {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	g := &Gateway{
-		config: c, now: time.Now, keyed: make(chan struct{}),
+		config: c, now: time.Now, keyed: make(chan struct{}), portsAt: map[netip.Addr]int{},
 		calls: map[string]*call{}, ports: map[netip.AddrPort]*port{}, changes: map[*call]struct{}{},
 	}
 	g.addresses.Store(new([]netip.Addr))

@@ -192,3 +192,17 @@ func TestWhatTheRelayChangesOrRefusesStaysOutOfTheKernel(t *testing.T) {
 		equal(t, "entries: "+name, len(k.entries), 0)
 	}
 }
+
+func TestTheKernelForwardsToAnAddressThatWasGivenBack(t *testing.T) {
+	k := newKernel(t)
+	s, _, a, b := newSession(t)
+	takenOver, stream, _, _ := newSession(t)
+	takenOver.ID, stream.Core.Local = "taken over", address(b.addr.Addr())
+	must(t, k.Put(s))
+	must(t, k.Put(takenOver))
+	must(t, k.Put(takenOver))
+	equal(t, "while the node holds the address", k.talk(a, b, 1, 10), 0)
+	k.Delete(takenOver.ID)
+	k.advance(offloadInterval)
+	equal(t, "afterwards", k.talk(a, b, 11, 20), 9)
+}
