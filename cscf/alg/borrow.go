@@ -120,7 +120,7 @@ func (h *host) usedStreams() (used []uint16) {
 }
 
 func (a *ALG) askHost(host state.GroupID, r loanRequest, fenced <-chan error) (reply loanReply, err error) {
-	if err := a.awaitStore(fenced); err != nil {
+	if err := a.awaitStore(fenced, nil); err != nil {
 		return reply, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), loanTimeout)

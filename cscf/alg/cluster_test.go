@@ -51,9 +51,13 @@ func (n *node) HasAMR() bool { return n.amr.Load() }
 type leasedStore struct {
 	ha.Store
 	deposed atomic.Bool
+	hung    atomic.Bool // no write ends
 }
 
 func (s *leasedStore) Put(g uint32, key string, value []byte, expires time.Time, durable func(error)) {
+	if s.hung.Load() {
+		return
+	}
 	if !s.deposed.Load() {
 		s.Store.Put(g, key, value, expires, durable)
 	} else if durable != nil {

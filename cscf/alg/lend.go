@@ -91,7 +91,7 @@ func (a *ALG) lend(query []byte) ([]byte, error) {
 	stored := make(chan error, 1)
 	reply, err := a.renewLoan(r, func(err error) { stored <- err })
 	if err == nil && reply.Accepted {
-		err = a.awaitStore(stored)
+		err = a.awaitStore(stored, time.After(loanTimeout)) // the guest has given up by then
 	}
 	if err != nil {
 		return nil, err
@@ -99,10 +99,12 @@ func (a *ALG) lend(query []byte) ([]byte, error) {
 	return cbor.Marshal(reply)
 }
 
-func (a *ALG) awaitStore(stored <-chan error) error {
+func (a *ALG) awaitStore(stored <-chan error, timeout <-chan time.Time) error {
 	select {
 	case err := <-stored:
 		return err
+	case <-timeout:
+		return errors.New("lend media ports: the loan was not stored in time")
 	case <-a.stopped:
 		return role.ErrNotServing
 	}

@@ -167,6 +167,16 @@ func TestLoansOfPorts(t *testing.T) {
 		c.Sleep(time.Minute)
 		a.equal(len(fill(b, pinnedEdge)) >= 73, true)
 	})
+	runCluster(t, "a host whose disk hangs keeps no request waiting, and lends again afterwards", 2, func(c *cluster) {
+		a, b := c.nodes[0], c.nodes[1]
+		a.store.hung.Store(true)
+		b.failOver()
+		c.Sleep(10 * time.Second)
+		a.dials(phoneEdge).reaches(b, phoneEdge).wantAt(b)
+		a.store.hung.Store(false)
+		c.Sleep(time.Minute)
+		a.dials(phoneEdge).reaches(b, phoneEdge).wantAt(a)
+	})
 	runCluster(t, "a removed guest gives all back", 2, func(c *cluster) {
 		c.set(state.MediaPortsSetting, "10000-10319")
 		c.change(state.Command{RemoveWorker: &state.RemoveWorker{ID: "p2"}})
