@@ -30,6 +30,8 @@ func (m *maker) checkGuests(w state.Worker, force bool) error {
 	case calls > 0:
 		return api.Errorf(api.Conflict, "worker %s still relays %s", w.ID, Plural(calls, "call")).
 			Advise("drain it, and wait until the calls have ended").OrForce()
+	case w.Kind == state.PCSCF && m.v.UnknownGuests > 0:
+		m.warn("%s did not count its relayed calls; any that %s relays lose their audio", Plural(m.v.UnknownGuests, "P-CSCF"), w.ID)
 	}
 	return nil
 }

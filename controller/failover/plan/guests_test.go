@@ -31,3 +31,16 @@ func TestNoRemovalSilencesARelayedCallUnsaid(t *testing.T) {
 		}
 	}
 }
+
+func TestAWorkersRemovalWarnsOfUncountedGuests(t *testing.T) {
+	c := newMembers(t)
+	c.usersLeave()
+	c.UnknownGuests = 1
+	p, err := Make(c.View, api.PlanRequest{Kind: api.WorkerRemove, Target: "p1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(p.Warnings); !strings.Contains(got, "did not count its relayed calls") {
+		t.Errorf("the warnings are %s", got)
+	}
+}
