@@ -26,6 +26,9 @@ func (m *maker) checkRecords(w state.Worker, g state.Group, force bool) error {
 	if !g.Kind.RecordsOnly() {
 		return nil
 	}
+	if force && m.mediaCallsLostWith(w) > 0 {
+		m.lose("calls to mailboxes, attendants or rooms, and the recordings that are not stored yet")
+	}
 	calls := m.calls(g.ID) + m.v.MediaCalls[g.ID]
 	switch {
 	case g.Serving != "" && w.Mode != state.Drained:

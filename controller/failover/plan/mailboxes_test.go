@@ -100,7 +100,7 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 		{"down unserved", "node remove!", "remove node n1", "all mailboxes", ""},
 		{"paired begun moved calls", "node remove!", "2 calls to mailboxes, attendants or rooms must end", "", "v1"},
 		{"paired moved drained calls", "worker remove", "refused: worker v2, which keeps the mailboxes, still has 2 calls", "", "v1"},
-		{"paired moved drained calls", "worker remove!", "v2 keeps its group", "", "v2"},
+		{"paired moved drained calls", "worker remove!", "v2 keeps its group", "recordings", "v2"},
 		{"paired", "node replace", "from v1 to v2", "", "v1"},
 		{"", "node replace!", "worker add v-n2 --kind voicemail --node n2", "", "v1"},
 		{"behind", "node replace!", "refused: only worker v1 has all", "", "v1"},
@@ -163,5 +163,21 @@ func TestMailboxesThatAreSetAsideMoveToo(t *testing.T) {
 	c.forced()
 	if _, added := c.State.Worker("v-n2"); !added {
 		t.Error("no other node gets a voicemail worker")
+	}
+}
+
+func TestAForcedRemovalNamesTheRecordingsThatItDiscards(t *testing.T) {
+	for calls := range 2 {
+		c := withMailboxes(t)
+		c.voicemail("v2", "n2")
+		c.commit(state.Command{SetMode: &state.SetMode{Worker: "v2", Mode: state.Drained}})
+		c.MediaCalls = map[state.GroupID]int{mailboxGroup: 5, mailboxGroup + 1: calls}
+		p, err := Make(c.View, api.PlanRequest{Kind: api.WorkerRemove, Target: "v2", Force: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if named := strings.Contains(fmt.Sprint(p.Effects.Data), "recordings"); named != (calls > 0) {
+			t.Errorf("with %d calls the plan loses %q", calls, p.Effects.Data)
+		}
 	}
 }
