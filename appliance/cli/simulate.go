@@ -27,6 +27,9 @@ func (a *app) capacity() *cobra.Command {
 		Args:    exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			sizes := []int{1000, 100_000, 1_000_000, 10_000_000, 100_000_000}
+			if a.json { // scripts find the three largest by their position
+				sizes = append(sizes[2:], sizes[:2]...)
+			}
 			if subscribers != 0 {
 				sizes = []int{subscribers}
 			}

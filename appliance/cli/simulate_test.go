@@ -18,6 +18,11 @@ func TestSimulateCapacity(t *testing.T) {
 		}
 	}
 	var plans []simulate.Plan
+	var sizes []struct{ Subscribers int }
+	r = run(t, Hooks{}, "", "simulate", "capacity", "--json")
+	if err := json.Unmarshal([]byte(r.out), &sizes); err != nil || len(sizes) != 5 || sizes[0].Subscribers != 1_000_000 {
+		t.Errorf("the sizes in JSON: %v, %v", sizes, err)
+	}
 	r = run(t, Hooks{}, "", "simulate", "capacity", "--subscribers", "3600", "--calls", "1", "--registrations", "0", "--peak", "1", "--call-cpu", "1s", "--cores", "2", "--json")
 	if err := json.Unmarshal([]byte(r.out), &plans); err != nil || len(plans) != 1 || plans[0].Calls != 1 || plans[0].Cells != 1 {
 		t.Errorf("%v, %+v", err, plans)
