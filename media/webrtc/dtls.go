@@ -278,7 +278,7 @@ func (c *recordConn) SetReadDeadline(deadline time.Time) error {
 func (c *recordConn) SetDeadline(deadline time.Time) error { return c.SetReadDeadline(deadline) }
 func (c *recordConn) SetWriteDeadline(time.Time) error     { return nil }
 func (c *recordConn) LocalAddr() net.Addr {
-	return net.UDPAddrFromAddrPort(c.transport.listener.Addr())
+	return net.UDPAddrFromAddrPort(c.transport.socket.Addr())
 }
 
 func (c *recordConn) Close() error {
