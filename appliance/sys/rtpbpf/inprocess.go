@@ -25,10 +25,9 @@ func inProcess(lease func() offload.Lease, o Options) (table offload.Table, stop
 	if err != nil {
 		return nil, nil, err
 	}
-	defer func() { _ = namespace.Close() }()
 	near, far, err := socketPair()
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, errors.Join(err, namespace.Close())
 	}
 	var wg sync.WaitGroup
 	var client offload.Client
@@ -37,7 +36,7 @@ func inProcess(lease func() offload.Lease, o Options) (table offload.Table, stop
 	results := make(chan error, 3)
 	wg.Go(func() {
 		results <- within(namespace, func() error { return Serve(ctx, far, o) })
-		_ = far.Close()
+		_, _ = far.Close(), namespace.Close()
 	})
 	wg.Go(func() { results <- client.Run(ctx, near, lease, func() { results <- nil }) })
 	if err := <-results; err != nil {
