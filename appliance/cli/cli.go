@@ -26,7 +26,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -163,7 +162,6 @@ func (a *app) root() *cobra.Command {
 		Long: "Bellwether is a SIP/IMS core (P-, I- and S-CSCF) that runs as a cluster of small machines.\n\n" +
 			"Try it with bellwether demo. Make this machine a node with sudo bellwether setup, or without the package run one with bellwether node -c FILE.\n\n" +
 			"On a terminal, tables are truncated to fit; through a pipe, and with --json, they are complete.",
-		Version:       a.hooks.Version,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noSuchCommand,
@@ -171,7 +169,7 @@ func (a *app) root() *cobra.Command {
 	}
 	root.SetOut(a.out) // before cobra makes its own commands, which remember it
 	root.SetErr(a.err)
-	root.SetVersionTemplate("bellwether {{.Version}}\n")
+	versionFlag(root, a.hooks.Version)
 	root.SetFlagErrorFunc(flagError)
 	f := root.PersistentFlags()
 	if a.distant == nil {
@@ -195,7 +193,7 @@ func (a *app) root() *cobra.Command {
 		confine(root)
 	}
 	narrow(root)
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", fmt.Sprintf(".FlagUsagesWrapped %d", columns)))
+	wrapFlags(root)
 	return root
 }
 

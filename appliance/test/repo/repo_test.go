@@ -178,6 +178,18 @@ func TestBubblesStartThroughVirtualtime(t *testing.T) {
 	}
 }
 
+func TestTheProgramUsesNoTemplates(t *testing.T) {
+	byName := regexp.MustCompile(`"(text|html)/template"|\.Set\w+Template\(|\.MethodByName\(`)
+	for _, s := range sources(t) {
+		if s.test {
+			continue
+		}
+		if use := byName.Find(read(t, s.name)); use != nil {
+			t.Errorf("%s uses %s, for which the linker keeps megabytes of unused methods", s.name, use)
+		}
+	}
+}
+
 func TestTheTableIsRead(t *testing.T) {
 	for _, tt := range []struct {
 		pkg, imports string

@@ -11,9 +11,11 @@ package widget
 import (
 	_ "embed"
 	"fmt"
-	"html/template"
+	"html"
 	"io"
+	"net/url"
 	"slices"
+	"strings"
 )
 
 var (
@@ -27,8 +29,6 @@ var (
 	style []byte
 	//go:embed index.html
 	index string
-
-	page = template.Must(template.New("index.html").Parse(index))
 )
 
 // File returns a file that sites or the page load, by its name. The caller must not change the bytes.
@@ -61,8 +61,42 @@ func Page(w io.Writer, d PageData) error {
 	if len(d.Groups) > 0 && !slices.Contains(d.Groups, d.Group) {
 		d.Group = d.Groups[0]
 	}
-	if err := page.Execute(w, d); err != nil {
+	if _, err := io.WriteString(w, strings.Replace(index, "</main>", d.content()+"</main>", 1)); err != nil {
 		return fmt.Errorf("write the web-call page: %w", err)
 	}
 	return nil
+}
+
+// content is the variable part of the page. With html/template, the linker would keep every
+// unused method of the program.
+func (d PageData) content() string {
+	var b strings.Builder
+	line := func(markup string, texts ...string) {
+		escaped := make([]any, len(texts))
+		for i, text := range texts {
+			escaped[i] = html.EscapeString(text)
+		}
+		fmt.Fprintf(&b, markup+"\n", escaped...)
+	}
+	if len(d.Groups) == 0 {
+		line(`<p>There is no group of agents to call yet. Add a group to the web-call settings, then load this page again.</p>`)
+		return b.String()
+	}
+	line(`<p>Talk to an agent of <strong>%s</strong> from this browser.</p>`, d.Group)
+	if len(d.Groups) > 1 {
+		line(`<nav aria-label="Groups">`)
+		for _, group := range d.Groups {
+			link := `<a href="?group=%s">%s</a>`
+			if group == d.Group {
+				link = `<a href="?group=%s" aria-current="page">%s</a>`
+			}
+			line(link, url.QueryEscape(group), group)
+		}
+		line(`</nav>`)
+	}
+	line(`<script src="widget.js" data-group="%s" data-inline data-video data-chat></script>`, d.Group)
+	line(`<h2>Put the button on your site</h2>`)
+	line(`<p>Add this tag to a page that is served over HTTPS, and allow that site by <code>webcall.origins</code> or <code>--origin</code>.</p>`)
+	line(`<pre><code>&lt;script src="%s" data-group="%s" async&gt;&lt;/script&gt;</code></pre>`, d.ScriptURL, d.Group)
+	return b.String()
 }
