@@ -20,7 +20,6 @@ func TestAPhoneSendsAnOutsideCallOnToAMobile(t *testing.T) {
 	o.set("dial.country", "DE")
 	acme := o.provider("acme", nil)
 	o.route(api.Route{Match: "+4930555009", Users: []string{"1001"}})
-	o.awaitTrunk("acme", "up")
 	desk.register(200)
 	callersEnd, callersOffer := acme.listenRTP()
 	mobilesEnd, mobilesAnswer := acme.listenRTP()

@@ -98,7 +98,6 @@ func TestAGroupsCallIsNotMissedWhileAMemberTalks(t *testing.T) {
 	here.route(api.Route{Match: "+4930555001", Users: []string{"1001", "1002"}})
 	alice := newPhone(t, "1001", ring[0], false)
 	alice.register(200)
-	here.awaitTrunk("acme", "up")
 	here.explains(api.RouteQuery{Number: "+4930555001", FromTrunk: "acme"}, "is accepted.*sip:1002")
 	lists := func(result string, legs int) {
 		t.Helper()

@@ -61,6 +61,7 @@ func (o operator) provider(name string, edit func(*api.TrunkSettings)) *phone {
 	_, err := o.PutTrunk(o.t.Context(), api.TrunkChange{Settings: s})
 	must(o.t, err)
 	o.route(api.Route{Match: "any", Trunk: name})
+	o.awaitTrunk(name, "up") // until then its address is not known, and its calls are refused
 	return far
 }
 
