@@ -11,6 +11,9 @@ import (
 // mediaTimeout is how long the media server has for its final response: longer than a failover.
 const mediaTimeout = 5 * time.Second
 
+// preconditionTimeout replaces it after a 183: the media server waits a minute for the caller's bearer.
+const preconditionTimeout = time.Minute + mediaTimeout
+
 // Proxy is what a Call needs of the S-CSCF or the PN, for one request.
 type Proxy interface {
 	// Route returns the way of the INVITE with a new Request-URI; false if there is none now.
@@ -30,10 +33,11 @@ type Call struct {
 	// MediaGroups, if any, tell which branch of a recovered request is that of its diversion.
 	MediaGroups []uint32
 
-	diverted bool
-	noPhones bool
-	refusal  *sipmsg.Message // the callee's, while the new target is tried
-	stop     func()          // of the timer that runs
+	diverted  bool
+	noPhones  bool
+	onlyMedia bool            // no phone rings beside the media server
+	refusal   *sipmsg.Message // the callee's, while the new target is tried
+	stop      func()          // of the timer that runs
 }
 
 // Send forwards the request to the Target of a decision, and to no phone.
@@ -43,6 +47,7 @@ func (c *Call) Send(d Decision) {
 		c.giveUp()
 		return
 	}
+	c.onlyMedia = true
 	c.after(mediaTimeout, c.giveUp)
 	c.Request.Forward(transaction.Forward{Groups: [][]transaction.Target{{t}}, Response: c.targetResponse})
 }
@@ -67,7 +72,7 @@ func (c *Call) Response(r *transaction.Request, t *transaction.Target, m *sipmsg
 		return c.targetResponse(r, t, m)
 	}
 	if m.Status() >= 300 && c.fork(EventOf(m.Status())) {
-		c.refusal = m
+		c.refusal, c.onlyMedia = m, true
 		c.after(mediaTimeout, c.giveUp)
 		return transaction.Drop
 	}
@@ -76,6 +81,8 @@ func (c *Call) Response(r *transaction.Request, t *transaction.Target, m *sipmsg
 
 func (c *Call) targetResponse(r *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 	switch status := m.Status(); {
+	case status == 183 && c.onlyMedia:
+		c.after(preconditionTimeout, c.giveUp)
 	case status/100 == 2:
 		r.CancelPending()
 	case status >= 300 && c.noPhones && !r.Cancelled():

@@ -74,6 +74,7 @@ func (h *handset) callWithPreconditions(number string, cancelled int) {
 		exchange(offer("UPDATE", "sendrecv"), 481, "UPDATE")
 		return
 	}
+	time.Sleep(20 * time.Second) // a slow bearer
 	exchange(offer("UPDATE", "sendrecv"), 200, "INVITE")
 	_, _ = h.conn.WriteToUDPAddrPort(account.ACK(&d, first).Bytes(), h.proxy)
 	time.Sleep(time.Second)
