@@ -24,16 +24,18 @@ func voicemailSection() section {
 		},
 		fields: func(r *reader, c *Config) fields {
 			v := &c.Voicemail
-			positive := func(s string) (int, error) {
-				n, err := number(1, 65536)(s)
-				return int(n), err
+			upTo := func(most int64) func(string) (int, error) {
+				return func(s string) (int, error) {
+					n, err := number(1, most)(s)
+					return int(n), err
+				}
 			}
 			return fields{
 				"address":        parsed(r, "voicemail.address", &v.Address, "write an address that is fixed to this machine, such as 10.0.0.1", serviceAddress),
 				"public_address": parsed(r, "voicemail.public_address", &v.PublicAddress, "write the address that phones reach, such as 203.0.113.5", serviceAddress),
 				"rtp_ports":      parsed(r, "voicemail.rtp_ports", &v.RTPPorts, "write a range such as 30000-31999", portRange),
-				"max_calls":      parsed(r, "voicemail.max_calls", &v.MaxCalls, "write how many calls the node takes at a time", positive),
-				"storage_mb":     parsed(r, "voicemail.storage_mb", &v.StorageMB, "write how many megabytes of recordings are kept", positive),
+				"max_calls":      parsed(r, "voicemail.max_calls", &v.MaxCalls, "write how many calls the node takes at a time", upTo(65536)),
+				"storage_mb":     parsed(r, "voicemail.storage_mb", &v.StorageMB, "write how many megabytes of recordings are kept", upTo(262144)),
 			}
 		},
 		values: func(c *Config) []value {

@@ -2,17 +2,17 @@ package api
 
 // VoicemailStorage is the audio of mailboxes and attendants at the active voicemail worker, or at a PN.
 type VoicemailStorage struct {
-	Bytes    int64  `json:"bytes"`
-	Limit    int64  `json:"limit_bytes"`               // from which callers are refused
-	ByDisk   bool   `json:"limited_by_disk,omitempty"` // Limit is what the disk has room for
-	Files    int    `json:"files"`
-	Copies   int    `json:"copies"`                    // of the file that has the fewest, apart from missing and lost ones
-	Standby  string `json:"standby,omitempty"`         // the node of a standby that is in sync and has every file
-	Uncopied int    `json:"uncopied_files,omitempty"`  // that a node should have, and lacks
-	Missing  int    `json:"missing_files,omitempty"`   // that only a node that is down can have
-	Lost     int    `json:"lost_files,omitempty"`      // that no node has
-	InMemory int64  `json:"in_memory_bytes,omitempty"` // of Bytes: not migrated to files yet
-	Error    string `json:"error,omitempty"`           // why copying or migration does not proceed
+	Bytes    int64    `json:"bytes"`
+	Limit    int64    `json:"limit_bytes"`               // from which callers are refused
+	ByDisk   bool     `json:"limited_by_disk,omitempty"` // Limit is what the disk has room for
+	Files    int      `json:"files"`
+	Copies   int      `json:"copies"`                    // of the file that has the fewest, apart from missing and lost ones
+	Nodes    []string `json:"nodes,omitempty"`           // of a cluster, that store the files; empty until each has its share
+	Uncopied int      `json:"uncopied_files,omitempty"`  // that a node should have, and lacks
+	Missing  int      `json:"missing_files,omitempty"`   // that only a node that is down can have
+	Lost     int      `json:"lost_files,omitempty"`      // that no node has
+	InMemory int64    `json:"in_memory_bytes,omitempty"` // of Bytes: not migrated to files yet
+	Error    string   `json:"error,omitempty"`           // why copying or migration does not proceed
 
 	Unmailed   int    `json:"unmailed_messages,omitempty"` // whose e-mail has failed, and is retried
 	EmailError string `json:"email_error,omitempty"`       // the cause for one of them

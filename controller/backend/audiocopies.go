@@ -2,27 +2,29 @@ package backend
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/state"
+	"bellwether/cscf/service"
 )
 
 // noteAudioCopies adds to a view what the active voicemail worker reports of its files.
 func (s *Backend) noteAudioCopies(v *plan.View) {
 	g, _ := v.State.VoicemailGroup()
+	v.AudioSharded = len(service.MediaGroups(v.State)) > service.AudioCopies
 	storage := s.cfg.Hub.Picture().Loads[g.ID].Storage
 	if storage == nil { // it has not reported yet, or its release keeps the audio in records
 		v.AudioUncopied = v.State.Schema() >= state.RehomeVersion && v.Workers[v.State.ActiveNode(g.ID)]
 		return
 	}
-	standby, paired := v.State.Worker(g.Standby())
 	v.AudioStored, v.AudioMissing = storage.Bytes > 0 || storage.Uncopied > 0, storage.Missing > 0
-	v.AudioUncopied = storage.Copies == 0 || storage.Uncopied > 0 || paired && g.Synced && !v.AudioMissing && storage.Standby != standby.Node
+	v.AudioUncopied = storage.Copies == 0 || storage.Uncopied > 0 || !v.AudioMissing && !slices.Equal(storage.Nodes, service.AudioNodes(v.State))
 }
 
-// verifyAudioCopies has the pair read its files before a node leaves that may have the only intact ones.
+// verifyAudioCopies has the nodes read their files before one leaves that may have the only intact ones.
 func (s *Backend) verifyAudioCopies(ctx context.Context, v *plan.View, r api.PlanRequest) {
 	leaves := (r.Kind == api.NodeRemove || r.Kind == api.NodeReplace) && v.Workers[r.Target]
 	if !leaves || !v.AudioStored || v.AudioUncopied || v.State.Schema() < state.RehomeVersion {

@@ -12,11 +12,11 @@ import (
 )
 
 var (
-	descAudioBytes  = desc("voicemail_storage_bytes", "Audio of messages, greetings and prompts at the active voicemail worker.")
+	descAudioBytes  = desc("voicemail_storage_bytes", "Audio of messages, greetings and prompts, without its copies.")
 	descAudioLimit  = desc("voicemail_storage_limit_bytes", "Audio from which callers are refused: voicemail.storage_mb, or the room on the disk.")
 	descAudioMemory = desc("voicemail_unmigrated_bytes", "Audio that is still in memory, in the form of version 0.1.0.")
 	descAudioCopies = desc("voicemail_copies", "Nodes that have the audio file with the fewest copies.")
-	descAudioFiles  = desc("voicemail_files", "Audio files: stored at the active worker, uncopied, missing while a node is down, or lost.", "state")
+	descAudioFiles  = desc("voicemail_files", "Audio files: stored, uncopied, missing while a node is down, or lost.", "state")
 )
 
 // storageFor is how long the last report stands, so that a failover does not raise its alarms anew.
@@ -88,7 +88,7 @@ func oneCopy(st *state.State, g state.Group, u api.VoicemailStorage) string {
 		return "worker " + g.Serving + " has no standby"
 	case !g.Synced:
 		return "standby " + g.Standby() + " is out of sync"
-	case u.Uncopied > 0:
+	case u.Uncopied > 0 && u.Copies < 2:
 		return u.Error
 	}
 	return ""

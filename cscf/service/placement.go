@@ -1,6 +1,7 @@
 package service
 
 import (
+	"slices"
 	"strconv"
 
 	"bellwether/controller/state"
@@ -9,6 +10,8 @@ import (
 const (
 	// SpreadVersion is the first schema whose voicemail workers all reach the mailboxes.
 	SpreadVersion = 4
+	// AudioCopies is one more than a record has: with two, any two nodes would be the only holders of some file.
+	AudioCopies = 3
 	// maxDraws leaves fewer than one call in 10,000 to the fallback while half of the groups take calls.
 	maxDraws = 16
 )
@@ -40,4 +43,27 @@ func PlaceMedia(st *state.State, key string, up func(state.GroupID) bool) state.
 		}
 	}
 	return mailboxes.ID
+}
+
+// AudioNodes returns the nodes that store the audio of mailboxes, sorted: those of the pair with the
+// mailboxes, and each whose voicemail worker is in service. A worker counts as up while it serves a
+// group or is a standby in sync.
+func AudioNodes(st *state.State) (nodes []string) {
+	mailboxes, _ := st.VoicemailGroup()
+	for g := range st.Groups() {
+		if g.Kind != state.Voicemail || g.ID != mailboxes.ID && st.Schema() < SpreadVersion {
+			continue
+		}
+		up := []string{g.Serving}
+		if g.Synced {
+			up = append(up, g.Standby())
+		}
+		for _, id := range up {
+			if w, ok := st.Worker(id); ok && (g.ID == mailboxes.ID || w.Mode != state.Drained && !st.Leaving(w.Node)) {
+				nodes = append(nodes, w.Node)
+			}
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }

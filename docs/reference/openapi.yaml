@@ -6946,8 +6946,10 @@ components:
         missing_files:
           format: int64
           type: integer
-        standby:
-          type: string
+        nodes:
+          items:
+            type: string
+          type: array
         uncopied_files:
           format: int64
           type: integer

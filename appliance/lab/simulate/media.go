@@ -33,7 +33,7 @@ const (
 	trunkLinger    = 32     // seconds for which an ended call counts among those
 	maxServerCalls = 1000   // the default voicemail.rtp_ports
 	// maxMessages fill the largest voicemail.storage_mb.
-	maxMessages = 65536 << 20 / (8000 * messageSeconds)
+	maxMessages = 262144 << 20 / (8000 * messageSeconds)
 )
 
 // Media is what goes on at once in the busiest minute.

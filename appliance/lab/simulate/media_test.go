@@ -22,14 +22,14 @@ func TestMediaCanBeTheFirstLimit(t *testing.T) {
 		change  func(*Machine, *Costs)
 		want    Limit
 	}{
-		"the relay takes CPU":            {relayed, func(_ *Machine, c *Costs) { c.Media.Go = 0.5 }, Limit{"CPU", 24}},
-		"the kernel takes less":          {relayed, func(m *Machine, c *Costs) { m.Kernel, c.Media = true, MediaCosts{Go: 0.5, Kernel: 0.125} }, Limit{"CPU", 96}},
-		"ports move with their address":  {relayed, func(m *Machine, _ *Costs) { m.Ports = 80 }, Limit{"media ports", 40}},
-		"a link also carries a partner":  {relayed, func(m *Machine, _ *Costs) { m.Mbit = 10 }, Limit{"bandwidth", 105}},
-		"one IBCF has all trunk calls":   {trunk, func(*Machine, *Costs) {}, Limit{"trunk calls at the IBCF", 1000}},
-		"one node has their signalling":  {trunk, func(_ *Machine, c *Costs) { c.Trunk = time.Second }, Limit{"CPU", 6}},
-		"media servers admit by cores":   {Traffic{Voicemail: 1}, func(*Machine, *Costs) {}, Limit{"voicemail calls", 20}},
-		"all mailboxes are in one store": {Traffic{Voicemail: 1e-6, Messages: 100}, func(*Machine, *Costs) {}, Limit{"voicemail storage", 2863}},
+		"the relay takes CPU":             {relayed, func(_ *Machine, c *Costs) { c.Media.Go = 0.5 }, Limit{"CPU", 24}},
+		"the kernel takes less":           {relayed, func(m *Machine, c *Costs) { m.Kernel, c.Media = true, MediaCosts{Go: 0.5, Kernel: 0.125} }, Limit{"CPU", 96}},
+		"ports move with their address":   {relayed, func(m *Machine, _ *Costs) { m.Ports = 80 }, Limit{"media ports", 40}},
+		"a link also carries a partner":   {relayed, func(m *Machine, _ *Costs) { m.Mbit = 10 }, Limit{"bandwidth", 105}},
+		"one IBCF has all trunk calls":    {trunk, func(*Machine, *Costs) {}, Limit{"trunk calls at the IBCF", 1000}},
+		"one node has their signalling":   {trunk, func(_ *Machine, c *Costs) { c.Trunk = time.Second }, Limit{"CPU", 6}},
+		"media servers admit by cores":    {Traffic{Voicemail: 1}, func(*Machine, *Costs) {}, Limit{"voicemail calls", 20}},
+		"one pair lists all the messages": {Traffic{Voicemail: 1e-6, Messages: 100}, func(*Machine, *Costs) {}, Limit{"voicemail storage", 11453}},
 		"codecs get half of the cores": {Traffic{Talk: time.Second, Relayed: 1, Transcoded: 1},
 			func(_ *Machine, c *Costs) { c.Media.Transcoded = 0.5 }, Limit{"transcoding", 12}},
 	} {

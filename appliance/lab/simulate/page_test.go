@@ -140,7 +140,7 @@ func limitRows() [][]string {
 		"bandwidth":                  fmt.Sprintf("%.0f kbit/s each way for a G.711 call", mbitOfCall*1000),
 		"transcoding":                "gets half of a node's cores",
 		"voicemail calls":            "the default `voicemail.max_calls`, with a worker on each node",
-		"voicemail storage":          "all mailboxes are on two nodes, with `voicemail.storage_mb` at its maximum",
+		"voicemail storage":          "`voicemail.storage_mb` at its maximum. The audio is spread; one pair lists it, in 3 kB of memory a message",
 		"trunk calls at the IBCF":    fmt.Sprintf("one process has them all: %s, with those that ended in the last %d s", figure(maxTrunkCalls), trunkLinger),
 		"phones at one front":        "a million flows, including those of a dead partner",
 		"subscribers of one cluster": "a fixed limit; each process holds the whole state",

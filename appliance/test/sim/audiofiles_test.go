@@ -4,7 +4,6 @@ package sim
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -14,12 +13,6 @@ import (
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/filestore"
 )
-
-func (n *node) audioFiles() []string {
-	names, err := n.process("worker").Names(filepath.Join(n.cfg.Node.DataDir, filestore.Folder))
-	n.c.must(err)
-	return names
-}
 
 func TestAudioFilesFollowThePairAndPageOnce(t *testing.T) {
 	simulateAlarms(t, 3, func(c *cluster) {
@@ -44,7 +37,13 @@ func TestAudioFilesFollowThePairAndPageOnce(t *testing.T) {
 		standby.setDisk(filestore.Folder, virtual.DiskFault{Full: true})
 		record(home)
 		time.Sleep(45 * time.Second)
+		c.paged()
+		third := c.named(added[2].Node)
+		third.setDisk(filestore.Folder, virtual.DiskFault{Full: true})
+		record(home)
+		time.Sleep(45 * time.Second)
 		c.paged("voicemail_one_copy")
+		third.setDisk(filestore.Folder, virtual.DiskFault{})
 		standby.setDisk(filestore.Folder, virtual.DiskFault{})
 		c.await("the standby has caught up", mirrored)
 		time.Sleep(5 * time.Second)

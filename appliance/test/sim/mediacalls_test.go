@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/sim/virtual"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/media/codec/wav"
+	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/ivr/ivrtest"
 	"bellwether/packaging/soak"
 )
@@ -132,6 +134,16 @@ func TestARecordingAwayFromItsMailboxBecomesAMessage(t *testing.T) {
 			c.must(k.end())
 			time.Sleep(12 * time.Second)
 			c.all[2].kill(worker)
+		}},
+		{"all journals are almost too slow to count as healthy", 100 * ms, func(c *cluster, k *officeCall) {
+			for _, n := range c.all {
+				n.setDisk(journal, virtual.DiskFault{SyncTime: 1200 * ms})
+			}
+			c.must(k.end())
+		}},
+		{"the disk of a holder stalls", 100 * ms, func(c *cluster, k *officeCall) {
+			c.all[1].setDisk(filestore.Folder, virtual.DiskFault{Stalled: true})
+			c.must(k.end())
 		}},
 		{"its node is being removed", 800 * ms, func(c *cluster, k *officeCall) {
 			removal := api.PlanRequest{Kind: api.NodeRemove, Target: "n3", Force: true}

@@ -37,6 +37,9 @@ func (m *maker) checkRecords(w state.Worker, g state.Group, force bool) error {
 	case !force && m.newHome(w) != "" && m.mediaCallsLostWith(w) > 0:
 		return api.Errorf(api.Conflict, "worker %s, which keeps the mailboxes, still has %s in its own group", m.newHome(w), Plural(m.mediaCallsLostWith(w), "call")).
 			Advise("wait until the calls have ended").OrForce()
+	case !force && m.mayHaveUncopiedAudio(w):
+		return api.Errorf(api.Conflict, "node %s may have voicemail audio that the other nodes lack", w.Node).
+			Advise("try again when it is copied; if that lasts, see 'bellwether status'").OrForce()
 	case m.v.State.HasMailboxes(g.ID):
 		return m.checkMailboxHome(w, force)
 	case force:

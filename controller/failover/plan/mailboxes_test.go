@@ -56,6 +56,7 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 	facts := map[string]func(*members){
 		"paired":   func(c *members) { c.voicemail("v2", "n2"); c.standby("v2", true) },
 		"behind":   func(c *members) { c.voicemail("v2", "n2"); c.standby("v2", false) },
+		"sharded":  func(c *members) { c.AudioSharded = true },
 		"beside":   func(c *members) { c.voicemail("v2", "n1") },
 		"moved":    func(c *members) { c.failOver(mailboxGroup, "v2") },
 		"repaired": func(c *members) { c.standby("v-n3", true) },
@@ -117,6 +118,8 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 		{"paired begun moved repaired loading", "node remove", "has yet to load", "", "v1"},
 		{"paired moved down loading", "node replace", "refused: node n1 has yet to load", "", "v1"},
 		{"paired moved down loading", "node replace!", "end the restore", "restored voicemail", "v1"},
+		{"paired sharded moved drained uncopied", "worker remove", "refused: node n1 may have voicemail audio", "", "v1"},
+		{"paired sharded moved drained", "worker remove", "v2 keeps its group", "", "v2"},
 		{"aside drained", "worker remove", "delete the group's records", "set aside", ""},
 		{"aside paired moved drained", "worker remove", "v2 keeps its group", "", "v2"},
 		{"beside drained", "worker remove", "v2 keeps its group", "", "v2"},

@@ -60,7 +60,8 @@ type View struct {
 	MediaCalls map[state.GroupID]int // of each voicemail group, which Calls does not name
 
 	AudioStored   bool // there is voicemail audio, if only of mailboxes that are set aside
-	AudioUncopied bool // it may not have reached both workers of the pair yet
+	AudioSharded  bool // there are more voicemail workers than copies
+	AudioUncopied bool // it may not have reached all of its holders yet
 	AudioMissing  bool // some of it is only on a node that is down
 }
 

@@ -6,7 +6,7 @@ import "time"
 var (
 	VoicemailLow = define(Definition{Code: "voicemail_storage_low", Severity: Warning, After: 5 * time.Second,
 		Means: "audio takes 80 % of voicemail.storage_mb, or of the room on the disk",
-		Do:    "delete messages, or raise voicemail.storage_mb and provide the disk space on both nodes"})
+		Do:    "delete messages, or raise voicemail.storage_mb and provide the disk space on each node with a voicemail worker"})
 	VoicemailFull = define(Definition{Code: "voicemail_storage_full", Severity: Critical,
 		Means: "audio has reached voicemail.storage_mb, or the room on the disk, so callers cannot leave messages",
 		Do:    VoicemailLow.Do})

@@ -3,12 +3,12 @@
 // [Store] is the kv.Audio on top of them.
 //
 // It replicates no records, and chooses no nodes. Each file has a small record, its entry. The
-// node that owns the entry keeps the file at the entry's holders: itself and its standby, or
-// itself and its replicas.
+// node that owns the entry keeps the file at its holders: three of a cluster's nodes, or the
+// owner and its replicas.
 //
 // Invariants:
 //   - A file is on the disks of its holders before its entry is written. A holder that refuses
-//     it, for example with a full disk, gets it later.
+//     it, for example with a full disk, or that is silent beyond [View.Quorum], gets it later.
 //   - Audio is returned, or stored from another node, only if its checksum matches.
 //   - A file is deleted because its entry says so, or because it is verified at two or more
 //     holders and [Store.Keep] does not name it. The mere lack of an entry or of a reference

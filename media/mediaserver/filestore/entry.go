@@ -58,7 +58,21 @@ func (s *Store) putEntry(ctx context.Context, b kv.Blob, e entry) error {
 	if e.Deleted || e.ttl != 0 {
 		r.TTL = e.ttl + grace
 	}
-	return s.host.Put(ctx, keyOf(b), r)
+	added := 0
+	if s.host.View().Nodes != nil {
+		if was, found, _ := s.entry(ctx, b); found && !was.Deleted {
+			added--
+		}
+		if !e.Deleted {
+			added++
+		}
+	}
+	s.count(b, added) // a sync sees the entry before Put returns
+	err := s.host.Put(ctx, keyOf(b), r)
+	if err != nil {
+		s.count(b, -added)
+	}
+	return err
 }
 
 // owned returns the entries that this node owns, and the ids of the audio whose first chunk it owns.

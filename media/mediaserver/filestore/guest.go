@@ -1,7 +1,6 @@
 package filestore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -9,12 +8,15 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
+// claimWithin lets Adopt pass a silent holder before the guest repeats its query.
+const claimWithin = 500 * time.Millisecond
+
 // Guest reads and uploads audio whose records another node owns. It keeps no file.
 type Guest struct{ store *Store }
 
-// NewGuest returns a Guest for the owner's records. peers is View.Peers.
-func (n *Node) NewGuest(records kv.Records, peers func() []string) Guest {
-	return Guest{n.NewStore(guestHost{records, peers}, 0)}
+// NewGuest returns a Guest for the owner's records.
+func (n *Node) NewGuest(records kv.Records, view func() View) Guest {
+	return Guest{n.NewStore(guestHost{records, view}, 0)}
 }
 
 // ReadBlob is that of kv.Audio.
@@ -24,10 +26,8 @@ func (g Guest) ReadBlob(ctx context.Context, b kv.Blob) ([]byte, error) {
 
 // Upload sends audio to its holders. It is stored once the owner's [Store.Adopt] has returned.
 func (g Guest) Upload(ctx context.Context, b kv.Blob, audio []byte) error {
-	if stored, refusal, err := g.store.replicate(ctx, b, seal(b, audio)); len(stored) == 0 {
-		return cmp.Or(err, refusal)
-	}
-	return nil
+	_, err := g.store.upload(ctx, b, seal(b, audio))
+	return err
 }
 
 // Adopt is WriteBlob for audio that a Guest has uploaded.
@@ -37,28 +37,34 @@ func (s *Store) Adopt(ctx context.Context, b kv.Blob, ttl time.Duration) error {
 	if err != nil {
 		return err
 	}
+	copies := 0
 	for _, node := range holders {
-		if r, err := s.node.ask(ctx, node, about(claimOp, b)); err != nil || len(r.Lacking) > 0 { // it is new, or has refused
-			audio, err := s.ReadBlob(ctx, b)
-			if err != nil {
-				return err
-			}
-			return s.WriteBlob(ctx, b.ID, audio, ttl)
+		briefly, cancel := context.WithTimeout(ctx, claimWithin)
+		if r, err := s.node.ask(briefly, node, about(claimOp, b)); err == nil && len(r.Lacking) == 0 {
+			copies++
 		}
+		cancel()
 	}
-	return s.enter(ctx, b, ttl, view, true)
+	if copies == len(holders) || view.Quorum > 0 && copies >= view.Quorum {
+		return s.enter(ctx, b, ttl, view, copies == len(holders))
+	}
+	audio, err := s.ReadBlob(ctx, b) // a holder is new, or has refused
+	if err != nil {
+		return err
+	}
+	return s.WriteBlob(ctx, b.ID, audio, ttl)
 }
 
 // guestHost is a Host that owns nothing.
 type guestHost struct {
 	kv.Records
-	peers func() []string
+	view func() View
 }
 
 func (guestHost) Owned(func(string, kv.Record)) {}
 func (guestHost) InMemory() int64               { return 0 }
 func (guestHost) Refs([]kv.Record) []kv.Ref     { return nil }
-func (h guestHost) View() View                  { return View{Upgraded: true, Peers: h.peers()} }
+func (h guestHost) View() View                  { return h.view() }
 
 func (guestHost) Holders(string) ([]string, string, error) {
 	return nil, "", errors.New("another node owns the audio")

@@ -23,7 +23,7 @@ type Host interface {
 	kv.Records
 	// Owned calls fn for the records under kv.BlobPrefix that this node owns.
 	Owned(fn func(key string, r kv.Record))
-	// Holders returns the nodes that keep the records of a key now, this one first, and the node
+	// Holders returns the nodes that keep the file of a key now, and the node
 	// that would replace one of them, if any. It fails unless this node owns the key.
 	Holders(key string) (holders []string, spare string, err error)
 	// InMemory returns the bytes of the chunks that this node owns.
@@ -40,11 +40,15 @@ type View struct {
 	Settled  bool     // no node that should keep records is down or out of sync
 	Peers    []string // the other nodes that may have files
 	Partial  bool     // Peers lacks nodes that are down
-	Copies   int      // of a record
-	Standby  string   // of a cluster: the node of the standby, while that is in sync
+	Copies   int      // of a file
+	Quorum   int      // the copies with which a write ends while a holder is silent; 0: it waits
+	Nodes    []string // of a cluster: the holders of any file, sorted
 	Alone    bool     // a PN that reaches no owner; new audio has it as its only holder
 	Epoch    uint64   // changes when a holder may have been restarted or replaced
 }
+
+// sharded reports whether a cluster's nodes each hold only a part of its files.
+func (v View) sharded() bool { return len(v.Nodes) > v.Copies }
 
 func (v View) equal(w View) bool { return reflect.DeepEqual(v, w) }
 
@@ -62,6 +66,7 @@ type Store struct {
 	shortfalls int    // counts the writes that may have missed a holder
 	migration  error  // why it does not proceed
 	verified   verification
+	total      total
 }
 
 // NewStore returns a Store for a limit in bytes; 0: as much as the disks take. Run keeps its copies.
@@ -73,18 +78,26 @@ func (n *Node) NewStore(host Host, limit int64) *Store {
 func (s *Store) Run(ctx context.Context) {
 	s.node.stores.Store(s, nil)
 	defer s.node.stores.Delete(s)
+	if s.host.View().sharded() {
+		entries, _ := s.owned()
+		s.recount(entries)
+	}
 	var wg sync.WaitGroup
 	wg.Go(func() { s.keepAuditing(ctx) })
 	s.keepSyncing(ctx)
 	wg.Wait()
 }
 
-// Usage returns the use of this node's disk, and the state of the files that it owns. Copies is 0
-// until those are checked.
+// Usage returns the audio of a cluster or of a PN's disk, and the state of the files that this node
+// owns. Copies is 0 until those are checked.
 func (s *Store) Usage() api.VoicemailStorage {
 	view := s.host.View()
-	files, bytes, generation := s.node.dir.totals()
+	files, bytes := s.used(view)
+	_, _, generation := s.node.dir.totals()
 	room, _ := s.node.dir.room()
+	if view.sharded() {
+		room = room * int64(len(view.Nodes)) / int64(view.Copies)
+	}
 	u := api.VoicemailStorage{Files: files, InMemory: s.host.InMemory(), Limit: s.limit}
 	if u.Bytes = bytes + u.InMemory; s.limit == 0 || u.Bytes+room < s.limit {
 		u.Limit, u.ByDisk = u.Bytes+room, true
@@ -94,7 +107,7 @@ func (s *Store) Usage() api.VoicemailStorage {
 	u.Uncopied, u.Missing, u.Lost = s.last.uncopied+s.shortfalls-s.last.shortfalls, s.last.missing, len(s.last.lost)
 	if view.equal(s.last.view) && generation == s.last.generations[s.node.cfg.Self] {
 		if u.Copies = s.last.copies; u.Uncopied+u.Missing == 0 && s.last.err == nil {
-			u.Standby = view.Standby
+			u.Nodes = view.Nodes
 		}
 	}
 	if err := cmp.Or(s.last.err, s.migration); err != nil {
@@ -131,7 +144,7 @@ func (s *Store) Probe(ctx context.Context) error {
 }
 
 func (s *Store) admit(more int) error {
-	if _, bytes, _ := s.node.dir.totals(); s.limit != 0 && bytes+s.host.InMemory()+int64(more) > s.limit {
+	if _, bytes := s.used(s.host.View()); s.limit != 0 && bytes+s.host.InMemory()+int64(more) > s.limit {
 		return kv.ErrFull
 	}
 	return nil
@@ -153,11 +166,26 @@ func (s *Store) WriteBlob(ctx context.Context, id string, audio []byte, ttl time
 	if err := s.admit(more); err != nil && !s.node.dir.has(b) {
 		return err
 	}
-	stored, refusal, err := s.replicate(ctx, b, seal(b, audio))
-	if len(stored) == 0 {
-		return cmp.Or(err, refusal)
+	everywhere, err := s.upload(ctx, b, seal(b, audio))
+	if err != nil {
+		return err
 	}
-	return s.enter(ctx, b, ttl, view, refusal == nil)
+	return s.enter(ctx, b, ttl, view, everywhere)
+}
+
+// upload stores a file at one or more nodes. If all holders refuse it, the owner takes it, whose
+// disk Probe has checked.
+func (s *Store) upload(ctx context.Context, b kv.Blob, file []byte) (everywhere bool, _ error) {
+	stored, refusal, err := s.replicate(ctx, b, file)
+	if err != nil || len(stored) > 0 {
+		return refusal == nil, err
+	}
+	if s.host.View().sharded() {
+		if owner, err := s.node.cfg.Owner(ctx, keyOf(b)); err == nil && s.node.send(ctx, owner, b, file) == nil {
+			return false, nil
+		}
+	}
+	return false, refusal
 }
 
 // enter writes the entry of a file that was replicated in a view.
@@ -172,9 +200,10 @@ func (s *Store) enter(ctx context.Context, b kv.Blob, ttl time.Duration, view Vi
 }
 
 // replicate returns when each holder has stored or refused a file. It waits for one that is
-// silent until that is no holder any more.
+// silent until that is no holder any more, or for quorumAfter if enough others have the file.
 func (s *Store) replicate(ctx context.Context, b kv.Blob, file []byte) (stored []string, refusal, err error) {
 	answers := map[string]chan error{} // each of capacity 1
+	began, quorum := time.Now(), s.host.View().Quorum
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	err = retry(ctx, func(ctx context.Context) error {
@@ -199,8 +228,11 @@ func (s *Store) replicate(ctx context.Context, b kv.Blob, file []byte) (stored [
 					err = answer
 				}
 			case <-time.After(retryEvery):
-				return fmt.Errorf("node %s has not confirmed the audio file", node)
+				err = cmp.Or(err, fmt.Errorf("node %s has not confirmed the audio file", node))
 			}
+		}
+		if err != nil && quorum > 0 && len(stored) >= quorum && time.Since(began) >= quorumAfter {
+			refusal, err = cmp.Or(refusal, err), nil
 		}
 		return err
 	})

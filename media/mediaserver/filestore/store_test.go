@@ -15,7 +15,7 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
-var mirrored = api.VoicemailStorage{Copies: 2, Standby: "b"}
+var mirrored = api.VoicemailStorage{Copies: 2, Nodes: []string{"a", "b"}}
 
 func TestAudioIsOnTwoDisksWhenItsWriteReturns(t *testing.T) {
 	simulate(t, func(w *world) {
@@ -34,11 +34,11 @@ func TestAWriteWaitsForAStandbyUntilThatIsOutOfSync(t *testing.T) {
 		w.powerOff("b")
 		time.AfterFunc(3*time.Second, func() { w.pair("a") })
 		w.leave(100_000, month)
-		if w.active().host.View().Standby != "" {
+		if len(w.active().host.View().Nodes) > 1 {
 			w.Fatal("the write has returned without the standby")
 		}
 		time.Sleep(2 * time.Second)
-		w.reports(api.VoicemailStorage{Copies: 1})
+		w.reports(api.VoicemailStorage{Copies: 1, Nodes: []string{"a"}})
 		w.start("b")
 		w.pair("a", "b")
 		time.Sleep(2 * time.Second)
@@ -101,7 +101,7 @@ func TestAudioThatIsLostOnEveryNodeIsReportedUntilItIsDeleted(t *testing.T) {
 		w.damage("a", b)
 		w.damage("b", b)
 		time.Sleep(7 * time.Hour)
-		w.reports(api.VoicemailStorage{Copies: 2, Standby: "b", Lost: 1})
+		w.reports(api.VoicemailStorage{Copies: 2, Nodes: mirrored.Nodes, Lost: 1})
 		w.loggedOnce("of=" + user)
 		w.discard(b)
 		time.Sleep(time.Minute)

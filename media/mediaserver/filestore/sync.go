@@ -115,7 +115,12 @@ func (s *Store) sync(ctx context.Context, found, last survey) survey {
 	r.compare(ctx)
 	if pending := len(r.lacking) - last.missing - len(last.lost); pending > 0 {
 		copying := r.survey
-		copying.copies, copying.uncopied, copying.missing, copying.lost, copying.err = 1, pending, last.missing, last.lost, last.err
+		copying.uncopied, copying.missing, copying.lost, copying.err = pending, last.missing, last.lost, last.err
+		for b, nodes := range r.lacking {
+			if !last.lost[b] {
+				copying.copies = max(1, min(copying.copies, r.view.Copies-len(nodes)))
+			}
+		}
 		s.publish(copying)
 	}
 	for b, nodes := range r.lacking {
@@ -131,10 +136,13 @@ func (s *Store) sync(ctx context.Context, found, last survey) survey {
 func (r *round) compare(ctx context.Context) {
 	entries, chunked := r.owned()
 	r.chunked = len(chunked)
+	r.recount(entries)
 	r.markOrphans(entries)
 	keep, drop := map[string][]kv.Blob{r.node.cfg.Self: nil}, map[string][]kv.Blob{}
-	if r.view.Upgraded && r.view.Standby != "" {
-		keep[r.view.Standby] = nil
+	if r.view.Upgraded {
+		for _, node := range r.view.Nodes {
+			keep[node] = nil
+		}
 	}
 	for b, e := range entries {
 		holders, _, err := r.host.Holders(keyOf(b))
@@ -198,7 +206,7 @@ func (r *round) repair(ctx context.Context, b kv.Blob, lacking []string) {
 	})
 	short := len(lacking)
 	if err == nil && len(takers) > 0 {
-		file := r.node.find(ctx, slices.Concat(holders, r.view.Peers), b, r.silent)
+		file := r.node.find(ctx, r.sources(holders, r.view), b, r.silent)
 		switch e, found, err := r.entry(ctx, b); {
 		case err == nil && (!found || e.Deleted || file == nil && e.Unreferenced != 0):
 			return
@@ -221,4 +229,9 @@ func (r *round) repair(ctx context.Context, b kv.Blob, lacking []string) {
 		r.uncopied++
 		r.copies = min(r.copies, max(1, len(holders)-short))
 	}
+}
+
+// sources returns the nodes that may have a file, the likeliest first.
+func (s *Store) sources(holders []string, view View) []string {
+	return slices.Concat([]string{s.node.cfg.Self}, holders, view.Peers)
 }

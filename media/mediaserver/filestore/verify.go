@@ -14,17 +14,17 @@ const (
 // verification is the last pass in which the holders have read all their files.
 type verification struct {
 	running bool
-	standby string
+	nodes   []string
 	ended   time.Time // zero if it has failed
 }
 
-// Verified reports whether both nodes of a pair have lately read all their files, and replaced the
+// Verified reports whether the nodes of a cluster have lately read all their files, and replaced the
 // damaged ones. If not, it begins such a pass, which lasts at most as long as ctx, and waits briefly.
 func (s *Store) Verified(ctx context.Context) bool {
 	view := s.host.View()
 	s.mu.Lock()
 	last := s.verified
-	valid := last.standby == view.Standby && time.Since(last.ended) < verifiedFor
+	valid := slices.Equal(last.nodes, view.Nodes) && time.Since(last.ended) < verifiedFor
 	s.verified.running = last.running || !valid
 	s.mu.Unlock()
 	if valid || last.running {
@@ -32,7 +32,7 @@ func (s *Store) Verified(ctx context.Context) bool {
 	}
 	done := make(chan bool, 1)
 	go func() {
-		pass, err := verification{standby: view.Standby}, s.verify(ctx, view)
+		pass, err := verification{nodes: view.Nodes}, s.verify(ctx, view)
 		if err == nil {
 			pass.ended = time.Now()
 		}
@@ -52,19 +52,20 @@ func (s *Store) Verified(ctx context.Context) bool {
 // verify leaves a file that no node has to the next sync, which reports it.
 func (s *Store) verify(ctx context.Context, view View) error {
 	entries, _ := s.owned()
-	holders, silent := []string{s.node.cfg.Self}, map[string]error{}
-	if view.Standby != "" {
-		holders = append(holders, view.Standby)
-	}
+	silent := map[string]error{}
 	for b, e := range entries {
 		if e.Deleted {
 			continue
 		}
 		began := time.Now()
+		holders, _, err := s.host.Holders(keyOf(b))
+		if err != nil {
+			return err
+		}
 		for _, node := range holders {
 			r, err := s.node.ask(ctx, node, about(verifyOp, b))
 			if len(r.Lacking) > 0 {
-				if file := s.node.find(ctx, slices.Concat(holders, view.Peers), b, silent); file != nil {
+				if file := s.node.find(ctx, s.sources(holders, view), b, silent); file != nil {
 					err = s.node.send(ctx, node, b, file)
 				}
 			}

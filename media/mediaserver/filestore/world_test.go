@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -166,7 +167,7 @@ func (*run) Refs(records []kv.Record) (refs []kv.Ref) {
 func (r *run) View() (v View) {
 	r.w.with(func() {
 		h := r.w.holders
-		v = View{Active: h[0] == r.name, Upgraded: r.w.upgraded, Settled: len(h) > 1, Copies: len(h), Standby: strings.Join(h[1:], ""), Epoch: r.w.epoch}
+		v = View{Active: h[0] == r.name, Upgraded: r.w.upgraded, Settled: len(h) > 1, Copies: len(h), Nodes: slices.Sorted(slices.Values(h)), Epoch: r.w.epoch}
 	})
 	v.Peers = slices.DeleteFunc([]string{"a", "b", "c"}, func(name string) bool { return name == r.name })
 	return v
@@ -243,7 +244,7 @@ func (w *world) hasFiles(node string, want int) {
 func (w *world) reports(want api.VoicemailStorage) {
 	w.Helper()
 	got := w.active().Usage()
-	if want.Bytes, want.Limit, want.Files = got.Bytes, got.Limit, got.Files; got != want {
+	if want.Bytes, want.Limit, want.Files = got.Bytes, got.Limit, got.Files; !reflect.DeepEqual(got, want) {
 		w.Fatalf("the use is %+v, want %+v", got, want)
 	}
 }

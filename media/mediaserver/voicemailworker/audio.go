@@ -2,16 +2,11 @@ package voicemailworker
 
 import (
 	"context"
-	"slices"
-	"time"
 
 	"bellwether/controller/api"
-	"bellwether/controller/state"
 	"bellwether/cscf/report/storage"
 	"bellwether/cscf/role"
-	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/filestore"
-	"bellwether/media/mediaserver/kv"
 )
 
 // filesVersion is the first schema whose nodes keep audio in files.
@@ -37,8 +32,7 @@ func (s *store) useFiles(ctx context.Context, node *filestore.Node) {
 	if node == nil { // the role runs outside a worker process
 		return
 	}
-	worker, _ := s.env.State().Worker(s.env.Group.Serving)
-	s.files = node.NewStore(pair{s, worker.Node}, s.maxAudio)
+	s.files = node.NewStore(&fileHost{store: s}, s.maxAudio)
 	s.Audio = s.files
 	go s.files.Run(ctx)
 }
@@ -57,63 +51,4 @@ func (s *store) report() *storage.Usage {
 		return nil
 	}
 	return new(storage.Usage(s.Storage()))
-}
-
-// pair is the filestore.Host of a group: the active worker owns every file, and a standby that is
-// in sync holds it too.
-type pair struct {
-	*store
-	node string
-}
-
-func (pair) Refs(records []kv.Record) []kv.Ref { return mediaserver.Blobs(records) }
-
-func (p pair) Owned(fn func(string, kv.Record)) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := time.Now()
-	for key, records := range p.keys {
-		if isAudio(key) && !records[0].expired(now) {
-			fn(key, records[0].at(now))
-		}
-	}
-}
-
-// standby returns the group, and the node of its standby if that is in sync.
-func (p pair) standby(st *state.State) (state.Group, string) {
-	g, _ := st.Group(p.env.Group.ID)
-	if w, _ := st.Worker(g.Standby()); g.Synced && w.Node != p.node {
-		return g, w.Node
-	}
-	return g, ""
-}
-
-func (p pair) Holders(string) (holders []string, spare string, err error) {
-	g, standby := p.standby(p.env.State())
-	if g.Serving != p.env.Group.Serving || !p.env.Serving() {
-		return nil, "", role.ErrNotServing
-	}
-	if holders = []string{p.node}; standby != "" {
-		holders = append(holders, standby)
-	}
-	return holders, "", nil
-}
-
-func (p pair) View() filestore.View {
-	st := p.env.State()
-	mailboxes, _ := st.VoicemailGroup()
-	g, standby := p.standby(st)
-	v := filestore.View{
-		Active: mailboxes.ID == g.ID && p.env.Serving(), Upgraded: st.Schema() >= filesVersion,
-		Settled: g.Standby() == "" || g.Synced, Copies: 1, Standby: standby, Epoch: g.Process + g.SyncSeq,
-	}
-	if standby != "" {
-		v.Copies++
-	}
-	for w := range st.Workers() { // a node without any runs no worker process
-		if w.Node != p.node && !slices.Contains(v.Peers, w.Node) {
-			v.Peers = append(v.Peers, w.Node)
-		}
-	}
-	return v
 }

@@ -54,8 +54,7 @@ type callStore struct {
 
 func newCallStore(g *group, files *filestore.Node) *callStore {
 	s := &callStore{g: g}
-	worker, _ := g.env.State().Worker(g.env.Group.Serving)
-	s.files = files.NewGuest(s, func() []string { return pair{g.store, worker.Node}.View().Peers })
+	s.files = files.NewGuest(s, (&fileHost{store: g.store}).View)
 	return s
 }
 

@@ -5,8 +5,9 @@
 // the S-CSCF's decision.
 //
 // Invariants:
-//   - One group has all mailboxes: state.State.VoicemailGroup. Every group of the
-//     kind serves the calls that the S-CSCFs send it, and keeps a recording until that group has it.
+//   - One group has the records of all mailboxes: state.State.VoicemailGroup. Their audio is spread
+//     over the nodes. Every group of the kind serves the calls that the S-CSCFs send it, and keeps
+//     a recording until that is stored.
 //   - The media server takes requests only from an S-CSCF, so nobody else can assert
 //     an identity.
 //   - The cluster state lists who has a mailbox or an attendant, as the store says.
