@@ -56,7 +56,8 @@ func capacityMediaFlags(cmd *cobra.Command, t *simulate.Traffic, m *simulate.Mac
 
 func (a *app) printCapacityMedia(plans []simulate.Plan, l simulate.Traffic, m simulate.Machine) error {
 	_, _ = fmt.Fprintf(a.out, "\nCalls at once, on nodes with %.0f Mbit/s and %d media ports. %.3g %% of the calls go to voicemail.\n"+
-		"The others last %v: %.3g %% use a trunk, %.3g %% of the rest are relayed, %.3g %% of both are transcoded.\n\n",
+		"The others last %v: %.3g %% use a trunk, %.3g %% of the rest are relayed, %.3g %% of both are transcoded.\n"+
+		"Trunks are assumed to have --spread-media; the calls of a pinned one are all at one node.\n\n",
 		m.Mbit, m.Ports, 100*l.Voicemail, l.Talk, 100*l.Trunk, 100*l.Relayed, 100*l.Transcoded)
 	t := a.table(a.out, "SUBSCRIBERS", "RELAYED", "IN KERNEL", "TRUNK", "TRANSCODED", "VOICEMAIL", "MBIT/S", "CORES")
 	whole := func(f float64) string { return fmt.Sprintf("%.0f", f) }

@@ -125,6 +125,9 @@ func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, err
 	s.settle(ctx)
 	all, err := s.Settings(ctx)
 	all[i].Notes = dialplan.Notes(s.cfg.Controller.State(), s.cfg.Domain, c.Name)
+	if c.Name == state.MediaPortsSetting && c.Value != "" {
+		all[i].Notes = append(all[i].Notes, "run 'bellwether check' on each node: the range must not overlap the ports of voicemail, web calls or the kernel")
+	}
 	return all[i], err
 }
 

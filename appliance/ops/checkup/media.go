@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"bellwether/appliance/config"
@@ -47,14 +48,18 @@ func mediaPorts(cfg *config.Config, ports, ephemeral string) Finding {
 	if err != nil {
 		return failure("media", err, "")
 	}
+	var overlaps []string
 	for _, other := range []struct {
 		name string
 		config.PortRange
 	}{{"net.ipv4.ip_local_port_range", kernel}, {"webcall.rtp_ports", cfg.WebCall.RTPPorts}, {"voicemail.rtp_ports", cfg.Voicemail.RTPPorts}} {
 		if low <= int(other.High) && high >= int(other.Low) {
-			return Finding{"media", Warning, fmt.Sprintf("the relay's ports %s overlap %s, so a call may have no sound", ports, other.name),
-				"change that range, or run 'bellwether settings set media.ports LOW-HIGH'"}
+			overlaps = append(overlaps, other.name)
 		}
+	}
+	if len(overlaps) > 0 {
+		return Finding{"media", Warning, fmt.Sprintf("the relay's ports %s overlap %s, so a call may have no sound", ports, strings.Join(overlaps, " and ")),
+			"change the other range, or run 'bellwether settings set media.ports LOW-HIGH'"}
 	}
 	return Finding{What: "media", Result: OK, Text: "the relay uses UDP " + ports + "; firewalls must allow it"}
 }

@@ -102,6 +102,7 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 		{"paired begun moved calls", "node remove!", "2 calls to mailboxes, attendants or rooms must end", "", "v1"},
 		{"paired moved drained calls", "worker remove", "refused: worker v2, which keeps the mailboxes, still has 2 calls", "", "v1"},
 		{"paired moved drained calls", "worker remove!", "v2 keeps its group", "recordings", "v2"},
+		{"paired calls", "node replace", "(0 users, 5 calls) from v1 to v2", "", "v1"},
 		{"paired", "node replace", "from v1 to v2", "", "v1"},
 		{"", "node replace!", "worker add v-n2 --kind voicemail --node n2", "", "v1"},
 		{"behind", "node replace!", "refused: only worker v1 has all", "", "v1"},

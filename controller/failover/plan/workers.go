@@ -17,7 +17,8 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 	if !ok {
 		return api.Errorf(api.Conflict, "worker %s is unknown", to)
 	}
-	safe, calls := g.Synced && g.Standby() == to, Plural(m.calls(g.ID), "call")
+	count := m.calls(g.ID) + m.v.MediaCalls[g.ID]
+	safe, calls := g.Synced && g.Standby() == to, Plural(count, "call")
 	switch {
 	case target.Mode == state.Drained && !force:
 		return api.Errorf(api.Conflict, "worker %s, which would serve the group of %s, is drained", to, g.Home).
@@ -37,7 +38,7 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 		m.exposed = append(m.exposed, g.ID)
 		m.warn("worker %s is not in sync with the group of %s: records that were not replicated are lost", to, g.Home)
 	}
-	move := &api.Move{What: g.Home, Kind: string(g.Kind), From: g.Serving, To: to, Users: g.Users, Calls: m.calls(g.ID)}
+	move := &api.Move{What: g.Home, Kind: string(g.Kind), From: g.Serving, To: to, Users: g.Users, Calls: count}
 	m.step(Step{Switch: &Switch{Group: g.ID, From: g.Serving, To: to, Epoch: g.Epoch, Forced: force}, move: move},
 		"switch the group of %s (%s, %s) from %s to %s on node %s", g.Home, users(g.Users), calls, server(g), to, target.Node)
 	return nil
