@@ -87,6 +87,9 @@ type detour struct {
 
 // after takes how an attempt ended, and chooses the way of the next one.
 func (d *detour) after(linked bool, err error) {
+	if linked && !errors.Is(err, errRelayed) {
+		d.end() // if there was a detour, it was abandoned during the dial
+	}
 	if d.timer != nil {
 		d.helped = linked
 		d.end()

@@ -1,6 +1,7 @@
 package workerproc
 
 import (
+	"bytes"
 	"sync"
 	"time"
 
@@ -120,7 +121,7 @@ func (d *doubts) take(node string, now time.Time) (again []givenFrame) {
 }
 
 // expire empties the list of a node whose link did not come back in time, and
-// returns the requests that were held.
+// returns the requests that were held, and the BYEs in doubt: the P-CSCF stores one that fails.
 func (d *doubts) expire(node string, now time.Time) (held []givenFrame) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -129,7 +130,7 @@ func (d *doubts) expire(node string, now time.Time) (held []givenFrame) {
 		return nil
 	}
 	for _, g := range n.given {
-		if g.held && isRequest(g.Raw) {
+		if g.held && isRequest(g.Raw) || n.lost.Sub(g.at) <= arrivesWithin && bytes.HasPrefix(g.Raw, []byte("BYE ")) {
 			held = append(held, g)
 		}
 	}

@@ -150,3 +150,33 @@ func doubted(p *Process, node string) int {
 	defer p.doubts.mu.Unlock()
 	return len(p.doubts.of(node).given)
 }
+
+func TestAByeOutlastsALinkThatReturnsLate(t *testing.T) {
+	in(t, func(t *testing.T, w *world) {
+		g, there, here := w.phones(w.begin(configuration(w.dir)))
+		send := func(from sipmsg.Flow, raw []byte) {
+			w.at(from.Node, func(f *fakeFront) { _ = f.conn.SendSIP(&link.SIP{To: g, Entry: 'p', Flow: from, Raw: raw}) })
+			sleep(200 * time.Millisecond)
+		}
+		send(here, bytes.Replace(twoPhones{alice: here}.invite("call"), []byte("sip:bob@"), []byte("sip:alice@"), 1))
+		invite := find(w.sentOver(there), "INVITE", 0)
+		ok := invite.Response(200, "", "b")
+		for r := range invite.Values(sipmsg.RecordRoute) {
+			ok.Add(sipmsg.RecordRoute, r)
+		}
+		ok.Add(sipmsg.Contact, "<"+invite.RequestURI()+">")
+		send(there, ok.Bytes())
+		k := talk{nil, here, find(w.sentOver(here), "INVITE", 200)}
+		send(here, k.request("ACK"))
+		sleep(5 * time.Second)
+		if send(here, k.request("BYE")); find(w.sentOver(there), "BYE", 0) == nil {
+			t.Fatal("the link did not get the BYE")
+		}
+		w.at("n2", func(f *fakeFront) { f.down, f.wire = true, nil; f.conn.Close() })
+		sleep(2 * time.Second)
+		w.at("n2", func(f *fakeFront) { f.down = false })
+		if sleep(10 * time.Second); find(w.sentOver(there), "BYE", 0) == nil {
+			t.Error("the BYE was lost with the link")
+		}
+	})
+}
