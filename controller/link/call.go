@@ -180,8 +180,8 @@ func (c *Conn) serve(id uint64, wait time.Duration, method string, payload []byt
 	return nil
 }
 
-// answer queues an answer. Where it cannot be queued, the caller's deadline
-// stands in for it; a too large one is answered with that error.
+// answer queues an answer. One that does not fit is replaced by an error, and if
+// that does not fit either, the link ends: the caller's deadline may be far away.
 func (c *Conn) answer(id uint64, status byte, payload []byte) {
 	var fixed [9]byte
 	binary.BigEndian.PutUint64(fixed[:], id)
@@ -193,5 +193,9 @@ func (c *Conn) answer(id uint64, status byte, payload []byte) {
 	}
 	if err == ErrFull {
 		c.o.Log.Warn("drop the answer to a call", "id", id, "err", err)
+		fixed[8] = answerError
+		if err := c.queueControl(frameAnswer, fixed[:], "", []byte(ErrFull.Error())); err != nil {
+			c.end(fmt.Errorf("answer a call: %w", err))
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"net"
 	"testing"
 	"time"
 )
@@ -132,5 +133,21 @@ func TestCallEndsWithItsContext(t *testing.T) {
 
 	if _, err := a.Call(ctx, "wait", nil); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("call after the deadline: %v", err)
+	}
+}
+
+func TestACallerLearnsThatItsAnswerDidNotFit(t *testing.T) {
+	for name, room := range map[string]int{"by an error": 100, "by the end of the link": 0} {
+		near, far := net.Pipe()
+		c := New(near, nopHandler{}, Options{})
+		limit := c.o.QueueBytes + controlBytes
+		c.queue = make([]byte, limit-room, limit)
+		c.answer(1, answerOK, make([]byte, 200))
+		told, ended := bytes.HasSuffix(c.queue, []byte(ErrFull.Error())), errors.Is(c.Err(), ErrFull)
+		if told != (room > 0) || ended == told {
+			t.Errorf("%s: an error is queued: %t; the link has ended: %t", name, told, ended)
+		}
+		c.Close()
+		far.Close()
 	}
 }
