@@ -12,21 +12,26 @@ import (
 )
 
 // countGuests asks each P-CSCF, before a removal, for the calls that it relays at other nodes.
-func (s *Backend) countGuests(ctx context.Context, v *plan.View, r api.PlanRequest) {
+// A group without service cannot reply, but its calls keep their audio.
+func countGuests(ctx context.Context, query func(context.Context, state.GroupID, []byte) ([]byte, error), v *plan.View, r api.PlanRequest) {
 	if r.Kind != api.NodeRemove && r.Kind != api.WorkerRemove || v.State.Schema() < alg.GuestVersion {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, countWithin)
 	defer cancel()
 	v.Guests = map[state.GroupID]int{}
+	node := r.Target
+	if w, ok := v.State.Worker(r.Target); ok && r.Kind == api.WorkerRemove {
+		node = w.Node
+	}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for g := range v.State.Groups() {
-		if g.Kind != state.PCSCF || g.Serving == "" {
+		if g.Kind != state.PCSCF || v.State.HomeNode(g.ID) == node { // no group is a guest at its own node
 			continue
 		}
 		wg.Go(func() {
-			reply, err := s.cfg.Hub.Query(ctx, g.ID, []byte(alg.GuestQuery))
+			reply, err := query(ctx, g.ID, []byte(alg.GuestQuery))
 			mu.Lock()
 			defer mu.Unlock()
 			var counts map[state.GroupID]int

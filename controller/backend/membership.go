@@ -41,7 +41,7 @@ func (s *Backend) members(st *state.State) state.Membership {
 func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (*plan.Plan, error) {
 	v := s.view(ctx, who)
 	s.noteWebhooks(ctx, &v, r)
-	s.countGuests(ctx, &v, r)
+	countGuests(ctx, s.cfg.Hub.Query, &v, r)
 	s.noteAudioCopies(&v)
 	s.verifyAudioCopies(ctx, &v, r)
 	if r.Kind == api.NodeRemove {

@@ -17,7 +17,7 @@ func (m *maker) waitForGuests(n state.Node, forced bool) {
 		case calls > 0:
 			m.wait("%s with media at %s must end, or be cut off with --force", Plural(calls, "call"), n.Service)
 		case w.Kind == state.PCSCF && m.v.UnknownGuests > 0:
-			m.wait("%s did not count its relayed calls", Plural(m.v.UnknownGuests, "P-CSCF"))
+			m.wait("%s did not count its relayed calls; start its node, or repeat the command with --force", Plural(m.v.UnknownGuests, "P-CSCF"))
 		}
 	}
 }
