@@ -79,6 +79,8 @@ type Edge struct {
 	// Unauthenticated says that a later proxy checks the caller. The session is stored only
 	// from a response above 100 that is no refusal, and leaves nothing if it ends before.
 	Unauthenticated bool
+
+	callersRelay netip.Addr // see announcedRelay
 }
 
 // Config describes the group of an ALG.
@@ -90,6 +92,9 @@ type Config struct {
 	Query  release.Client // nil: silence is not reported, and no session is at another address
 	Site   Site           // nil: the service address of Group
 	Codecs *codec.Budget  // admits transcoded calls; nil: codec.ProcessBudget
+
+	// FirstTrunk names the trunk that the dial plan tries first for a user's INVITE, or "". It may be nil.
+	FirstTrunk func(user string, invite *sipmsg.Message) string
 
 	SyncCalls bool // the session of an answered call waits for the disk, not only for the standby
 }
@@ -127,7 +132,7 @@ func New(cfg Config) *ALG {
 	}
 	a := &ALG{
 		cfg: cfg, stopped: make(chan struct{}), calls: map[string][]*leg{}, live: map[string]*leg{}, shown: map[trunkCall][]netip.AddrPort{},
-		ports: ports{used: map[uint16]bool{}, lent: map[uint16]bool{}, streams: map[string]int{}, next: rand.IntN(1 << 14)},
+		ports: ports{used: portSet{}, lent: portSet{}, streams: map[string]int{}, next: rand.IntN(1 << 14)},
 		hosts: map[state.GroupID]*host{}, loans: map[state.GroupID]*loan{},
 	}
 	a.own = a.hostOf(0)
@@ -140,6 +145,7 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	switch method {
 	case "BYE", "INVITE":
 		if !e.Transit {
+			e.callersRelay = announcedRelay(m)
 			m.RemoveNamed(QualityHeader)
 		}
 	case "ACK", "PRACK", "UPDATE":

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -46,6 +47,15 @@ type node struct {
 }
 
 func (n *node) HasAMR() bool { return n.amr.Load() }
+
+func (n *node) Put(s session.Session) error {
+	var busy bool
+	n.locked(func() { busy = len(s.Streams) > 0 && slices.Contains(n.bound, s.Streams[0].Access.Local) })
+	if busy {
+		return errors.New("address already in use")
+	}
+	return n.world.Put(s)
+}
 
 // leasedStore takes no write from a deposed worker.
 type leasedStore struct {
@@ -134,7 +144,7 @@ func (c *cluster) ask(_ context.Context, g state.GroupID, query []byte) ([]byte,
 		return nil, errors.New("there is no IBCF")
 	}
 	c.loans.Add(1)
-	deliver := func() ([]byte, error) { return c.nodes[g-1].respond(query) }
+	deliver := func() ([]byte, error) { return c.nodes[g-1].respond(context.Background(), query) }
 	if carry := c.network.Load(); carry != nil {
 		return (*carry)(deliver)
 	}
@@ -208,6 +218,16 @@ func (n *node) dials(e Edge) half {
 }
 
 func (h half) reaches(n *node, e Edge) half { return n.begin(h.callID, core, e, h.offer) }
+
+// addsVideo returns the callee that a node has just reached, with the relay of a second stream.
+func (h half) addsVideo() half {
+	m := h.node.message(core, 0, "2 UPDATE", far(audio, video))
+	if h.relay = (netip.AddrPort{}); h.node.alg.Pass(nil, m, core, h.edge) == 0 {
+		parsed, _ := sdp.Parse(string(m.Body()), session.MaxStreams)
+		h.relay = describe(parsed)[1].RTP
+	}
+	return h
+}
 
 func (h half) end() { h.node.alg.Release(h.callID, h.edge) }
 

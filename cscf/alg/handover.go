@@ -21,7 +21,7 @@ const (
 var errNotHolder = errors.New("answer the media gateway's poll: another gateway has the service address")
 
 // handOver gives all sessions at an address to the gateway of a poll. It returns nil unless
-// that holds the address. Otherwise the poll counts as waiting, until updateFor.
+// that holds the address. Otherwise the poll counts as waiting, until endPoll.
 func (a *ALG) handOver(p control.Poll) *host {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -58,6 +59,7 @@ type loanRequest struct {
 	// that is late, or comes from the guest's predecessor, returns none.
 	Ticket      uint64
 	Used, Spare []uint16 // what the guest keeps
+	Freed       []uint16 // what its ended sessions had bound
 }
 
 type loanReply struct {
@@ -79,8 +81,6 @@ type loan struct {
 var errCannotLend = errors.New("lend media ports: the guest has another cluster state, or the ports in use are not known yet")
 
 func nonZero() uint64 { return rand.Uint64() | 1 }
-
-func loanKey(guest state.GroupID) string { return fmt.Sprint(loanPrefix, guest) }
 
 // lend answers a loanRequest.
 func (a *ALG) lend(query []byte) ([]byte, error) {
@@ -124,6 +124,10 @@ func (a *ALG) renewLoan(r loanRequest, durable func(error)) (loanReply, error) {
 	reply := loanReply{Accepted: r.Ticket == l.ticket, Codecs: r.Codecs + left}
 	if reply.Accepted {
 		a.ports.setLoan(l, append(r.Used, r.Spare...))
+		for _, port := range r.Freed { // a scan takes the guest for another program
+			delete(a.ports.busy, port)
+			delete(a.ports.busy, port+2)
+		}
 	}
 	if quota := min(maxSpare, own.slots/spareShare/r.Layout.Groups); quota > keptSpare {
 		reply.Quota, reply.Offered = quota, quota
@@ -143,8 +147,7 @@ func (a *ALG) renewLoan(r loanRequest, durable func(error)) (loanReply, error) {
 			reply.More = append(reply.More, port)
 		}
 		l.ticket = nonZero()
-		record, _ := cbor.Marshal(l.streams) // numbers can be encoded
-		a.cfg.Store.Put(a.cfg.Group, loanKey(r.Guest), record, time.Time{}, durable)
+		a.storeStreams(loanPrefix, r.Guest, l.streams, durable)
 	}
 	reply.Ticket = l.ticket
 	return reply, nil
@@ -157,16 +160,27 @@ func (a *ALG) loanOf(guest state.GroupID) *loan {
 	return a.loans[guest]
 }
 
-func (a *ALG) loadLoan(r ha.Record) {
+// storeStreams writes the host's or the guest's record of a loan.
+func (a *ALG) storeStreams(prefix string, other state.GroupID, streams []uint16, durable func(error)) {
+	record, _ := cbor.Marshal(streams) // numbers can be encoded
+	a.cfg.Store.Put(a.cfg.Group, fmt.Sprint(prefix, other), record, time.Time{}, durable)
+}
+
+func (a *ALG) loadStreams(r ha.Record) {
 	var streams []uint16
-	guest, err := strconv.ParseUint(r.Key[len(loanPrefix):], 10, 32)
+	_, group, _ := strings.Cut(r.Key, "/")
+	other, err := strconv.ParseUint(group, 10, 32)
 	if err = errors.Join(err, cbor.Unmarshal(r.Value, &streams)); err != nil {
 		a.cfg.Log.Error("skip a loan of media ports that cannot be read", "key", r.Key, "err", err)
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.ports.setLoan(a.loanOf(state.GroupID(guest)), streams)
+	if strings.HasPrefix(r.Key, loanPrefix) {
+		a.ports.setLoan(a.loanOf(state.GroupID(other)), streams)
+	} else {
+		a.hostOf(state.GroupID(other)).borrowed.reserve = streams
+	}
 }
 
 // forgetRemoved drops the guests and hosts whose groups are gone.
@@ -176,12 +190,13 @@ func (a *ALG) forgetRemoved(st *state.State) {
 			a.ports.setLoan(l, nil)
 			l.codecs.Close()
 			delete(a.loans, guest)
-			a.cfg.Store.Delete(a.cfg.Group, loanKey(guest), nil)
+			a.cfg.Store.Delete(a.cfg.Group, fmt.Sprint(loanPrefix, guest), nil)
 		}
 	}
 	for group, h := range a.hosts {
 		if _, ok := st.Group(group); !ok && h != a.own && len(h.live) == 0 {
 			delete(a.hosts, group)
+			a.cfg.Store.Delete(a.cfg.Group, fmt.Sprint(sparePrefix, group), nil)
 		}
 	}
 }
@@ -189,14 +204,12 @@ func (a *ALG) forgetRemoved(st *state.State) {
 // setLoan replaces the streams of a loan. It has new ones only if the host has lost its records.
 func (p *ports) setLoan(l *loan, streams []uint16) {
 	for _, port := range l.streams {
-		for _, rtp := range [2]uint16{port, port + 2} {
-			delete(p.lent, rtp)
-			delete(p.busy, rtp) // a scan takes the guest for another program
-		}
+		delete(p.lent, port)
+		delete(p.lent, port+2)
 	}
 	l.streams, p.counted = nil, portShare{}
 	for _, port := range streams {
-		if !p.lent[port] && !p.lent[port+2] {
+		if !p.lent.touches(port) {
 			p.lend(l, port)
 		}
 	}

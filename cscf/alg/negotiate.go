@@ -108,6 +108,9 @@ func (a *ALG) negotiate(g *leg, tag string, m *sipmsg.Message, from Direction) (
 		}
 	} else if m.IsRequest() {
 		d.Solicited[from] = int64(cseq) + 1
+		if tag == "" && from == access && !g.Transit {
+			g.announce(m)
+		}
 	}
 	if via, _ := m.TopVia(); m.IsRequest() && tag == "" && len(g.Branches) < maxForks && !slices.Contains(g.Branches, via.Branch()) {
 		g.Branches = append(g.Branches, strings.Clone(via.Branch()))

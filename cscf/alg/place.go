@@ -2,6 +2,7 @@ package alg
 
 import (
 	"net/netip"
+	"slices"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
@@ -14,17 +15,6 @@ import (
 // A session is placed once, at its initial INVITE, from what the ALG knows already. Where no
 // other host fits, it stays at the ALG's own address.
 
-// FromPinnedTrunk returns Edge.Pinned for the phone that an INVITE from the core goes to. If such
-// phones joined the trunk's relay, its node would have the ports and the SRTP of them all.
-func FromPinnedTrunk(st *state.State, m *sipmsg.Message) bool {
-	for name := range m.Named(sipmsg.TrunkHeader) {
-		if t, ok := st.Trunk(name); ok && !t.SpreadMedia {
-			return true
-		}
-	}
-	return false
-}
-
 // place chooses the host of a new session: the other party's relay, or else for a trunk the least
 // busy one. So it does for a phone whose own address has no port left.
 func (a *ALG) place(g *leg, m *sipmsg.Message, e Edge) {
@@ -33,12 +23,14 @@ func (a *ALG) place(g *leg, m *sipmsg.Message, e Edge) {
 	}
 	st, full := a.cfg.State(), a.isFull()
 	spreads := g.Trunk != "" || full
-	if !spreads && g.Caller == access {
-		return
+	named := e.callersRelay
+	if g.Caller == access {
+		if named = a.pinnedRelay(st, g, m); !spreads && !named.IsValid() {
+			return
+		}
 	}
 	parsed, _ := sdp.Parse(string(sdp.Body(m)), session.MaxStreams) // malformed SDP has no streams
-	var named netip.Addr
-	if g.Caller == core {
+	if g.Caller == core && len(parsed.Sections) > 0 {
 		named = g.relayIn(st, parsed)
 	}
 	if named == g.Local[core] && !full || !named.IsValid() && !spreads {
@@ -63,6 +55,26 @@ func (a *ALG) place(g *leg, m *sipmsg.Message, e Edge) {
 		g.Host, g.Gateway = best.group, best.gateway
 		g.Local, g.Public = g.addressesAt(best)
 	}
+}
+
+// pinnedRelay returns the address at which a pinned trunk is going to relay a phone's call, or
+// zero. Such a trunk cannot join its caller.
+func (a *ALG) pinnedRelay(st *state.State, g *leg, m *sipmsg.Message) netip.Addr {
+	if g.Trunk != "" || a.cfg.FirstTrunk == nil || len(st.Trunks()) == 0 {
+		return netip.Addr{}
+	}
+	t, ok := st.Trunk(a.cfg.FirstTrunk(g.User, m))
+	if !ok || t.SpreadMedia || !expectsRelay(st, t) {
+		return netip.Addr{}
+	}
+	ibcf, _ := st.TrunkGroup()
+	return groupSite{ibcf.ID, a.cfg.State}.Local(g.Local[core])
+}
+
+// expectsRelay predicts ALG.relays for a trunk whose caller is relayed.
+func expectsRelay(st *state.State, t *state.Trunk) bool {
+	public := func(at netip.AddrPort) bool { return !state.IsPrivate(at.Addr()) }
+	return t.SRTP || t.Relay == state.RelayAlways || t.Relay == state.RelayNAT && slices.ContainsFunc(st.TrunkAddresses(t.Name), public)
 }
 
 // relayIn returns the service address of the relay that SDP names, or zero.

@@ -93,6 +93,79 @@ func TestANodeThatDoesNotFitGetsNoGuest(t *testing.T) {
 	}
 }
 
+func TestALostPollAttractsNoCall(t *testing.T) {
+	runCluster(t, "the link ends during a long poll", 2, func(c *cluster) {
+		a, b := c.nodes[0], c.nodes[1]
+		c.Sleep(2 * time.Minute)
+		b.stopFront()
+		c.Settle()
+		for range 4 {
+			a.dials(spreadEdge)
+		}
+		a.installed(4)
+		b.startFront()
+		c.Sleep(time.Second)
+		a.dials(spreadEdge)
+		b.installed(1)
+	})
+}
+
+func TestAGuestAddsAStreamWhileItsHostDoesNotReply(t *testing.T) {
+	for name, fault := range map[string]func(c *cluster, host, guest *node){
+		"the guest has failed over": func(_ *cluster, _, guest *node) { guest.failOver() },
+		"the host has no service": func(c *cluster, host, _ *node) {
+			g, _ := c.State().Group(host.group)
+			c.change(state.Command{Unserve: &state.Unserve{Group: g.ID, Epoch: g.Epoch}})
+		},
+		"the range has grown": func(c *cluster, _, _ *node) { c.set(state.MediaPortsSetting, "10000-29999") },
+	} {
+		runCluster(t, name, 2, func(c *cluster) {
+			a, b := c.nodes[0], c.nodes[1]
+			caller := a.dials(phoneEdge)
+			caller.reaches(b, phoneEdge).wantAt(a)
+			caller.end()
+			b.pass(access, 200, "1 INVITE", near(audio))
+			c.network.Store(new(unreachable))
+			fault(c, a, b)
+			c.Sleep(time.Second)
+			b.pass(access, 0, "2 INVITE", near(audio, video))
+			b.pass(core, 200, "2 INVITE", far(audio, video))
+			added := a.stream(1).Access.Local
+			a.equal(added.Addr(), a.addr)
+			a.equal(added != a.stream(0).Access.Local, true)
+		})
+	}
+	runCluster(t, "a request whose reply is lost has not returned that stream", 2, func(c *cluster) {
+		a, b := c.nodes[0], c.nodes[1]
+		c.set(state.MediaPortsSetting, "10000-10319")
+		callee := a.dials(phoneEdge).reaches(b, phoneEdge).wantAt(a)
+		c.loans.Store(0)
+		c.network.Store(new(func(deliver func() ([]byte, error)) ([]byte, error) {
+			if reply, err := deliver(); c.loans.Load() == 1 { // it only fetches the ticket
+				return reply, err
+			}
+			return unreachable(nil)
+		}))
+		b.failOver()
+		c.Sleep(time.Second)
+		added := callee.addsVideo().wantAt(a)
+		for range 80 {
+			a.equal(a.dials(pinnedEdge).relay != added.relay, true)
+		}
+	})
+	runCluster(t, "the end of its spare ports raises no alarm", 2, func(c *cluster) {
+		a, b := c.nodes[0], c.nodes[1]
+		c.set(state.MediaPortsSetting, "10000-10191") // 3 streams are spare
+		a.dials(phoneEdge).reaches(b, phoneEdge).wantAt(a)
+		b.pass(access, 200, "1 INVITE", near(audio))
+		c.network.Store(new(unreachable))
+		b.equal(b.alg.Pass(nil, b.message(access, 0, "2 INVITE", near(audio, video, video, video, video)), access, b.edge), 488)
+		b.equal(b.alg.Stats().Exhausted, false)
+	})
+}
+
+func unreachable(func() ([]byte, error)) ([]byte, error) { return nil, errors.New("lost") }
+
 func TestAGuestTranscodesWithinItsHostsBudget(t *testing.T) {
 	runCluster(t, "one call fits", 2, func(c *cluster) {
 		a, b := c.nodes[0], c.nodes[1]
@@ -190,8 +263,52 @@ func TestLoansOfPorts(t *testing.T) {
 		last := a.dials(phoneEdge).reaches(b, phoneEdge).wantAt(a).relay
 		next := netip.AddrPortFrom(a.addr, 10000+(last.Port()-10000+portsPerStream)%320)
 		a.locked(func() { a.bound = []netip.AddrPort{next} })
-		c.Sleep(3 * time.Minute)
+		c.loans.Store(0)
+		for i := 0; i < 180 && c.loans.Load() == 0; i++ { // until the guest returns it
+			c.Sleep(time.Second)
+		}
 		a.equal(a.dials(phoneEdge).reaches(b, phoneEdge).wantAt(a).relay != next, true)
+		for _, n := range []*node{b, a} { // nor once it has gone back to the host
+			for range 100 {
+				caller := a.dials(phoneEdge)
+				for _, h := range []half{caller, caller.reaches(n, phoneEdge)} {
+					a.equal(h.relay != next, true)
+					h.end()
+				}
+			}
+		}
+	})
+	runCluster(t, "a guest that meets a bound port learns of the others at once", 2, func(c *cluster) {
+		a, b := c.nodes[0], c.nodes[1]
+		last := a.dials(phoneEdge).reaches(b, phoneEdge).wantAt(a).relay.Port()
+		for i := range uint16(3) {
+			port := 10000 + (last-10000+(i+1)*portsPerStream)%10000
+			a.locked(func() { a.bound = append(a.bound, netip.AddrPortFrom(a.addr, port)) })
+		}
+		a.dials(phoneEdge).reaches(b, phoneEdge)
+		a.installed(3)
+		a.dials(phoneEdge).reaches(b, phoneEdge)
+		a.installed(5)
+	})
+	runCluster(t, "the ports of a guest's ended calls are free before the next scan", 2, func(c *cluster) {
+		a, b := c.nodes[0], c.nodes[1]
+		c.set(state.MediaPortsSetting, "10000-10319")
+		var guests []half
+		for range 30 {
+			caller := a.dials(phoneEdge)
+			h := caller.reaches(b, phoneEdge).wantAt(a)
+			caller.end()
+			a.locked(func() { guests, a.bound = append(guests, h), append(a.bound, h.relay) })
+		}
+		c.Sleep(150 * time.Second)
+		a.locked(func() { a.bound = nil })
+		for _, h := range guests {
+			h.end()
+		}
+		c.Sleep(2 * time.Second)
+		for range 70 {
+			a.dials(pinnedEdge).wantAt(a)
+		}
 	})
 }
 
@@ -248,13 +365,19 @@ func TestNoPortIsGivenTwice(t *testing.T) {
 				c.set(state.MediaPortsSetting, fmt.Sprint(low, "-", low+479))
 			default:
 				if caller := n.dials([]Edge{phoneEdge, spreadEdge}[step%2]); note(caller) {
-					note(caller.reaches(c.nodes[random.IntN(3)], phoneEdge))
+					callee := caller.reaches(c.nodes[random.IntN(3)], phoneEdge)
+					if note(callee) && step%4 == 0 {
+						if step%16 == 0 {
+							callee.node.failOver()
+						}
+						note(callee.addsVideo())
+					}
 				}
 			}
 			for len(live) > 180 {
-				i := random.IntN(len(live))
-				live[i].end()
-				live = slices.Delete(live, i, i+1)
+				h := live[random.IntN(len(live))]
+				h.end()
+				live = slices.DeleteFunc(live, func(o half) bool { return o.callID == h.callID && o.edge == h.edge })
 			}
 			c.Sleep(50 * time.Millisecond)
 		}

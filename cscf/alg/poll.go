@@ -2,6 +2,7 @@ package alg
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,6 +41,11 @@ func IsPoll(query []byte) bool { return bytes.HasPrefix(query, []byte(control.Qu
 // Respond answers a control.Poll. It blocks until there is a change, or for the poll's wait.
 // It also answers a SummaryQuery, a GuestQuery, and another ALG's request for ports.
 func (a *ALG) Respond(query []byte) ([]byte, error) {
+	return a.RespondContext(context.Background(), query)
+}
+
+// RespondContext is Respond for a caller that is gone when ctx ends.
+func (a *ALG) RespondContext(ctx context.Context, query []byte) ([]byte, error) {
 	if callIDs, ok := bytes.CutPrefix(query, []byte(SummaryQuery)); ok {
 		return a.summaries(callIDs)
 	}
@@ -65,7 +71,11 @@ func (a *ALG) Respond(query []byte) ([]byte, error) {
 		case <-changed:
 		case <-time.After(p.Wait):
 		case <-a.stopped:
+		case <-ctx.Done():
 		}
+	}
+	if err := a.endPoll(ctx, h); err != nil {
+		return nil, err
 	}
 	update, ok := a.updateFor(h, p)
 	if a.isStopped() {
@@ -92,7 +102,7 @@ func (a *ALG) receive(h *host, p control.Poll) <-chan struct{} {
 		a.endAMRCalls(h, time.Now())
 	}
 	if p.Scanned {
-		busy := map[uint16]bool{}
+		busy := portSet{}
 		for _, port := range p.Busy {
 			busy[port&^1] = true
 		}
@@ -129,11 +139,21 @@ func (a *ALG) takeReports(h *host, p control.Poll, now time.Time) {
 	a.reportSilence(now)
 }
 
+// endPoll fails if the reply would not arrive. The host then gets no guest until it polls again.
+func (a *ALG) endPoll(ctx context.Context, h *host) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	err := ctx.Err()
+	if h.waiting, h.answered = h.waiting-1, time.Now(); err != nil {
+		h.answered = time.Time{}
+	}
+	return err
+}
+
 // updateFor fails if another gateway has taken over during the poll.
 func (a *ALG) updateFor(h *host, p control.Poll) (control.Update, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	h.waiting, h.answered = h.waiting-1, time.Now()
 	if p.Gateway != h.gateway {
 		return control.Update{}, false
 	}

@@ -21,16 +21,22 @@ const ReasonNoPort = "No Media Port"
 // LacksPort reports whether a response is that 500.
 func LacksPort(m *sipmsg.Message) bool { return m.Status() == 500 && m.Reason() == ReasonNoPort }
 
+// portSet has RTP ports.
+type portSet map[uint16]bool
+
+// touches reports whether the set has a port of the stream that begins at first.
+func (s portSet) touches(first uint16) bool { return s[first] || s[first+2] }
+
 // ports is a group's use of the port range.
 type ports struct {
-	used      map[uint16]bool // RTP ports of our sessions at our own address
-	busy      map[uint16]bool // RTP ports of the pairs that others have bound
-	streams   map[string]int  // by user
-	next      int             // ports are used in turn, so that late packets reach no other call
+	used      portSet        // RTP ports of our sessions at our own address
+	busy      portSet        // RTP ports of the pairs that others have bound
+	streams   map[string]int // by user
+	next      int            // ports are used in turn, so that late packets reach no other call
 	exhausted time.Time
 
-	lent        map[uint16]bool // RTP ports that guests have
-	lentStreams int             // within counted; see taken
+	lent        portSet // RTP ports that guests have
+	lentStreams int     // within counted; see taken
 	counted     portShare
 }
 
@@ -66,9 +72,9 @@ func (a *ALG) allocate(g *leg, index int) bool {
 	case overQuota:
 		return false
 	default:
-		port = a.hostOf(g.Host).borrowed.take()
+		port = a.hostOf(g.Host).takeStream()
 	}
-	if port == 0 {
+	if port == 0 && (g.Host == 0 || a.hostOf(g.Host).borrowed.hostIsFull()) {
 		p.exhausted = time.Now()
 	}
 	if port == 0 || overQuota {
@@ -85,10 +91,9 @@ func (a *ALG) nextFree(s portShare, emergency bool) uint16 {
 	if !emergency && p.fill(s) {
 		return 0
 	}
-	inUse := func(port uint16) bool { return p.used[port] || p.lent[port] || p.busy[port] }
 	for range s.slots {
 		p.next = (p.next + 1) % s.slots
-		if port := uint16(s.low + p.next*portsPerStream); !inUse(port) && !inUse(port+2) && a.isFree(port) {
+		if port := uint16(s.low + p.next*portsPerStream); !p.used.touches(port) && !p.lent.touches(port) && !p.busy.touches(port) && a.isFree(port) {
 			return port
 		}
 	}
@@ -133,7 +138,8 @@ func (a *ALG) release(g *leg) {
 			delete(p.used, s.Port)
 			delete(p.used, s.Port+2)
 		} else {
-			a.hostOf(g.Host).borrowed.freed++
+			b := &a.hostOf(g.Host).borrowed
+			b.freed = append(b.freed, s.Port)
 		}
 		if p.streams[g.User]--; p.streams[g.User] == 0 {
 			delete(p.streams, g.User)

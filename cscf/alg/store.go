@@ -39,8 +39,8 @@ type volatileStore interface {
 
 // Load takes a record of the group before the ALG is used, and ignores those of others.
 func (a *ALG) Load(r ha.Record) {
-	if strings.HasPrefix(r.Key, loanPrefix) {
-		a.loadLoan(r)
+	if strings.HasPrefix(r.Key, loanPrefix) || strings.HasPrefix(r.Key, sparePrefix) {
+		a.loadStreams(r)
 	}
 	if !strings.HasPrefix(r.Key, keyPrefix) || r.Expired(time.Now()) {
 		return

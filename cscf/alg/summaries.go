@@ -3,10 +3,13 @@ package alg
 import (
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/relay/control"
 	"bellwether/media/relay/session"
 )
@@ -33,6 +36,24 @@ const maxReportAge = 5 * time.Second
 
 // relayed is the value of QualityHeader in an INVITE or its 2xx, and announces a report.
 const relayed = "relayed"
+
+// relayedAt precedes the relay's address, in an INVITE that may have no SDP to name it.
+const relayedAt = relayed + ";at="
+
+func (g *leg) announce(invite *sipmsg.Message) {
+	invite.RemoveNamed(QualityHeader)
+	invite.AddNamed(QualityHeader, relayedAt+g.Local[core].String())
+}
+
+// announcedRelay returns the address that announce has written, or zero.
+func announcedRelay(m *sipmsg.Message) (relay netip.Addr) {
+	for value := range m.Named(QualityHeader) {
+		if at, ok := strings.CutPrefix(value, relayedAt); ok {
+			relay = sdp.Address(at)
+		}
+	}
+	return relay
+}
 
 // Relayed reports whether an INVITE or its 2xx comes from a relayed user agent.
 func Relayed(m *sipmsg.Message) bool {
@@ -88,7 +109,7 @@ func (a *ALG) AddQuality(m *sipmsg.Message, e Edge) {
 		switch {
 		case g.Edge != e.ID || g.Trunk != e.Trunk:
 		case m.IsRequest():
-			m.AddNamed(QualityHeader, relayed)
+			g.announce(m)
 		case g.report.ID != "":
 			m.AddNamed(QualityHeader, formatQuality(g.report))
 		}

@@ -116,7 +116,7 @@ func (w *world) query(ctx context.Context, _ state.GroupID, query []byte) ([]byt
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		reply, err = w.respond(query)
+		reply, err = w.respond(ctx, query)
 		done <- err
 	}()
 	select {
@@ -127,12 +127,12 @@ func (w *world) query(ctx context.Context, _ state.GroupID, query []byte) ([]byt
 	}
 }
 
-func (w *world) respond(query []byte) ([]byte, error) {
+func (w *world) respond(ctx context.Context, query []byte) ([]byte, error) {
 	w.polls.Add(1)
 	defer w.polls.Add(-1)
 	var a *ALG
 	w.locked(func() { a = w.alg })
-	reply, err := a.Respond(query)
+	reply, err := a.RespondContext(ctx, query)
 	w.locked(func() {
 		if w.lose > 0 {
 			w.lose, err = w.lose-1, errors.New("lost")

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
+	"bellwether/cscf/sipmsg"
 	"bellwether/media/relay/control"
 )
 
@@ -29,34 +30,46 @@ func TestWhichNodeRelaysACall(t *testing.T) {
 		return b.provider, b.bob, "tel:" + mainNumber
 	}
 	outgoing := func(b *border) (*cscftest.Phone, *cscftest.Phone, string) { return b.bob, b.provider, outside }
+	inside := func(b *border) (*cscftest.Phone, *cscftest.Phone, string) { return b.alice, b.bob, bobAOR }
+	pinned, spread := state.Trunk{Relay: state.RelayAlways}, state.Trunk{Relay: state.RelayAlways, SpreadMedia: true}
 	for name, c := range map[string]struct {
-		spread         bool
-		parties        func(*border) (caller, callee *cscftest.Phone, uri string)
-		caller, callee string
+		trunk   state.Trunk
+		parties func(*border) (caller, callee *cscftest.Phone, uri string)
+		relay   string
 	}{
-		"a phone joins its caller":                    {false, func(b *border) (*cscftest.Phone, *cscftest.Phone, string) { return b.alice, b.bob, bobAOR }, atA, atA},
-		"a phone joins a trunk that is spread":        {true, incoming, atA, atA},
-		"a pinned trunk pulls no phone to its node":   {false, incoming, atA, atB},
-		"a trunk that is spread joins the phone":      {true, outgoing, atB, atB},
-		"a pinned trunk keeps its signalling address": {false, outgoing, atB, atA},
+		"a phone joins its caller":                     {pinned, inside, atA},
+		"a phone joins a trunk that is spread":         {spread, incoming, atA},
+		"a phone joins a pinned trunk that calls":      {pinned, incoming, atA},
+		"a phone joins the pinned trunk that it dials": {pinned, outgoing, atA},
+		"a trunk that is spread joins the phone":       {spread, outgoing, atB},
+		"a trunk without a relay moves no phone":       {state.Trunk{Relay: state.RelayNever}, outgoing, atB},
+		"a public one is relayed also with nat":        {state.Trunk{Relay: state.RelayNAT}, outgoing, atA},
 	} {
-		runBorder(t, name, state.Trunk{Relay: state.RelayAlways, SpreadMedia: c.spread}, func(t *testing.T, b *border) {
-			b.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayAlways}})
-			b.incoming(state.Route{Users: []string{b.bob.AOR}})
-			b.pollEverywhere(t)
-			caller, callee, uri := c.parties(b)
-			k := trunkCall{sent: offersFormats(caller, uri, deskFormats)}
-			k.got = wantText(t, callee.Expect(0, "INVITE"), c.callee)
-			if callee == b.provider {
-				wantText(t, k.got, "Via: SIP/2.0/UDP 127.0.0.1")
-			}
-			callee.Send(withFormats(callee.Response(k.got, 200), callee, deskFormats))
-			k.ok = wantText(t, caller.Expect(200, "INVITE"), c.caller)
-			caller.Send(caller.InDialog("ACK", k.sent, k.ok))
-			callee.Expect(0, "ACK")
-			if k.end(caller, callee); b.mediaSessions() != 0 {
-				t.Error("a session is left")
-			}
-		})
+		for _, offer := range []string{"INVITE", "200"} {
+			runBorder(t, name+", with the offer in the "+offer, c.trunk, func(t *testing.T, b *border) {
+				b.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayAlways}})
+				b.incoming(state.Route{Users: []string{b.bob.AOR}})
+				b.pollEverywhere(t)
+				caller, callee, uri := c.parties(b)
+				send := func(m *sipmsg.Message, withSDP bool) *sipmsg.Message {
+					want := []string{"!Bellwether-"}
+					if m.SetBody("", nil); withSDP {
+						m, want = withFormats(m, caller, deskFormats), append(want, c.relay)
+					}
+					caller.Send(m)
+					return wantText(t, callee.Expect(0, m.Method()), want...)
+				}
+				k := trunkCall{sent: caller.Request("INVITE", uri)}
+				if k.got = send(k.sent, offer == "INVITE"); callee == b.provider {
+					wantText(t, k.got, "Via: SIP/2.0/UDP 127.0.0.1")
+				}
+				callee.Send(withFormats(callee.Response(k.got, 200), callee, deskFormats))
+				k.ok = wantText(t, caller.Expect(200, "INVITE"), c.relay)
+				send(caller.InDialog("ACK", k.sent, k.ok), offer == "200")
+				if k.end(caller, callee); b.mediaSessions() != 0 {
+					t.Error("a session is left")
+				}
+			})
+		}
 	}
 }

@@ -2,6 +2,7 @@ package pcscf
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"bellwether/controller/state"
@@ -13,6 +14,14 @@ import (
 
 // ALG returns the group's application-level gateway.
 func (c *CSCF) ALG() *alg.ALG { return c.alg }
+
+// RespondContext is Respond. A media gateway's poll ends with ctx.
+func (c *CSCF) RespondContext(ctx context.Context, query []byte) ([]byte, error) {
+	if alg.IsPoll(query) {
+		return c.alg.RespondContext(ctx, query)
+	}
+	return c.Respond(query)
+}
 
 // edge names the phone of a binding, which may be nil, to the ALG. All flows of one phone
 // are one edge.
@@ -39,7 +48,7 @@ func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Dir
 	if r.Recovered() {
 		edge.Policy = state.RelayNever // the previous worker has decided, and stored the session if there is one
 	} else if m.Method() == "INVITE" {
-		edge.NAT, edge.Pinned = b.behindNAT(), from == alg.FromCore && alg.FromPinnedTrunk(c.core.State(), r.Message)
+		edge.NAT = b.behindNAT()
 	}
 	if m.Method() == "INVITE" {
 		edge.Emergency = from == alg.FromAccess && c.dialsEmergency(m) || from == alg.FromCore && emergency.Marked(r.Message)

@@ -158,7 +158,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 		Group: cfg.Group, Store: store, SyncCalls: cfg.SyncCalls, Charge: cfg.Charge, Stopped: c.stopped.Load,
 		Failed: func(callID string, err error) { c.log.Error("store a call record", "call", callID, "err", err) },
 	}
-	c.alg = alg.New(alg.Config{Group: cfg.Group, State: core.State, Store: store, Log: c.log, SyncCalls: cfg.SyncCalls, Query: cfg.Query})
+	c.alg = alg.New(alg.Config{Group: cfg.Group, State: core.State, Store: store, Log: c.log, SyncCalls: cfg.SyncCalls, Query: cfg.Query, FirstTrunk: c.firstTrunk})
 	c.asked.waiting = map[uint64][]func(){}
 	return c
 }

@@ -48,3 +48,12 @@ func (c *CSCF) hasEmergencyRoute(r *transaction.Request) bool {
 	}
 	return c.table.known(r.From.Flow, time.Now()) || !claim.Foreign && !claim.Anonymous
 }
+
+// firstTrunk is alg.Config.FirstTrunk.
+func (c *CSCF) firstTrunk(user string, invite *sipmsg.Message) string {
+	st := c.core.State()
+	if d := dialplan.Outgoing(st, c.cfg.Domain, user, c.home.Target(st, invite.RequestURI()), invite.CallID()); len(d.Steps) > 0 {
+		return d.Steps[0].Trunk
+	}
+	return ""
+}

@@ -76,15 +76,23 @@ func (p *Process) runServe(ctx context.Context, k role.Kind) {
 func (p *Process) query(ctx context.Context, g state.GroupID, query []byte) ([]byte, error) {
 	m := rpc.QueryMsg{Group: g, Query: query}
 	if p.engine(g) != nil {
-		return p.respond(m)
+		return p.respond(ctx, m)
 	}
 	return p.ask(ctx, bySIP, rpc.Query, rpc.Encode(m))
 }
 
+// contextResponder is a role.Responder that has to know when a query is given up, or its link ends.
+type contextResponder interface {
+	RespondContext(ctx context.Context, query []byte) ([]byte, error)
+}
+
 // respond has the role of a group answer a query.
-func (p *Process) respond(m rpc.QueryMsg) ([]byte, error) {
+func (p *Process) respond(ctx context.Context, m rpc.QueryMsg) ([]byte, error) {
 	if e := p.engine(m.Group); e != nil && e.serving() {
-		if r, ok := e.role.(role.Responder); ok {
+		switch r := e.role.(type) {
+		case contextResponder:
+			return r.RespondContext(ctx, m.Query)
+		case role.Responder:
 			return r.Respond(m.Query)
 		}
 	}

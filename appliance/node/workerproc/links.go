@@ -490,7 +490,7 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 		if err := rpc.Decode(payload, &m); err != nil {
 			return nil, err
 		}
-		return p.respond(m)
+		return p.respond(ctx, m)
 	case rpc.Node:
 		return p.answerNode(ctx, payload)
 	case rpc.CDRs:

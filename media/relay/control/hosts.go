@@ -62,9 +62,10 @@ type usage struct {
 	bound    atomic.Pointer[[]netip.AddrPort] // at the last scan
 }
 
-// bound is Config.Bound. Guests share the scan that was made for their host.
+// bound is Config.Bound. Guests share the scan that was made for their host, unless it has
+// missed a port.
 func (f *follower) bound() []netip.AddrPort {
-	if f.host == 0 {
+	if f.host == 0 || len(f.unbound) > 0 {
 		f.usage.bound.Store(new(f.Bound()))
 	}
 	if last := f.usage.bound.Load(); last != nil {
