@@ -121,7 +121,7 @@ func Run(ctx context.Context, args []string, stdio IO, h Hooks) int {
 func execute(ctx context.Context, args []string, stdio IO, h Hooks, client *api.Client) int {
 	out := bufio.NewWriter(stdio.Out)
 	a := &app{hooks: h, distant: client, in: stdio.In, out: out, err: stdio.Err, direct: stdio.Out}
-	root := a.root()
+	root := a.rootFor(args)
 	root.SetArgs(args)
 	root.SetIn(stdio.In)
 	ran, err := root.ExecuteContextC(ctx)
@@ -173,7 +173,7 @@ func (a *app) root() *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	f := root.PersistentFlags()
 	if a.distant == nil {
-		f.StringVarP(&a.config, "config", "c", cmp.Or(os.Getenv(configVariable), DefaultConfig), "the node's configuration `FILE`; also $"+configVariable)
+		a.configFlag(root)
 		f.StringVar(&a.socket, "socket", "", "`PATH` of the admin socket of a node or a PN (default: from the configuration)")
 		f.StringSliceVar(&a.at, "cluster", nil, "connect to a remote cluster at `HOST[:PORT]` (default: from the access file)")
 		f.StringVar(&a.pass, "access", "", "access `FILE` for a remote cluster; also $"+accessVariable)

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"syscall"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -46,6 +47,7 @@ func main() {
 	case "--offload-remove":
 		err = rtpbpf.RemoveFilters()
 	default:
+		debug.SetGCPercent(25) // the heap is tiny, and would grow to 4 MB of garbage
 		err = hostaddr.Help(ctx, os.Args[1], hostaddr.SystemHook(), warn, alive)
 	}
 	stop()
