@@ -43,21 +43,21 @@ func (c *CSCF) Calls() []Call {
 
 // halves lists the calls in progress in no order: who waits for the lock is not to
 // wait for the sorting, too.
-func (l *dialogs) halves(now time.Time) []Call {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.sweep(now)
-	if l.calls == 0 {
-		return nil
-	}
-	out := make([]Call, 0, 2*l.calls)
-	atPhone := func(k hash) bool { return l.sets[k].Callee != "" && l.sets[k].Halves.Term != "" }
-	for k, e := range l.sets {
-		if e.Callee == "" && e.Halves.Orig == "" && slices.ContainsFunc(l.legs[k.call()], atPhone) {
-			continue // the same half, see beforeMedia
+func (t *dialogTable) halves(now time.Time) (out []Call) {
+	for l := range t.locked() {
+		l.sweep(now)
+		if l.calls == 0 {
+			continue
 		}
-		for half, s := range e.Halves.all() {
-			out = append(out, Call{CallID: e.CallID, From: e.From, To: e.Called, Role: half, State: s, Started: e.Started, PCSCF: *e.PCSCF.of(half)})
+		out = slices.Grow(out, 2*l.calls)
+		atPhone := func(k hash) bool { return l.sets[k].Callee != "" && l.sets[k].Halves.Term != "" }
+		for k, e := range l.sets {
+			if e.Callee == "" && e.Halves.Orig == "" && slices.ContainsFunc(l.legs[k.call()], atPhone) {
+				continue // the same half, see beforeMedia
+			}
+			for half, s := range e.Halves.all() {
+				out = append(out, Call{CallID: e.CallID, From: e.From, To: e.Called, Role: half, State: s, Started: e.Started, PCSCF: *e.PCSCF.of(half)})
+			}
 		}
 	}
 	return out
@@ -77,8 +77,9 @@ func (l *dialogs) through(k hash, half string, group state.GroupID, answered boo
 
 // inCalls is the number of calls in progress, and of those among them whose
 // caller is a user of the group.
-func (l *dialogs) inCalls() (all, begun int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.calls, l.begun
+func (t *dialogTable) inCalls() (all, begun int) {
+	for l := range t.locked() {
+		all, begun = all+l.calls, begun+l.begun
+	}
+	return all, begun
 }

@@ -57,13 +57,13 @@ func FuzzDialogRecord(f *testing.F) {
 		note := func() {
 			store.Range(1, func(r ha.Record) bool { f.Add(r.Value); return true })
 		}
-		if _, err := c.dialogs.begin(invite, firstLeg, Originating, "x@ims.test", refresh{UAC: true, Interval: time.Hour}, now); err != nil {
+		if _, err := c.dialogs.shard("c").begin(invite, firstLeg, Originating, "x@ims.test", refresh{UAC: true, Interval: time.Hour}, now); err != nil {
 			f.Fatal(err)
 		}
 		note()
 		for _, status := range []int{180, 200} {
-			c.dialogs.heard(k, Originating, invite.Response(status, "", "b"), now, nil)
-			c.dialogs.refreshed(k, time.Hour, now, nil)
+			c.dialogs.shard("c").heard(k, Originating, invite.Response(status, "", "b"), now, nil)
+			c.dialogs.shard("c").refreshed(k, time.Hour, now, nil)
 			note()
 		}
 	}
@@ -73,17 +73,17 @@ func FuzzDialogRecord(f *testing.F) {
 		c := begin(store)
 		r := ha.Record{Key: dialogKey(k), Value: raw}
 		store.Put(1, r.Key, raw, now.Add(time.Hour), nil)
-		if err := c.dialogs.load(r, now); err != nil || c.dialogs.sets[k] == nil {
+		if err := c.dialogs.load(r, now); err != nil || c.dialogs.shard("c").sets[k] == nil {
 			return
 		}
-		c.dialogs.heard(k, "", invite.Response(200, "", "b"), now, nil)
-		c.dialogs.stray(invite.Response(200, "", "b"), firstLeg, now)
-		_, _ = c.dialogs.inside(info, firstLeg, "", now)
-		_, _ = c.dialogs.inside(bye, firstLeg, "", now)
-		c.dialogs.dropped(k, Originating, 480, now)
+		c.dialogs.shard("c").heard(k, "", invite.Response(200, "", "b"), now, nil)
+		c.dialogs.shard("c").stray(invite.Response(200, "", "b"), firstLeg, now)
+		_, _ = c.dialogs.shard("c").inside(info, firstLeg, "", now)
+		_, _ = c.dialogs.shard("c").inside(bye, firstLeg, "", now)
+		c.dialogs.shard("c").dropped(k, Originating, 480, now)
 		c.dialogs.inCalls()
 		c.dialogs.sweep(now.Add(100 * 365 * 24 * time.Hour))
-		if n := len(c.dialogs.sets); n > 1 {
+		if n := len(c.dialogs.shard("c").sets); n > 1 {
 			t.Fatalf("%d sets of one record", n)
 		}
 	})

@@ -39,20 +39,20 @@ func (l *dialogs) markEmergency(e *dialogSet) {
 
 // returnedEmergency takes an INVITE that the caller's application server returns for the set k. If
 // either is an emergency call, both are: the server may have changed the number, or the Call-ID.
-func (l *dialogs) returnedEmergency(k hash, m *sipmsg.Message) {
-	sos := l.c.isEmergency(m)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	e := l.sets[k]
-	if e == nil || e.Halves.Orig == "" {
-		return
-	}
-	if sos && !e.Emergency {
-		l.markEmergency(e)
-		l.settle(k, e, time.Now(), keeping{volatile: true})
-	}
-	if e.Emergency {
-		emergency.Mark(m)
+func (t *dialogTable) returnedEmergency(k hash, m *sipmsg.Message) {
+	sos := t.c.isEmergency(m)
+	for l := range t.locked() {
+		e := l.sets[k]
+		if e == nil || e.Halves.Orig == "" {
+			continue
+		}
+		if sos && !e.Emergency {
+			l.markEmergency(e)
+			l.settle(k, e, time.Now(), keeping{volatile: true})
+		}
+		if e.Emergency {
+			emergency.Mark(m)
+		}
 	}
 }
 

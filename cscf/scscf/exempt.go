@@ -23,11 +23,6 @@ func (c *CSCF) beginsEmergency(m *sipmsg.Message, half string) bool {
 	return (half != Terminating || emergency.Marked(m)) && c.isEmergency(m)
 }
 
-// reserveFull is full for an emergency call, so that a flood of them stays bounded.
-func (l *dialogs) reserveFull(owner string) bool {
-	return len(l.sets) >= 2*l.c.cfg.MaxDialogs || l.owned[owner] >= 2*l.c.cfg.MaxOwned
-}
-
 func (l *dialogs) inEmergency(k hash) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

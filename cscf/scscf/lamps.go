@@ -11,19 +11,19 @@ import (
 
 // lamps lists the calls of a subscriber as a watcher may see them. The first call of this
 // method builds the index by user, so a group without busy lamps keeps none.
-func (l *dialogs) lamps(impi string) (out []notifier.Dialog) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.byUser == nil {
-		l.byUser = make(map[string][]*dialogSet)
-		for _, e := range l.sets {
-			l.indexUsers(e, 1)
+func (t *dialogTable) lamps(impi string) (out []notifier.Dialog) {
+	for l := range t.locked() {
+		if l.byUser == nil {
+			l.byUser = make(map[string][]*dialogSet)
+			for _, e := range l.sets {
+				l.indexUsers(e, 1)
+			}
 		}
-	}
-	for _, e := range l.byUser[impi] {
-		for half, state := range e.Halves.all() {
-			if half == Originating && e.Owner == impi || half == Terminating && e.Callee == impi {
-				out = append(out, e.lamp(half, state))
+		for _, e := range l.byUser[impi] {
+			for half, state := range e.Halves.all() {
+				if half == Originating && e.Owner == impi || half == Terminating && e.Callee == impi {
+					out = append(out, e.lamp(half, state))
+				}
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package scscf
 
 import (
 	"strconv"
+	"sync"
 
 	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
@@ -52,6 +53,12 @@ type contactEntry struct {
 	sets int
 }
 
+// contactIndex has the Contacts of all shards. A writer holds mu and the lock of its shard.
+type contactIndex struct {
+	mu      sync.Mutex
+	entries map[contactKey]contactEntry
+}
+
 // indexContacts adds the Contacts of a set to the index, or with -1 removes them.
 // It surrounds each change of Owner, Callee, UAC and UAS.
 func (l *dialogs) indexContacts(e *dialogSet, sign int) {
@@ -60,14 +67,17 @@ func (l *dialogs) indexContacts(e *dialogSet, sign int) {
 			return
 		}
 		key := contactKey{impi, t.Contact}
-		entry := l.contacts[key]
+		contacts := &l.table.contacts
+		contacts.mu.Lock()
+		defer contacts.mu.Unlock()
+		entry := contacts.entries[key]
 		if sign > 0 {
 			entry.target = t
 		}
 		if entry.sets += sign; entry.sets > 0 {
-			l.contacts[key] = entry
+			contacts.entries[key] = entry
 		} else {
-			delete(l.contacts, key)
+			delete(contacts.entries, key)
 		}
 	}
 	index(e.Owner, target{e.UAS, e.Answerer})
@@ -97,12 +107,14 @@ func (l *dialogs) refreshContact(e *dialogSet, m *sipmsg.Message, answerer bool)
 }
 
 // byContact finds the phone that showed a URI as its Contact in a session with a user.
-func (l *dialogs) byContact(impi, uri string) (target, bool) {
+func (t *dialogTable) byContact(impi, uri string) (target, bool) {
 	key := contactKey{impi, contactHash(uri)}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	t := l.contacts[key].target
-	return t, t.identity != ""
+	for i := range t.shards { // a set is not in the index while it changes
+		t.shards[i].mu.Lock()
+		defer t.shards[i].mu.Unlock()
+	}
+	phone := t.contacts.entries[key].target
+	return phone, phone.identity != ""
 }
 
 // byDialog finds the phone at the other end of a user's dialog.

@@ -84,13 +84,13 @@ func (c *CSCF) respondPickup(query string) ([]byte, error) {
 	return json.Marshal(found)
 }
 
-func (l *dialogs) ringing(o pickup.Order) map[hash]pickup.Ringing {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (t *dialogTable) ringing(o pickup.Order) map[hash]pickup.Ringing {
 	found := map[hash]pickup.Ringing{}
-	for k, e := range l.sets {
-		if r := (pickup.Ringing{CallID: e.callID(), User: e.rings(), Since: e.Started}); r.User != "" && o.Selects(r, e.By) {
-			found[k] = r
+	for l := range t.locked() {
+		for k, e := range l.sets {
+			if r := (pickup.Ringing{CallID: e.callID(), User: e.rings(), Since: e.Started}); r.User != "" && o.Selects(r, e.By) {
+				found[k] = r
+			}
 		}
 	}
 	return found

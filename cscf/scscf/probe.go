@@ -80,22 +80,22 @@ func (d *dialog) heardFrom(callee bool, now time.Time) {
 }
 
 // silent takes the reports of a P-CSCF's relay.
-func (l *dialogs) silent(reports []release.Silence, now time.Time) (r release.Result) {
+func (t *dialogTable) silent(reports []release.Silence, now time.Time) (r release.Result) {
 	byCallID := make(map[string][]release.Silence, len(reports))
 	for _, s := range reports {
 		byCallID[s.CallID] = append(byCallID[s.CallID], s)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for k, e := range l.sets {
-		for _, s := range byCallID[e.CallID] {
-			if s.Trunk && strings.HasSuffix(e.TrunkIn, sipmsg.TrunkOutgoing) { // in a transfer, the outside party calls
-				s.Callee = !s.Callee
-			}
-			if !e.Emergency && l.probeParty(k, e, s, now) {
-				l.release(k, e, release.MediaTimeout, now, nil)
-			} else if e.confirmed() {
-				r.Kept = append(r.Kept, e.CallID)
+	for l := range t.locked() {
+		for k, e := range l.sets {
+			for _, s := range byCallID[e.CallID] {
+				if s.Trunk && strings.HasSuffix(e.TrunkIn, sipmsg.TrunkOutgoing) { // in a transfer, the outside party calls
+					s.Callee = !s.Callee
+				}
+				if !e.Emergency && l.probeParty(k, e, s, now) {
+					l.release(k, e, release.MediaTimeout, now, nil)
+				} else if e.confirmed() {
+					r.Kept = append(r.Kept, e.CallID)
+				}
 			}
 		}
 	}

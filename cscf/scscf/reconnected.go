@@ -17,24 +17,24 @@ import (
 const ackWithin = 2 * time.Second
 
 // reconnected takes the report of a P-CSCF.
-func (l *dialogs) reconnected(bindings []uint64, now time.Time) {
+func (t *dialogTable) reconnected(bindings []uint64, now time.Time) {
 	listed := make(map[uint64]bool, len(bindings))
 	for _, id := range bindings {
 		listed[id] = true
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for k, e := range l.sets {
-		d := e.onlyConfirmed() // a release would end other dialogs too
-		if d == nil || e.Emergency || now.Sub(e.Answered) < ackWithin || !e.addressable(k, d) {
-			continue
-		}
-		for _, callee := range []bool{false, true} {
-			if !l.c.leadsTo(e.endpoint(d, callee).Route, listed) {
+	for l := range t.locked() {
+		for k, e := range l.sets {
+			d := e.onlyConfirmed() // a release would end other dialogs too
+			if d == nil || e.Emergency || now.Sub(e.Answered) < ackWithin || !e.addressable(k, d) {
 				continue
 			}
-			if info := e.request(d, "INFO", callee); l.c.lastSCSCF(info) {
-				l.checkDialog(k, e, info)
+			for _, callee := range []bool{false, true} {
+				if !l.c.leadsTo(e.endpoint(d, callee).Route, listed) {
+					continue
+				}
+				if info := e.request(d, "INFO", callee); l.c.lastSCSCF(info) {
+					l.checkDialog(k, e, info)
+				}
 			}
 		}
 	}

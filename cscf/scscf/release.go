@@ -22,74 +22,74 @@ import (
 const cancelTimeout = 4 * time.Second
 
 // respondRelease takes a query. It returns when the ends of the calls are stored.
-func (l *dialogs) respondRelease(q release.Query) (r release.Result, err error) {
+func (t *dialogTable) respondRelease(q release.Query) (r release.Result, err error) {
 	if len(q.Silent) > 0 {
-		return l.silent(q.Silent, time.Now()), nil
+		return t.silent(q.Silent, time.Now()), nil
 	}
 	if len(q.Reconnected) > 0 {
-		l.reconnected(q.Reconnected, time.Now())
+		t.reconnected(q.Reconnected, time.Now())
 		return r, nil
 	}
 	if len(q.Audit) > 0 {
-		return release.Result{Unknown: l.unknown(q.Audit)}, nil
+		return release.Result{Unknown: t.unknown(q.Audit)}, nil
 	}
 	if len(q.Users) > 0 {
-		return release.Result{InCall: l.inCall(q.Users)}, nil
+		return release.Result{InCall: t.inCall(q.Users)}, nil
 	}
 	var stored sync.WaitGroup
 	var failed sync.Once
 	o, now := q.Order, time.Now()
-	l.mu.Lock()
-	for k, e := range l.sets {
-		switch {
-		case e.Halves.empty() || !o.Selects(e.CallID, e.users(), nil):
-		case e.Emergency && !o.Emergency:
-			r.Emergency = append(r.Emergency, e.CallID)
-		case !e.releasable(k):
-			r.Kept = append(r.Kept, e.CallID)
-		default:
-			if r.Ended = append(r.Ended, e.CallID); o.DryRun {
-				continue
-			}
-			stored.Add(1)
-			l.release(k, e, o.Cause, now, func(cause error) {
-				if cause != nil {
-					failed.Do(func() { err = cause })
+	for l := range t.locked() {
+		for k, e := range l.sets {
+			switch {
+			case e.Halves.empty() || !o.Selects(e.CallID, e.users(), nil):
+			case e.Emergency && !o.Emergency:
+				r.Emergency = append(r.Emergency, e.CallID)
+			case !e.releasable(k):
+				r.Kept = append(r.Kept, e.CallID)
+			default:
+				if r.Ended = append(r.Ended, e.CallID); o.DryRun {
+					continue
 				}
-				stored.Done()
-			})
+				stored.Add(1)
+				l.release(k, e, o.Cause, now, func(cause error) {
+					if cause != nil {
+						failed.Do(func() { err = cause })
+					}
+					stored.Done()
+				})
+			}
 		}
 	}
-	l.mu.Unlock()
 	stored.Wait()
 	return r, err
 }
 
 // unknown returns, once each, those Call-IDs that no call in progress has.
-func (l *dialogs) unknown(callIDs []string) []string {
+func (t *dialogTable) unknown(callIDs []string) []string {
 	left := make(map[string]bool, len(callIDs))
 	for _, id := range callIDs {
 		left[id] = true
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, e := range l.sets {
-		if !e.Halves.empty() || e.confirmed() {
-			delete(left, e.CallID)
+	for l := range t.locked() {
+		for _, e := range l.sets {
+			if !e.Halves.empty() || e.confirmed() {
+				delete(left, e.CallID)
+			}
 		}
 	}
 	return slices.Collect(maps.Keys(left))
 }
 
 // inCall returns those IMPIs that are a party of a call in progress.
-func (l *dialogs) inCall(impis []string) []string {
+func (t *dialogTable) inCall(impis []string) []string {
 	parties := map[string]bool{}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, e := range l.sets {
-		if !e.Halves.empty() {
-			for _, impi := range e.users() {
-				parties[impi] = true
+	for l := range t.locked() {
+		for _, e := range l.sets {
+			if !e.Halves.empty() {
+				for _, impi := range e.users() {
+					parties[impi] = true
+				}
 			}
 		}
 	}

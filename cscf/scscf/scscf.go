@@ -151,7 +151,7 @@ type CSCF struct {
 	live     hss.Live // nil: profiles are as old as the registration
 	assigned *assignment.Table
 	users    *registrar
-	dialogs  *dialogs
+	dialogs  *dialogTable
 	records  charging.Spool
 	targets  targetSealer
 	attempts *attempts
@@ -201,7 +201,7 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c.dialog = cfg.Sealer.Seal(token.Token{Mode: token.Dialog, Group: cfg.Group})
 	c.assigned = assignment.New(state.SCSCF, cfg.Group, core, c.log)
 	c.users = newRegistrar(c)
-	c.dialogs, c.targets = newDialogs(c), newTargetSealer(core.State().Secret())
+	c.dialogs, c.targets = newDialogTable(c), newTargetSealer(core.State().Secret())
 	c.attempts = newAttempts()
 	c.notifier = newNotifier(c)
 	c.summaries = newSummaries(c)
@@ -363,21 +363,22 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 	if m.Status() == 430 { // as with a transaction: it is not for the caller (RFC 5626 §11.5)
 		m = m.Response(480, "", "")
 	}
-	if c.dialogs.decided(m) || method == "INVITE" && reach.Redirects(st, m) { // a predecessor has followed that
+	shard := c.dialogs.shard(m.CallID())
+	if shard.decided(m) || method == "INVITE" && reach.Redirects(st, m) { // a predecessor has followed that
 		return
 	}
-	c.dialogs.checkRecordRoute(m, from)
+	shard.checkRecordRoute(m, from)
 	if now := time.Now(); method == "BYE" {
-		for _, leg := range c.dialogs.legsWith(m) {
-			c.hold(l, m, func(safe func(error)) bool { return m.Status() >= 200 && c.dialogs.over(m, leg, now, safe) })
+		for _, leg := range shard.legsWith(m) {
+			c.hold(l, m, func(safe func(error)) bool { return m.Status() >= 200 && shard.over(m, leg, now, safe) })
 		}
 	} else {
-		for _, leg := range append(c.dialogs.legsWith(m), strayLegs(m)...) {
-			c.dialogs.stray(m, leg, now)
+		for _, leg := range append(shard.legsWith(m), strayLegs(m)...) {
+			shard.stray(m, leg, now)
 		}
 		for _, leg := range strayLegs(m) {
 			c.hold(l, m, func(safe func(error)) bool {
-				return c.dialogs.heard(setKey(m.CallID(), m.FromTag(), leg), "", m, now, safe)
+				return shard.heard(setKey(m.CallID(), m.FromTag(), leg), "", m, now, safe)
 			})
 		}
 	}

@@ -121,7 +121,7 @@ func (c *CSCF) hasOwnPass(r *transaction.Request, call *serviceCall, s served) b
 	st := c.core.State()
 	if r.Recovered() { // the services may have changed since
 		to, _ := st.Group(r.RecoveredBranch().To.Group)
-		_, rang := c.dialogs.terminatingSince(r.Message, c.legOf(r, Terminating))
+		_, rang := c.dialogs.shard(r.Message.CallID()).terminatingSince(r.Message, c.legOf(r, Terminating))
 		return to.ID == c.cfg.Group && !c.forPicker(r.RecoveredBranch().Message) || to.Kind == state.Voicemail && !rang
 	}
 	return call != nil && (call.decision.Target != "" || len(s.contacts) == 0 || st.Schema() < state.ServicesVersion)
@@ -135,7 +135,7 @@ func (s *serviceCall) ring(follow responseFunc, done func(int), leg uint64) resp
 	s.follow, s.done = follow, done
 	var rung time.Duration
 	if s.Request.Recovered() {
-		rung, _ = s.c.dialogs.terminatingSince(s.Invite, leg)
+		rung, _ = s.c.dialogs.shard(s.Invite.CallID()).terminatingSince(s.Invite, leg)
 	}
 	s.Ring(s.decision.RingTime - rung)
 	return s.Response
@@ -187,7 +187,7 @@ func (l *dialogs) releaseCallee(e *dialogSet) {
 	if impi, _ := l.c.core.State().PrivateIdentity(e.Answerer); impi == e.Callee {
 		return
 	}
-	l.rung.move(e.rings(), "")
+	l.table.rung.move(e.rings(), "")
 	l.indexContacts(e, -1)
 	e.Callee, e.CalleeExternal, e.PCSCF.Term = "", false, 0
 	l.indexContacts(e, 1)

@@ -241,7 +241,7 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call
 		if err != nil {
 			return err
 		}
-		c.dialogs.through(setKey(m.CallID(), m.FromTag(), leg), Terminating, groups[0][0].To.Group, false)
+		c.dialogs.shard(m.CallID()).through(setKey(m.CallID(), m.FromTag(), leg), Terminating, groups[0][0].To.Group, false)
 		r.Forward(transaction.Forward{Groups: groups, Response: c.redirecting(s.identity.URI, call.ring(follow, done, leg))})
 		return nil
 	}, func(err error) {
@@ -328,9 +328,10 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 			return nil, nil, false
 		}
 	}
-	begin := c.dialogs.begin
+	shard := c.dialogs.shard(m.CallID())
+	begin := shard.begin
 	if r.Recovered() {
-		begin = c.dialogs.resume
+		begin = shard.resume
 	}
 	leg, toPhones := c.legOf(r, half), half == Terminating
 	if half == beforeMedia {
@@ -356,14 +357,14 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 	r.OnFinal(nil) // the set has the call record
 	c.recordRoute(m, leg)
 	if half == Originating {
-		c.dialogs.noteDialled(k, r.Message, m)
-		c.dialogs.through(k, half, r.From.Group, false)
+		shard.noteDialled(k, r.Message, m)
+		shard.through(k, half, r.From.Group, false)
 	}
 	asks := m.Method() == "INVITE" && err == nil
 	concluded := func() {
 		if asks {
 			asks = false
-			c.dialogs.concluded(k, half)
+			shard.concluded(k, half)
 		}
 	}
 	response = func(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
@@ -374,22 +375,22 @@ func (c *CSCF) follow(r *transaction.Request, m *sipmsg.Message, half, user stri
 			m.Set(sipmsg.ReasonHeader, r.CancelReason()) // for the call record
 		}
 		if toPhones && t != nil && m.Status() >= 300 && leg != firstLeg {
-			c.dialogs.memberRefused(k, m.Status(), r.CancelReason())
+			shard.memberRefused(k, m.Status(), r.CancelReason())
 		}
 		if toPhones && t != nil && m.Status() < 300 {
-			c.dialogs.checkRecordRoute(m, t.To)
-			c.dialogs.through(k, half, t.To.Group, m.Status() >= 200)
+			shard.checkRecordRoute(m, t.To)
+			shard.through(k, half, t.To.Group, m.Status() >= 200)
 		}
 		if _, method := m.CSeq(); method == "INVITE" && m.Status()/100 == 2 {
-			c.dialogs.refreshed(k, timer.agreed(m), time.Now(), nil)
+			shard.refreshed(k, timer.agreed(m), time.Now(), nil)
 		}
-		c.hold(r.Layer(), m, func(safe func(error)) bool { return c.dialogs.heard(k, half, m, time.Now(), safe) })
+		c.hold(r.Layer(), m, func(safe func(error)) bool { return shard.heard(k, half, m, time.Now(), safe) })
 		return transaction.Pass
 	}
 	return response, func(status int) {
 		if r.Finished() {
 			concluded()
-			c.dialogs.dropped(k, half, status, time.Now())
+			shard.dropped(k, half, status, time.Now())
 		}
 	}, true
 }
@@ -406,7 +407,7 @@ func (c *CSCF) inside(m *sipmsg.Message, from state.Kind, leg uint64) (hash, err
 		sender, _ = asserted(m)
 		m.Remove(sipmsg.PAssertedIdentity)
 	}
-	return c.dialogs.inside(m, leg, sender, time.Now())
+	return c.dialogs.shard(m.CallID()).inside(m, leg, sender, time.Now())
 }
 
 // inDialog relays a request along its route set (RFC 3261 §16.4, §16.12).
@@ -418,13 +419,14 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 		return
 	}
 	popRoute(m)
+	shard := c.dialogs.shard(m.CallID())
 	k, err := c.inside(m, from, own.Binding)
-	if err == nil && c.dialogs.crossesRelease(m, own.Binding) {
+	if err == nil && shard.crossesRelease(m, own.Binding) {
 		r.Reply(200, "", nil)
 		return
 	}
 	watch := passResponse
-	if err == nil && m.Method() == "BYE" && c.dialogs.goesToTrunk(m, own.Binding) {
+	if err == nil && m.Method() == "BYE" && shard.goesToTrunk(m, own.Binding) {
 		watch = c.ensureRelease(r.Layer(), m)
 	}
 	switch {
@@ -443,13 +445,13 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 		c.rewriteReferTo(m, sender, time.Now())
 	}
 	var timer refresh
-	if method := m.Method(); (method == "INVITE" || method == "UPDATE") && !c.dialogs.inEmergency(k) {
+	if method := m.Method(); (method == "INVITE" || method == "UPDATE") && !shard.inEmergency(k) {
 		var ok bool
 		if timer, ok = c.wishInterval(m); !ok {
 			c.tooSmall(r)
 			return
 		}
-		c.dialogs.asks(k, timer)
+		shard.asks(k, timer)
 	}
 	nexthop.Send(r, nexthop.Hop{
 		Message:  m,
@@ -472,20 +474,21 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 // as one.
 func (c *CSCF) within(k hash, timer refresh, watch responseFunc) func(*transaction.Request, *transaction.Target, *sipmsg.Message) transaction.Verdict {
 	return func(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+		shard := c.dialogs.shard(r.Message.CallID())
 		if watch(r, t, m); !r.Finished() {
-			c.dialogs.refreshRemoteTarget(r.Message, m, time.Now())
+			shard.refreshRemoteTarget(r.Message, m, time.Now())
 		}
 		switch _, method := m.CSeq(); {
 		case method == "BYE" && m.Status() >= 200:
-			c.dialogs.byeAnswered(k, m)
-			c.hold(r.Layer(), m, func(safe func(error)) bool { return c.dialogs.stored(k, time.Now(), safe) })
+			shard.byeAnswered(k, m)
+			c.hold(r.Layer(), m, func(safe func(error)) bool { return shard.stored(k, time.Now(), safe) })
 			if m.Status() == 481 {
 				r.Pass(r.Message.Response(200, "", ""))
 				return transaction.Hold
 			}
 		case (method == "INVITE" || method == "UPDATE") && m.Status()/100 == 2:
 			interval := timer.agreed(m)
-			c.hold(r.Layer(), m, func(safe func(error)) bool { return c.dialogs.refreshed(k, interval, time.Now(), safe) })
+			c.hold(r.Layer(), m, func(safe func(error)) bool { return shard.refreshed(k, interval, time.Now(), safe) })
 		}
 		return transaction.Pass
 	}

@@ -31,7 +31,7 @@ func (c *CSCF) rewriteReferTo(m *sipmsg.Message, sender string, now time.Time) {
 	uri, headers, _ := strings.Cut(a.URI, "?")
 	referral, _ := ua.ParseRefer(m)
 	replaces := ua.ParseReplaces(referral.Replaces)
-	t, ok := c.dialogs.byDialog(user.IMPI, replaces.CallID, replaces.FromTag, replaces.ToTag)
+	t, ok := c.dialogs.shard(replaces.CallID).byDialog(user.IMPI, replaces.CallID, replaces.FromTag, replaces.ToTag)
 	if ok && t.Public && c.answersOutsideFor(t.identity, uri) {
 		a.URI = withSchemeOf(uri, c.sipURI(t.identity)) + "?" + headers
 		m.Set(sipmsg.ReferTo, a.String())
