@@ -38,9 +38,9 @@ import (
 	"bellwether/media/stream/udp"
 )
 
-// period is the time between two rounds over the sockets under load. A longer one saves
-// wakeups and adds delay.
-const period = 500 * time.Microsecond
+// period is the time between two rounds of a loop under load. A longer one saves wakeups and
+// adds delay. Up to four loops together wake only as often as one alone.
+func period(loops int) time.Duration { return time.Duration(min(loops, 4)) * 500 * time.Microsecond }
 
 // Config configures a Gateway. Its functions run concurrently, and must not block or call the Gateway.
 type Config struct {
@@ -157,7 +157,7 @@ func (c *call) open(specs []spec) (ports portSet, err error) {
 		return nil, net.ErrClosed
 	}
 	if sh.loop == nil {
-		if sh.loop, err = udp.Start(udp.Options{Period: period, MaxBacklog: int(maxBacklog / frameTime), FreeBind: true, DSCP: g.config.DSCP}); err != nil {
+		if sh.loop, err = udp.Start(udp.Options{Period: period(len(g.shards)), MaxBacklog: int(maxBacklog / frameTime), FreeBind: true, DSCP: g.config.DSCP}); err != nil {
 			return nil, err
 		}
 	}
