@@ -11,6 +11,7 @@ import (
 	"bellwether/appliance/ops/backup"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/service"
 )
 
 // printItem prints an item of a plan, and nothing without lines.
@@ -121,6 +122,9 @@ func (a *app) printRecoveryLoss(st *state.State, node string) {
 	case active == node || standby == node:
 		a.printItem("Keeps", "this node's copy of the mailboxes, messages and attendants")
 		loses = []string{"messages that other nodes took after their last contact with this one"}
+		if len(service.MediaGroups(st)) > service.AudioCopies {
+			loses = append(loses, "audio whose three nodes do not return; 'backup restore' brings it back")
+		}
 	default:
 		loses = []string{"mailboxes, messages and attendants: " + node + " has no current copy;",
 			"recover on " + strings.TrimSuffix(active+" or "+standby, " or ") + " instead, or restore a backup"}

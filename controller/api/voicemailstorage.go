@@ -7,7 +7,7 @@ type VoicemailStorage struct {
 	ByDisk   bool     `json:"limited_by_disk,omitempty"` // Limit is what the disk has room for
 	Files    int      `json:"files"`
 	Copies   int      `json:"copies"`                    // of the file that has the fewest, apart from missing and lost ones
-	Nodes    []string `json:"nodes,omitempty"`           // of a cluster, that store the files; empty until each has its share
+	Nodes    []string `json:"nodes,omitempty"`           // of a cluster, that store the files
 	Uncopied int      `json:"uncopied_files,omitempty"`  // that a node should have, and lacks
 	Missing  int      `json:"missing_files,omitempty"`   // that only a node that is down can have
 	Lost     int      `json:"lost_files,omitempty"`      // that no node has

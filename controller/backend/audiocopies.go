@@ -21,7 +21,9 @@ func (s *Backend) noteAudioCopies(v *plan.View) {
 		return
 	}
 	v.AudioStored, v.AudioMissing = storage.Bytes > 0 || storage.Uncopied > 0, storage.Missing > 0
-	v.AudioUncopied = storage.Copies == 0 || storage.Uncopied > 0 || !v.AudioMissing && !slices.Equal(storage.Nodes, service.AudioNodes(v.State))
+	nodes := service.AudioNodes(v.State, func(g state.GroupID) bool { return v.Workers[v.State.ActiveNode(g)] })
+	thirdRefused := storage.Copies >= 2 && storage.Error != ""
+	v.AudioUncopied = storage.Copies == 0 || storage.Uncopied > 0 && !thirdRefused || !v.AudioMissing && !slices.Equal(storage.Nodes, nodes)
 }
 
 // verifyAudioCopies has the nodes read their files before one leaves that may have the only intact ones.

@@ -14,12 +14,6 @@ import (
 // searchTimeout is how long the media servers have to say who has a room or a call: longer than a failover.
 const searchTimeout = 2 * time.Second
 
-// reports is a role.Host that knows which groups report their load. The cluster state shows a
-// group that cannot fail over as served for a while after its node has died.
-type reports interface {
-	Reporting(state.GroupID) bool
-}
-
 // placeCall returns the media server for a request; false while the mailboxes have no service.
 func (c *CSCF) placeCall(m *sipmsg.Message) (state.GroupID, bool) {
 	st := c.core.State()
@@ -27,15 +21,11 @@ func (c *CSCF) placeCall(m *sipmsg.Message) (state.GroupID, bool) {
 	if m.Method() != "INVITE" {
 		return mailboxes.ID, mailboxes.Serving != ""
 	}
-	var up func(state.GroupID) bool
-	if host, ok := c.core.(reports); ok {
-		up = host.Reporting
-	}
 	callID := m.CallID()
 	if replaced, ok := ua.ReplacesOf(m); ok {
 		callID = replaced.CallID
 	}
-	return service.PlaceMedia(st, callID, up), mailboxes.Serving != ""
+	return service.PlaceMedia(st, callID, service.Reporting(c.core)), mailboxes.Serving != ""
 }
 
 // toRoom sends a call to the media server that mixes a room. The room's number places only an empty

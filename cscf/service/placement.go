@@ -26,6 +26,15 @@ func MediaGroups(st *state.State) (groups []state.GroupID) {
 	return groups
 }
 
+// Reporting returns which groups report their load to a role.Host; all, if it cannot tell. The cluster
+// state shows a group that cannot fail over as served after its node has died.
+func Reporting(host any) func(state.GroupID) bool {
+	if h, ok := host.(interface{ Reporting(state.GroupID) bool }); ok {
+		return h.Reporting
+	}
+	return func(state.GroupID) bool { return true }
+}
+
 // PlaceMedia returns the voicemail group for a new call or an empty room, by a hash of its Call-ID
 // or number. up, unless nil, excludes further groups. The fallback is the group with the mailboxes.
 //
@@ -47,18 +56,18 @@ func PlaceMedia(st *state.State, key string, up func(state.GroupID) bool) state.
 
 // AudioNodes returns the nodes that store the audio of mailboxes, sorted: those of the pair with the
 // mailboxes, and each whose voicemail worker is in service. A worker counts as up while it serves a
-// group or is a standby in sync.
-func AudioNodes(st *state.State) (nodes []string) {
+// group that is up, or is its standby in sync.
+func AudioNodes(st *state.State, up func(state.GroupID) bool) (nodes []string) {
 	mailboxes, _ := st.VoicemailGroup()
 	for g := range st.Groups() {
-		if g.Kind != state.Voicemail || g.ID != mailboxes.ID && st.Schema() < SpreadVersion {
+		if g.Kind != state.Voicemail || g.ID != mailboxes.ID && (st.Schema() < SpreadVersion || !up(g.ID)) {
 			continue
 		}
-		up := []string{g.Serving}
+		workers := []string{g.Serving}
 		if g.Synced {
-			up = append(up, g.Standby())
+			workers = append(workers, g.Standby())
 		}
-		for _, id := range up {
+		for _, id := range workers {
 			if w, ok := st.Worker(id); ok && (g.ID == mailboxes.ID || w.Mode != state.Drained && !st.Leaving(w.Node)) {
 				nodes = append(nodes, w.Node)
 			}

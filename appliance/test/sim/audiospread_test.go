@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/test/sim/virtual"
@@ -63,7 +64,7 @@ func (g greetings) copies(nodes ...*node) (least, most int) {
 			count[file]++
 		}
 	}
-	if len(count) < len(g.users) {
+	if len(count) < max(1, len(g.users)) {
 		return 0, 0
 	}
 	all := slices.Collect(maps.Values(count))
@@ -76,11 +77,24 @@ func (g greetings) settleOn(nodes ...*node) {
 	g.c.await(fmt.Sprint("the audio is on ", nodes), func() error {
 		page, err := g.c.all[1].admin.Mailboxes(g.c.t.Context(), api.MediaListQuery{})
 		least, _ := g.copies(nodes...)
-		if s := page.Storage; s == nil || least < 3 || s.Copies != 3 || fmt.Sprint(s.Nodes) != fmt.Sprint(nodes) || s.Files != len(g.users) || s.Bytes != int64(800*s.Files) {
+		if s := page.Storage; s == nil || least < 3 && s.Files > 0 || s.Copies != 3 || fmt.Sprint(s.Nodes) != fmt.Sprint(nodes) || s.Files != len(g.users) || s.Bytes != int64(800*s.Files) {
 			return fmt.Errorf("a file has %d copies, and the storage is %+v, %v", least, s, err)
 		}
 		return nil
 	})
+}
+
+// remove takes a node out of the cluster, and checks the copies that are left.
+func (g greetings) remove(n *node, want int) {
+	c := g.c
+	c.reprovision(c.others(n))
+	c.delist(n)
+	c.must(c.all[0].run(api.PlanRequest{Kind: api.NodeRemove, Target: n.name, Force: true})) // old bindings need not expire
+	c.await("the node is removed", func() error { return errors.Join(c.crowd.Refresh(c.t.Context()), c.removal(n)()) })
+	n.powerOff()
+	if least, _ := g.copies(c.all...); least < want {
+		c.t.Fatalf("without %v a file has %d copies", n, least)
+	}
 }
 
 func TestTheAudioOfMailboxesIsSpreadOverTheNodes(t *testing.T) {
@@ -93,16 +107,21 @@ func TestTheAudioOfMailboxesIsSpreadOverTheNodes(t *testing.T) {
 			c.all[3].powerOff()
 			g.settleOn(c.all[1], c.all[2], c.all[4])
 		}},
+		{"two nodes die whose groups stay there", func(c *cluster, g greetings) {
+			c.must(errors.Join(c.all[0].carryOut(api.WorkerPause, "v3"), c.all[0].carryOut(api.WorkerPause, "v4")))
+			c.all[2].powerOff()
+			c.all[3].powerOff()
+			time.Sleep(2 * time.Second) // one may have been the leader
+			g.add(10)
+			g.settleOn(c.all[0], c.all[1], c.all[4])
+		}},
+		{"a node leaves while another has a full disk", func(c *cluster, g greetings) {
+			c.all[3].setDisk(filestore.Folder, virtual.DiskFault{Full: true})
+			g.remove(c.all[4], 2)
+		}},
 		{"three nodes leave in turn", func(c *cluster, g greetings) {
 			for _, n := range slices.Clone(c.all[2:]) {
-				c.reprovision(c.others(n))
-				c.delist(n)
-				c.must(c.all[0].run(api.PlanRequest{Kind: api.NodeRemove, Target: n.name, Force: true})) // old bindings need not expire
-				c.await("the node is removed", func() error { return errors.Join(c.crowd.Refresh(c.t.Context()), c.removal(n)()) })
-				n.powerOff()
-				if least, _ := g.copies(c.all...); least < min(3, len(c.all)) {
-					c.t.Fatalf("without %v a file has %d copies", n, least)
-				}
+				g.remove(n, min(3, len(c.all)-1))
 			}
 		}},
 		{"a node joins", func(c *cluster, g greetings) {
@@ -126,13 +145,19 @@ func TestTheAudioOfMailboxesIsSpreadOverTheNodes(t *testing.T) {
 					n.setDisk(filestore.Folder, virtual.DiskFault{Full: full})
 				}
 				g.add(60)
+				if least, _ := g.copies(c.all...); least < 2 {
+					c.t.Fatalf("a file is acknowledged with %d copies", least)
+				}
 			}
 			g.settleOn(c.all...)
 		}},
-		{"a disk stalls", func(c *cluster, g greetings) {
-			c.all[4].setDisk(filestore.Folder, virtual.DiskFault{Stalled: true})
-			g.add(10)
-			c.all[4].setDisk(filestore.Folder, virtual.DiskFault{})
+		{"two disks stall", func(c *cluster, g greetings) {
+			for _, stalled := range []bool{true, false} {
+				for _, n := range c.all[3:] {
+					n.setDisk(filestore.Folder, virtual.DiskFault{Stalled: stalled})
+				}
+				g.add(10)
+			}
 			g.settleOn(c.all...)
 		}},
 	}
@@ -144,6 +169,7 @@ func TestTheAudioOfMailboxesIsSpreadOverTheNodes(t *testing.T) {
 			g := greetings{c, map[string][]byte{}}
 			c.all[0].addWithMailbox(api.MailboxChange{})
 			c.await("the pairs are in sync", c.healthy)
+			g.settleOn(c.all...)
 			g.add(40)
 			if least, most := g.copies(c.all...); least != 3 || most != 3 {
 				c.t.Fatalf("the files have %d to %d copies, want 3", least, most)

@@ -29,6 +29,9 @@ func (m *maker) checkRecords(w state.Worker, g state.Group, force bool) error {
 	if force && m.mediaCallsLostWith(w) > 0 {
 		m.lose("calls to mailboxes, attendants or rooms, and the recordings that are not stored yet")
 	}
+	if force && m.mayHaveUncopiedAudio(w) {
+		m.lose("voicemail audio that only %s has", w.Node)
+	}
 	calls := m.calls(g.ID) + m.v.MediaCalls[g.ID]
 	switch {
 	case g.Serving != "" && w.Mode != state.Drained:
@@ -39,7 +42,7 @@ func (m *maker) checkRecords(w state.Worker, g state.Group, force bool) error {
 			Advise("wait until the calls have ended").OrForce()
 	case !force && m.mayHaveUncopiedAudio(w):
 		return api.Errorf(api.Conflict, "node %s may have voicemail audio that the other nodes lack", w.Node).
-			Advise("try again when it is copied; if that lasts, see 'bellwether status'").OrForce()
+			Advise("start it if it is down, and try again when the audio is copied; if that lasts, see 'bellwether status'").OrForce()
 	case m.v.State.HasMailboxes(g.ID):
 		return m.checkMailboxHome(w, force)
 	case force:

@@ -185,7 +185,7 @@ func (m *maker) checkMailboxes(n state.Node, force bool) error {
 // mayHaveUncopiedAudio is for the removal of a worker, after which its node can leave unchecked.
 // A node's removal waits for the audio by itself.
 func (m *maker) mayHaveUncopiedAudio(w state.Worker) bool {
-	return m.p.Request.Kind == api.WorkerRemove && w.Kind == state.Voicemail && m.v.AudioSharded && m.v.Workers[w.Node] && m.v.AudioUncopied
+	return m.p.Request.Kind == api.WorkerRemove && w.Kind == state.Voicemail && m.v.AudioSharded && (m.v.AudioUncopied || m.v.AudioMissing)
 }
 
 // checkMailboxHome is the part of a worker's removal that keeps the mailboxes of its group.

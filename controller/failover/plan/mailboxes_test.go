@@ -121,6 +121,8 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 		{"paired moved down loading", "node replace!", "end the restore", "restored voicemail", "v1"},
 		{"paired sharded moved drained uncopied", "worker remove", "refused: node n1 may have voicemail audio", "", "v1"},
 		{"paired sharded moved drained", "worker remove", "v2 keeps its group", "", "v2"},
+		{"paired sharded moved drained down missing", "worker remove", "refused: node n1 may have voicemail audio", "", "v1"},
+		{"paired sharded moved drained down missing", "worker remove!", "v2 keeps its group", "audio", "v2"},
 		{"aside drained", "worker remove", "delete the group's records", "set aside", ""},
 		{"aside paired moved drained", "worker remove", "v2 keeps its group", "", "v2"},
 		{"beside drained", "worker remove", "v2 keeps its group", "", "v2"},

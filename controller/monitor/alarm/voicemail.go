@@ -15,7 +15,7 @@ var (
 		Do:    "run 'bellwether voicemail test-email ADDRESS', and correct the mail server's settings or the mailbox's addresses"})
 	VoicemailOneCopy = define(Definition{Code: "voicemail_one_copy", Severity: Warning, After: 30 * time.Second,
 		Means: "messages are stored on one node only: the voicemail worker has no standby in sync, or audio cannot be copied; not raised in a single-node cluster",
-		Do:    "check the standby's node and its disk; if there is no standby, add one with 'bellwether worker add'"})
+		Do:    "check the standby's node, and the disks of all voicemail nodes; if there is no standby, add one with 'bellwether worker add'"})
 	AudioMissing = define(Definition{Code: "voicemail_audio_missing", Severity: Warning, After: 10 * time.Second,
 		Means: "some messages, greetings or prompts cannot be played, because only a node that is down can have their audio",
 		Do:    "start the nodes that are down; the audio is then copied from there"})

@@ -8,7 +8,7 @@
 //
 // Invariants:
 //   - A file is on the disks of its holders before its entry is written. A holder that refuses
-//     it, for example with a full disk, or that is silent beyond [View.Quorum], gets it later.
+//     it, for example with a full disk, or that stays silent in a cluster, gets it later.
 //   - Audio is returned, or stored from another node, only if its checksum matches.
 //   - A file is deleted because its entry says so, or because it is verified at two or more
 //     holders and [Store.Keep] does not name it. The mere lack of an entry or of a reference

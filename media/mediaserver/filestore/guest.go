@@ -1,6 +1,7 @@
 package filestore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -8,10 +9,7 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
-// claimWithin lets Adopt pass a silent holder before the guest repeats its query.
-const claimWithin = 500 * time.Millisecond
-
-// Guest reads and uploads audio whose records another node owns. It keeps no file.
+// Guest reads and uploads audio whose records another node owns.
 type Guest struct{ store *Store }
 
 // NewGuest returns a Guest for the owner's records.
@@ -26,8 +24,10 @@ func (g Guest) ReadBlob(ctx context.Context, b kv.Blob) ([]byte, error) {
 
 // Upload sends audio to its holders. It is stored once the owner's [Store.Adopt] has returned.
 func (g Guest) Upload(ctx context.Context, b kv.Blob, audio []byte) error {
-	_, err := g.store.upload(ctx, b, seal(b, audio))
-	return err
+	if stored, refusal, err := g.store.replicate(ctx, b, seal(b, audio)); len(stored) == 0 {
+		return cmp.Or(err, refusal)
+	}
+	return nil
 }
 
 // Adopt is WriteBlob for audio that a Guest has uploaded.
@@ -37,16 +37,10 @@ func (s *Store) Adopt(ctx context.Context, b kv.Blob, ttl time.Duration) error {
 	if err != nil {
 		return err
 	}
-	copies := 0
-	for _, node := range holders {
-		briefly, cancel := context.WithTimeout(ctx, claimWithin)
-		if r, err := s.node.ask(briefly, node, about(claimOp, b)); err == nil && len(r.Lacking) == 0 {
-			copies++
-		}
-		cancel()
-	}
-	if copies == len(holders) || view.Quorum > 0 && copies >= view.Quorum {
-		return s.enter(ctx, b, ttl, view, copies == len(holders))
+	have := s.claimants(ctx, union(holders, view.Pair), b)
+	everywhere := len(union(have, holders)) == len(have)
+	if everywhere || view.Pair != nil && len(have) >= len(view.Pair) {
+		return s.enter(ctx, b, ttl, view, everywhere)
 	}
 	audio, err := s.ReadBlob(ctx, b) // a holder is new, or has refused
 	if err != nil {

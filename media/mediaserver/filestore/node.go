@@ -236,8 +236,6 @@ func retry(ctx context.Context, op func(context.Context) error) error {
 const (
 	retryFor   = time.Minute
 	retryEvery = 200 * time.Millisecond
-	// quorumAfter outlasts a lease, in which a dead holder is replaced.
-	quorumAfter = 2 * time.Second
 	// fresh is for how long a file may be ahead of its entry.
 	fresh = 2 * retryFor
 )

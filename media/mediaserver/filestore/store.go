@@ -41,7 +41,7 @@ type View struct {
 	Peers    []string // the other nodes that may have files
 	Partial  bool     // Peers lacks nodes that are down
 	Copies   int      // of a file
-	Quorum   int      // the copies with which a write ends while a holder is silent; 0: it waits
+	Pair     []string // of a cluster: the nodes that have the records; they stand in for holders
 	Nodes    []string // of a cluster: the holders of any file, sorted
 	Alone    bool     // a PN that reaches no owner; new audio has it as its only holder
 	Epoch    uint64   // changes when a holder may have been restarted or replaced
@@ -106,9 +106,7 @@ func (s *Store) Usage() api.VoicemailStorage {
 	defer s.mu.Unlock()
 	u.Uncopied, u.Missing, u.Lost = s.last.uncopied+s.shortfalls-s.last.shortfalls, s.last.missing, len(s.last.lost)
 	if view.equal(s.last.view) && generation == s.last.generations[s.node.cfg.Self] {
-		if u.Copies = s.last.copies; u.Uncopied+u.Missing == 0 && s.last.err == nil {
-			u.Nodes = view.Nodes
-		}
+		u.Copies, u.Nodes = s.last.copies, view.Nodes
 	}
 	if err := cmp.Or(s.last.err, s.migration); err != nil {
 		u.Error = err.Error()
@@ -164,28 +162,15 @@ func (s *Store) WriteBlob(ctx context.Context, id string, audio []byte, ttl time
 		more -= overdraft
 	}
 	if err := s.admit(more); err != nil && !s.node.dir.has(b) {
-		return err
-	}
-	everywhere, err := s.upload(ctx, b, seal(b, audio))
-	if err != nil {
-		return err
-	}
-	return s.enter(ctx, b, ttl, view, everywhere)
-}
-
-// upload stores a file at one or more nodes. If all holders refuse it, the owner takes it, whose
-// disk Probe has checked.
-func (s *Store) upload(ctx context.Context, b kv.Blob, file []byte) (everywhere bool, _ error) {
-	stored, refusal, err := s.replicate(ctx, b, file)
-	if err != nil || len(stored) > 0 {
-		return refusal == nil, err
-	}
-	if s.host.View().sharded() {
-		if owner, err := s.node.cfg.Owner(ctx, keyOf(b)); err == nil && s.node.send(ctx, owner, b, file) == nil {
-			return false, nil
+		if e, found, _ := s.entry(ctx, b); !found || e.Deleted { // else it is counted already
+			return err
 		}
 	}
-	return false, refusal
+	stored, refusal, err := s.replicate(ctx, b, seal(b, audio))
+	if len(stored) == 0 {
+		return cmp.Or(err, refusal)
+	}
+	return s.enter(ctx, b, ttl, view, refusal == nil)
 }
 
 // enter writes the entry of a file that was replicated in a view.
@@ -197,49 +182,6 @@ func (s *Store) enter(ctx context.Context, b kv.Blob, ttl time.Duration, view Vi
 		s.shortfalls++
 	}
 	return err
-}
-
-// replicate returns when each holder has stored or refused a file. It waits for one that is
-// silent until that is no holder any more, or for quorumAfter if enough others have the file.
-func (s *Store) replicate(ctx context.Context, b kv.Blob, file []byte) (stored []string, refusal, err error) {
-	answers := map[string]chan error{} // each of capacity 1
-	began, quorum := time.Now(), s.host.View().Quorum
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	err = retry(ctx, func(ctx context.Context) error {
-		holders, err := s.holders(ctx, b)
-		for _, node := range holders {
-			if answers[node] == nil {
-				answer := make(chan error, 1)
-				answers[node] = answer
-				go func() { answer <- s.node.send(ctx, node, b, file) }()
-			}
-		}
-		stored, refusal = nil, nil
-		for _, node := range holders {
-			select {
-			case answer := <-answers[node]:
-				if answers[node] <- answer; answer == nil {
-					stored = append(stored, node)
-				} else if refused(answer) {
-					refusal = cmp.Or(refusal, answer)
-				} else {
-					delete(answers, node)
-					err = answer
-				}
-			case <-time.After(retryEvery):
-				err = cmp.Or(err, fmt.Errorf("node %s has not confirmed the audio file", node))
-			}
-		}
-		if err != nil && quorum > 0 && len(stored) >= quorum && time.Since(began) >= quorumAfter {
-			refusal, err = cmp.Or(refusal, err), nil
-		}
-		return err
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	return stored, refusal, nil
 }
 
 func (s *Store) holders(ctx context.Context, b kv.Blob) ([]string, error) {
@@ -303,8 +245,12 @@ func (s *Store) DeleteBlob(ctx context.Context, b kv.Blob) error {
 		return err
 	}
 	holders, _ := s.holders(ctx, b)
+	ctx, cancel := context.WithTimeout(ctx, holderTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
 	for _, node := range holders {
-		_, _ = s.node.ask(ctx, node, about(deleteOp, b))
+		wg.Go(func() { _, _ = s.node.ask(ctx, node, about(deleteOp, b)) })
 	}
+	wg.Wait()
 	return err
 }

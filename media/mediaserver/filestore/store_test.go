@@ -15,7 +15,7 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
-var mirrored = api.VoicemailStorage{Copies: 2, Nodes: []string{"a", "b"}}
+var mirrored = api.VoicemailStorage{Copies: 2}
 
 func TestAudioIsOnTwoDisksWhenItsWriteReturns(t *testing.T) {
 	simulate(t, func(w *world) {
@@ -38,7 +38,7 @@ func TestAWriteWaitsForAStandbyUntilThatIsOutOfSync(t *testing.T) {
 			w.Fatal("the write has returned without the standby")
 		}
 		time.Sleep(2 * time.Second)
-		w.reports(api.VoicemailStorage{Copies: 1, Nodes: []string{"a"}})
+		w.reports(api.VoicemailStorage{Copies: 1})
 		w.start("b")
 		w.pair("a", "b")
 		time.Sleep(2 * time.Second)
@@ -101,7 +101,7 @@ func TestAudioThatIsLostOnEveryNodeIsReportedUntilItIsDeleted(t *testing.T) {
 		w.damage("a", b)
 		w.damage("b", b)
 		time.Sleep(7 * time.Hour)
-		w.reports(api.VoicemailStorage{Copies: 2, Nodes: mirrored.Nodes, Lost: 1})
+		w.reports(api.VoicemailStorage{Copies: 2, Lost: 1})
 		w.loggedOnce("of=" + user)
 		w.discard(b)
 		time.Sleep(time.Minute)

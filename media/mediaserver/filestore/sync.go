@@ -205,7 +205,7 @@ func (r *round) repair(ctx context.Context, b kv.Blob, lacking []string) {
 		return r.silent[node] != nil || r.refusing[node] != nil || !slices.Contains(holders, node)
 	})
 	short := len(lacking)
-	if err == nil && len(takers) > 0 {
+	if err == nil && (len(takers) > 0 || short >= len(holders)) {
 		file := r.node.find(ctx, r.sources(holders, r.view), b, r.silent)
 		switch e, found, err := r.entry(ctx, b); {
 		case err == nil && (!found || e.Deleted || file == nil && e.Unreferenced != 0):

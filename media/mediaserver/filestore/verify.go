@@ -62,6 +62,7 @@ func (s *Store) verify(ctx context.Context, view View) error {
 		if err != nil {
 			return err
 		}
+		copies := len(holders)
 		for _, node := range holders {
 			r, err := s.node.ask(ctx, node, about(verifyOp, b))
 			if len(r.Lacking) > 0 {
@@ -69,7 +70,9 @@ func (s *Store) verify(ctx context.Context, view View) error {
 					err = s.node.send(ctx, node, b, file)
 				}
 			}
-			if err != nil {
+			if refused(err) && copies > 2 { // one full disk does not hold up the removal of other nodes
+				copies--
+			} else if err != nil {
 				return err
 			}
 		}

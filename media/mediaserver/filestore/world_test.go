@@ -244,7 +244,7 @@ func (w *world) hasFiles(node string, want int) {
 func (w *world) reports(want api.VoicemailStorage) {
 	w.Helper()
 	got := w.active().Usage()
-	if want.Bytes, want.Limit, want.Files = got.Bytes, got.Limit, got.Files; !reflect.DeepEqual(got, want) {
+	if want.Bytes, want.Limit, want.Files, want.Nodes = got.Bytes, got.Limit, got.Files, w.active().host.View().Nodes; !reflect.DeepEqual(got, want) {
 		w.Fatalf("the use is %+v, want %+v", got, want)
 	}
 }

@@ -16,9 +16,6 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
-// fileQuorum is as many copies as a record has.
-const fileQuorum = 2
-
 // holdersOf chooses by rendezvous hashing, so a node that comes or goes moves only its own share.
 func holdersOf(key string, nodes []string) []string {
 	weight := func(node string) uint64 { return xxhash.Sum64String(node + " " + key) }
@@ -36,16 +33,17 @@ type fileHost struct {
 	last atomic.Pointer[audioNodes]
 }
 
-// audioNodes is service.AudioNodes at an index of the state. A sync needs it for each file.
+// audioNodes is service.AudioNodes for a second, at an index of the state. A sync needs it for each file.
 type audioNodes struct {
 	index uint64
+	at    time.Time
 	nodes []string
 }
 
 func (h *fileHost) nodes(st *state.State) []string {
 	last := h.last.Load()
-	if last == nil || last.index != st.Index() {
-		last = &audioNodes{st.Index(), service.AudioNodes(st)}
+	if last == nil || last.index != st.Index() || time.Since(last.at) >= time.Second {
+		last = &audioNodes{st.Index(), time.Now(), service.AudioNodes(st, service.Reporting(h.env.Host))}
 		h.last.Store(last)
 	}
 	return last.nodes
@@ -80,7 +78,8 @@ func (h *fileHost) View() filestore.View {
 	v := filestore.View{
 		Active: g.ID == h.env.Group.ID && h.env.Serving(), Upgraded: st.Schema() >= filesVersion,
 		Settled: g.Standby() == "" || g.Synced, Epoch: g.Process + g.SyncSeq,
-		Nodes: nodes, Copies: min(len(nodes), service.AudioCopies), Quorum: fileQuorum,
+		Nodes: nodes, Copies: min(len(nodes), service.AudioCopies),
+		Pair: service.AudioNodes(st, func(state.GroupID) bool { return false }),
 	}
 	for w := range st.Workers() { // a node without any runs no worker process
 		if w.Node != self.Node && !slices.Contains(v.Peers, w.Node) {
