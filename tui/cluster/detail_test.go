@@ -65,6 +65,22 @@ func TestAWorkerShowsItsPairAndItsOwnAlarms(t *testing.T) {
 	}
 }
 
+func TestANodeShowsItsOwnOffload(t *testing.T) {
+	c := viewtest.Small()
+	c.Status.Node, c.Status.Offload = "n1", &api.Offload{State: api.OffloadOn, Streams: 4}
+	c.Status.Alarms = []api.Alarm{{Code: "offload_unavailable:n3", Severity: "warning", Node: "n3", Text: "bpf() is not permitted"}}
+	texts := map[string]string{"g": "RTP offload on, 4 streams in the kernel", "G": "bpf() is not permitted"} // of the first node and the last
+	for key, want := range texts {
+		_, asks := viewtest.Fold(t, cluster.NewNodes(), &c, viewtest.Press(key), viewtest.Press("enter"))
+		got := words(asks[0].(view.Open).Screen, c, viewtest.Sizes[0])
+		for _, text := range texts {
+			if strings.Contains(got, text) != (text == want) {
+				t.Errorf("wrong about %q:\n%s", text, got)
+			}
+		}
+	}
+}
+
 func TestANodeCountsTheUsersThatItServesAfterAFailover(t *testing.T) {
 	c := viewtest.Troubled()
 	c.Status.Nodes[0].CPU, c.Status.Nodes[2].CPU, c.Status.Nodes[2].Memory = 0.58, 0, 0
