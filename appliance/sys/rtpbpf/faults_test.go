@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
@@ -142,6 +143,23 @@ func TestARestartKeepsTheFiltersOfOthers(t *testing.T) {
 	b.wantKernel()
 	b.node.Do(t, func() { must(t, RemoveFilters()) })
 	wantFilters(0)
+}
+
+func TestAnIdleHelperSendsHeartbeats(t *testing.T) {
+	t.Parallel()
+	near, far, err := socketPair()
+	must(t, err)
+	must(t, near.SetReadDeadline(time.Now().Add(hang)))
+	served := make(chan error, 1)
+	go func() { served <- errors.Join(Serve(t.Context(), far, Options{}), far.Close()) }()
+	text := make([]byte, offload.MaxMessage)
+	for _, want := range []string{offload.Greeting, offload.Heartbeat, offload.Heartbeat} {
+		n, err := near.Read(text)
+		if must(t, err); string(text[:n]) != want {
+			t.Fatalf("got %q, want %q", text[:n], want)
+		}
+	}
+	must(t, errors.Join(near.Close(), receive(t, served)))
 }
 
 func TestARefusedBPFIsToldToTheNode(t *testing.T) {

@@ -30,7 +30,7 @@ func inProcess(lease func() offload.Lease, o Options) (table offload.Table, stop
 		return nil, nil, errors.Join(err, namespace.Close())
 	}
 	var wg sync.WaitGroup
-	var client offload.Client
+	client := offload.Client{InProcess: true}
 	ctx, cancel := context.WithCancel(context.Background())
 	stop = func() { cancel(); wg.Wait() }
 	results := make(chan error, 3)

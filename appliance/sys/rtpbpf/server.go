@@ -31,9 +31,10 @@ type Options struct {
 
 // server is one node's helper. It uses one goroutine, so that a test can put it into a network namespace.
 type server struct {
-	options Options
-	node    int    // the connection
-	uid     uint32 // of the node
+	options  Options
+	node     int    // the connection
+	uid      uint32 // of the node
+	lastBeat time.Time
 
 	program *ebpf.Program
 	routes  *ebpf.Map
@@ -130,11 +131,20 @@ func (s *server) close() {
 	_, _ = unix.Close(s.routeNews), unix.Close(s.xfrmNews)
 }
 
+// heartbeat needs no timer, since the sweep wakes the loop after slowPause.
+func (s *server) heartbeat() {
+	if time.Since(s.lastBeat) >= slowPause/4 {
+		s.lastBeat = time.Now()
+		_ = unix.Send(s.node, []byte(offload.Heartbeat), unix.MSG_NOSIGNAL|unix.MSG_DONTWAIT) // a frozen node reads none
+	}
+}
+
 func (s *server) loop() error {
 	message := make([]byte, offload.MaxMessage)
 	// The node is polled first and served last, so a request sees every change before it.
 	fds := []unix.PollFd{{Fd: int32(s.node), Events: unix.POLLIN}, {Fd: int32(s.routeNews), Events: unix.POLLIN}, {Fd: int32(s.xfrmNews), Events: unix.POLLIN}}
 	for {
+		s.heartbeat()
 		_, err := unix.Poll(fds, int(max(time.Until(s.sweep.next).Milliseconds()+1, 0)))
 		if errors.Is(err, unix.EINTR) {
 			continue

@@ -1,6 +1,7 @@
 package offload
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,7 +16,9 @@ import (
 
 const (
 	renewInterval = 100 * time.Millisecond
-	helperTimeout = 30 * time.Second // for the greeting, and to take a request
+	helperTimeout = 30 * time.Second // for the greeting and a heartbeat, and to take a request
+	// staleAfter is the silence after which the helper's routes are not used: the network may have changed.
+	staleAfter = 2 * time.Second
 )
 
 // ErrHelperGone means that the helper has ended or hangs, and gave no reason.
@@ -28,7 +31,12 @@ type Lease struct {
 }
 
 // Client is the Table of a node. Its zero value is off, and so it is outside Run.
-type Client struct{ table atomic.Pointer[table] }
+type Client struct {
+	InProcess bool // the helper shares this process, so its heartbeats are not awaited
+
+	table atomic.Pointer[table]
+	tick  <-chan time.Time // replaces the clock in tests
+}
 
 // Add implements Table.
 func (c *Client) Add(r Route) Entry {
@@ -55,14 +63,24 @@ func (c *Client) Run(ctx context.Context, conn *net.UnixConn, lease func() Lease
 	c.table.Store(t)
 	defer c.table.Store(nil)
 	ready()
-	wg.Go(func() { cancel(lastWords(conn)) })
+	var silence atomic.Int64 // grows with the ticks, so that a pause of this process does not count
+	wg.Go(func() { cancel(lastWords(conn, func() { silence.Store(0) })) })
 	wg.Go(func() { t.send(ctx, conn) })
-	for tick := time.Tick(renewInterval); ; t.renew(lease()) {
+	for tick := cmp.Or(c.tick, time.Tick(renewInterval)); ; {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-tick:
 		}
+		l := lease()
+		switch silent := time.Duration(silence.Add(int64(renewInterval))); {
+		case c.InProcess:
+		case silent >= helperTimeout:
+			return ErrHelperGone
+		case silent >= staleAfter:
+			l.Until = 0
+		}
+		t.renew(l)
 	}
 }
 
@@ -92,16 +110,19 @@ func receiveTable(conn *net.UnixConn) (*table, error) {
 }
 
 // lastWords waits for the end of the helper.
-func lastWords(conn *net.UnixConn) error {
-	text := make([]byte, MaxMessage)
-	n, err := conn.Read(text)
-	if errors.Is(err, unix.ECONNRESET) { // it left requests unread; its message comes next
-		n, err = conn.Read(text)
+func lastWords(conn *net.UnixConn, heartbeat func()) error {
+	for text := make([]byte, MaxMessage); ; heartbeat() {
+		n, err := conn.Read(text)
+		if errors.Is(err, unix.ECONNRESET) { // it left requests unread; its message comes next
+			n, err = conn.Read(text)
+		}
+		if err != nil {
+			return ErrHelperGone
+		}
+		if string(text[:n]) != Heartbeat {
+			return errors.New(string(text[:n]))
+		}
 	}
-	if err != nil {
-		return ErrHelperGone
-	}
-	return errors.New(string(text[:n]))
 }
 
 func (t *table) send(ctx context.Context, conn *net.UnixConn) {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"bellwether/packaging/eventually"
 )
 
 func must(t *testing.T, err error) {
@@ -30,6 +32,7 @@ var (
 type fakeHelper struct {
 	Client
 	conn, slots *os.File
+	ticks       chan time.Time
 	results     chan error // nil when the client is ready, and then what Run returns
 }
 
@@ -40,6 +43,8 @@ func newFakeHelper(t *testing.T, greeting string) *fakeHelper {
 	conn, err := net.FileConn(near)
 	must(t, errors.Join(err, near.Close()))
 	h := &fakeHelper{conn: os.NewFile(uintptr(fds[1]), ""), results: make(chan error, 2)}
+	h.ticks = make(chan time.Time)
+	h.tick = h.ticks
 	h.slots, err = os.CreateTemp(t.TempDir(), "")
 	must(t, errors.Join(err, h.slots.Truncate(64*Slots), unix.Sendmsg(fds[1], []byte(greeting), unix.UnixRights(int(h.slots.Fd())), nil, 0)))
 	t.Cleanup(func() { _, _ = h.conn.Close(), h.slots.Close() })
@@ -98,6 +103,60 @@ func TestTheEndOfTheHelperEndsTheLeaseAndTheEntries(t *testing.T) {
 		e.Remove()
 		e.Stop()
 	}
+}
+
+// leasedAfter lets time pass, and reports whether the kernel may forward then.
+func (h *fakeHelper) leasedAfter(t *testing.T, d time.Duration) bool {
+	t.Helper()
+	for range d/renewInterval + 1 { // the last tick is taken once those before it are done
+		select {
+		case h.ticks <- time.Time{}:
+		case err := <-h.results:
+			t.Fatal(err)
+		}
+	}
+	var lease [8]byte
+	_, err := h.slots.ReadAt(lease[:], 0)
+	must(t, err)
+	return lease != [8]byte{}
+}
+
+// beat returns when the client has handled a heartbeat, which it has once it reads the next.
+func (h *fakeHelper) beat(t *testing.T) {
+	t.Helper()
+	for range 2 {
+		_, err := h.conn.WriteString(Heartbeat)
+		must(t, err)
+	}
+	eventually.NoError(t, time.Minute, func() error {
+		unread, err := unix.IoctlGetInt(int(h.conn.Fd()), unix.SIOCOUTQ)
+		if unread > 0 {
+			return errors.New("the client reads no heartbeat")
+		}
+		return err
+	})
+}
+
+func TestTheRoutesOfAFrozenHelperAreNotUsed(t *testing.T) {
+	h := newFakeHelper(t, Greeting)
+	must(t, <-h.results)
+	if !h.leasedAfter(t, 1500*time.Millisecond) || h.leasedAfter(t, 500*time.Millisecond) {
+		t.Fatal("the lease does not end after 2 s without a heartbeat")
+	}
+	if h.beat(t); !h.leasedAfter(t, time.Second) {
+		t.Fatal("a heartbeat does not bring the lease back")
+	}
+	for range 3 * helperTimeout / renewInterval {
+		select {
+		case h.ticks <- time.Time{}:
+		case err := <-h.results:
+			if !errors.Is(err, ErrHelperGone) {
+				t.Fatal(err)
+			}
+			return
+		}
+	}
+	t.Fatal("the client does not give the helper up")
 }
 
 func TestAHelperOfAnotherVersionIsNotUsed(t *testing.T) {

@@ -7,14 +7,16 @@ import (
 )
 
 // A node and its helper share a SOCK_SEQPACKET connection. The helper sends Greeting with the
-// descriptor of the slots, and at any time one line that says why it ends. The node sends Requests
-// as JSON, which are not answered.
+// descriptor of the slots, then Heartbeats, and at any time one line that says why it ends. The node
+// sends Requests as JSON, which are not answered.
 
 const (
 	// SocketVariable names, in the environment, the helper's socket. Without it a node uses no helper.
 	SocketVariable = "BELLWETHER_OFFLOAD_SOCKET"
-	// Greeting changes with the layout of the slots or of a Request.
-	Greeting = "bellwether offload 1"
+	// Greeting changes with the layout of the slots or of a message.
+	Greeting = "bellwether offload 2"
+	// Heartbeat says, about once a second, that the helper still follows the machine's network.
+	Heartbeat = "alive"
 	// Slots is the length of the shared array. Slot 0 holds the lease, each other one a stream.
 	Slots = 16384
 	// MaxMessage is the size of the longest message, in bytes.
