@@ -112,6 +112,14 @@ func TestStreamsFollowTheNetwork(t *testing.T) {
 	})
 }
 
+func TestAClosedSocketEndsItsStreamWithoutAWarning(t *testing.T) {
+	eachBed(t, func(b *bed) {
+		must(b, b.sockets[b.route.Out].Close())
+		b.wantReport(errReleased)
+		b.wantSocket()
+	})
+}
+
 func TestARestartKeepsTheFiltersOfOthers(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, false, true)

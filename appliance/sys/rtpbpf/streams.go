@@ -63,6 +63,9 @@ func (s *server) write(st *stream) error {
 			return err
 		}
 	}
+	if errors.Is(err, errSocket) && st.written != (route{}) {
+		err = errReleased // the check has overtaken the node's request
+	}
 	if err != nil {
 		s.remove(st.Slot, err)
 		return nil
