@@ -79,6 +79,8 @@ type Addresses struct {
 	until    atomic.Int64              // end of the own worker process's lease
 	extended atomic.Bool               // by its standby's word
 	served   atomic.Bool               // own addresses were bound once
+	floating atomic.Bool               // an address was added, so it can move to another machine
+	lapsed   atomic.Int64              // the front's lease after whose end the worker process had none either
 
 	// Of the goroutine of Run.
 	failing time.Duration // since when an address cannot be served; 0: all can
@@ -129,6 +131,9 @@ func (at *addition) tell(now time.Duration) bool {
 // Leased notes the lease of the own worker process, whose link is c.
 func (a *Addresses) Leased(c *link.Conn, m rpc.LeaseMsg) {
 	valid := min(time.Duration(m.ForMS)*time.Millisecond, lease.Length)
+	if ends := a.cfg.LeaseEnds(); !m.Extended && !a.may(a.cfg.Machine.Now()) {
+		a.lapsed.Store(int64(ends))
+	}
 	a.extended.Store(m.Extended)
 	a.until.Store(int64(a.cfg.Machine.Now() + valid))
 	a.worker.Store(c)
@@ -174,6 +179,8 @@ func (a *Addresses) deadline() time.Duration {
 		return 0 // it never had the state
 	case a.extended.Load():
 		return max(ends, worker)
+	case a.lapsed.Load() == int64(ends):
+		return ends // the node counted as down, so the addresses may have moved
 	}
 	return max(ends, min(worker, ends+withoutLeader))
 }
@@ -362,6 +369,7 @@ func (a *Addresses) place(ip netip.Addr, now time.Duration) error {
 		}
 		return err
 	}
+	a.floating.Store(true)
 	a.added[ip] = &addition{index: p.Interface, since: now, kept: now}
 	a.cfg.Log.Info("service address added", "address", ip, "interface", p.Interface)
 	return nil

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"bellwether/ha/lease"
 )
 
 // Held returns the addresses that the state gives to this node, and the time on the lease clock
@@ -16,4 +18,13 @@ func (a *Addresses) Held() (addresses []netip.Addr, until time.Duration) {
 		}
 	}
 	return addresses, until
+}
+
+// MediaLease returns for how long the relay may send if nothing is renewed. Addresses that are
+// fixed to the machine have no other holder, so their calls go on without a lease.
+func (a *Addresses) MediaLease() time.Duration {
+	if !a.floating.Load() {
+		return lease.Length
+	}
+	return a.deadline() - a.cfg.Machine.Now()
 }

@@ -162,6 +162,9 @@ func (s *side) translate(packet []byte, now time.Time) (_ []byte, ok bool) {
 // send sends a packet to the side's peer. If the peer is a side of this gateway, send
 // returns that side and its datagram instead. An error is a lost packet.
 func (s *side) send(packet []byte, control bool, now time.Time) (*side, []byte) {
+	if !s.shard().leased(now) {
+		return nil, nil
+	}
 	if s.endpoint != nil {
 		_ = s.endpoint.Write(packet)
 		return nil, nil

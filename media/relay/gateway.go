@@ -57,6 +57,9 @@ type Config struct {
 	Log  *slog.Logger // nil: no log
 	DSCP func() int   // as in udp.Options
 
+	// Lease returns for how long the gateway may still send from its addresses; nil: for ever.
+	Lease func() time.Duration
+
 	Offload offload.Table // nil: the kernel forwards nothing
 }
 

@@ -11,7 +11,7 @@ func (g *Gateway) KeepAlive(id string) {
 			if len(s.ReportEvents) > 0 {
 				s.reportKey(s.events.Expire(g.now()), g.now())
 			}
-			if s.KeepAlive {
+			if s.KeepAlive && s.shard().leased(g.now()) {
 				s.openPinhole()
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"time"
 
 	"bellwether/media/stream/udp"
 )
@@ -26,6 +27,21 @@ type shard struct {
 	own                         [udp.MaxDatagram]byte // for the packet of a player
 	playing                     []*side
 	ticking                     bool
+	leaseChecked                time.Time // Config.Lease lasts at least until then
+}
+
+// leaseCheck is the longest time between two calls of Config.Lease, which can also shorten.
+const leaseCheck = 100 * time.Millisecond
+
+// leased reports whether the shard may send. mu is held.
+func (sh *shard) leased(now time.Time) bool {
+	lease := sh.gateway.config.Lease
+	if lease == nil || now.Before(sh.leaseChecked) {
+		return true
+	}
+	left := lease()
+	sh.leaseChecked = now.Add(min(left, leaseCheck))
+	return left > 0
 }
 
 // lock locks the call's shard, and returns it.

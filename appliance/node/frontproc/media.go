@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"time"
+	"time"
 
 	"bellwether/appliance/config"
 	"bellwether/controller/state"
@@ -21,7 +22,8 @@ func (p *Process) newRelay() *relay.Gateway {
 		return within(p.cfg.Voicemail.RTPPorts, port) || within(p.cfg.WebCall.RTPPorts, port) || stream.IsRingRTP(port) && hasRing(p.ctl.State())
 	}
 	dscp := func() int { return p.ctl.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
-	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Offload: &p.offload.client, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.log).Frames})
+	lease := func() time.Duration { return p.addresses.MediaLease() }
+	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Lease: lease, Offload: &p.offload.client, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.log).Frames})
 }
 
 // hasRing reports whether a PN may share a machine with a node.
