@@ -3,6 +3,7 @@ package workerproc
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,21 +19,28 @@ type twoPhones struct {
 	c          *two
 	group      uint32
 	alice, bob sipmsg.Flow
+	patience   time.Duration // of expect
 }
 
 func (c *two) phonesAt(worker string) twoPhones {
 	c.t.Helper()
-	p := twoPhones{c, c.group(worker), flowAt("n3", 1), flowAt("n3", 2)}
+	p := twoPhones{c, c.group(worker), flowAt("n3", 1), flowAt("n3", 2), 0}
 	if err := errors.Join(c.register("alice", p.group, p.alice), c.register("bob", p.group, p.bob)); err != nil {
 		c.t.Fatal(err)
 	}
 	return p
 }
 
-// expect sends a message, and returns the one that a phone gets before any time passes.
+// expect sends a message, and returns the one that a phone gets: without patience, before any time passes.
 func (p twoPhones) expect(from sipmsg.Flow, raw []byte, method string, status int) *sipmsg.Message {
 	p.c.t.Helper()
 	wire := p.c.send(p.group, from, raw, 0)
+	for end := time.Now().Add(p.patience); find(wire, method, status) == nil && time.Now().Before(end); {
+		sleep(time.Millisecond)
+		p.c.mu.Lock()
+		wire = slices.Clone(p.c.wire)
+		p.c.mu.Unlock()
+	}
 	m := find(wire, method, status)
 	if m == nil {
 		p.c.t.Fatalf("no %s %d, but %v, after\n%s", method, status, statuses(wire), raw)
@@ -125,6 +133,9 @@ func TestACallWaitsForTheDiskOnlyWithSyncCalls(t *testing.T) {
 			store := c.begin("n1").store
 			sleep(2 * time.Second)
 			p := c.phonesAt("p1")
+			if syncCalls { // the journal may gather for 10 ms before the sync of each half
+				p.patience = 20 * time.Millisecond
+			}
 			before := store.Stats().Syncs
 			p.respond(p.expect(p.alice, p.invite("call"), "INVITE", 0), 200)
 			if synced := store.Stats().Syncs > before; synced != syncCalls {
