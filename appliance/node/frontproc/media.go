@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/netip"
 	"time"
-	"time"
 
 	"bellwether/appliance/config"
 	"bellwether/controller/state"
