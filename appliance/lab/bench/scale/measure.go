@@ -56,6 +56,7 @@ func cpu() time.Duration {
 // parts takes a closed cluster apart and returns what each part held.
 func (c *cluster) parts(begin Memory, users int) (p Parts) {
 	c.wire.to.Store(nil)
+	time.Sleep(time.Second) // a role's last timers still refer to it
 	left := measure().Heap
 	part := func() int64 {
 		was := left

@@ -29,14 +29,15 @@ func again(ctx context.Context, dir string) *exec.Cmd {
 	return cmd
 }
 
-// TestAUserTakesLittle measures few users, so the buffers of the store count much.
+// TestAUserTakesLittle measures few users, so the buffers of the store count much. Their size
+// depends on the scheduler, by about 25 bytes a user.
 func TestAUserTakesLittle(t *testing.T) {
 	dir := t.TempDir()
-	r, err := Run(t.Context(), Options{Users: 5000, Dir: dir, Restart: again, Say: t.Logf})
+	r, err := Run(t.Context(), Options{Users: 12000, Dir: dir, Restart: again, Say: t.Logf})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if sum := r.Parts.State + r.Parts.Store + r.Parts.P + r.Parts.S; sum < 800 || sum > 1800 {
+	if sum := r.Parts.State + r.Parts.Store + r.Parts.P + r.Parts.S; sum < 800 || sum > 1600 {
 		t.Errorf("a user takes %d bytes: %+v", sum, r.Parts)
 	}
 	if r.Partner.Heap <= r.Alone.Heap || r.Journal < 400 || r.Snapshot < 100 || r.Restart <= 0 || r.Resync <= 0 || r.LookupP99 < r.LookupMedian {
@@ -46,7 +47,7 @@ func TestAUserTakesLittle(t *testing.T) {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 	var out bytes.Buffer
-	if err := Print(&out, r, false); err != nil || !strings.Contains(out.String(), "5000") {
+	if err := Print(&out, r, false); err != nil || !strings.Contains(out.String(), "12000") {
 		t.Errorf("printed %v:\n%s", err, &out)
 	}
 }
