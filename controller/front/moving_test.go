@@ -175,6 +175,7 @@ func TestAFlowIsToldBeforeItsAddressComes(t *testing.T) {
 func TestMessagesWaitForTheNewServer(t *testing.T) {
 	cl := newCluster(t)
 	f := newFront(t, cl)
+	resume := pauseHold(f)
 	old := connect(t, f)
 	f.Attach(old.near, "a", []uint32{p1})
 	next := connect(t, f)
@@ -194,6 +195,7 @@ func TestMessagesWaitForTheNewServer(t *testing.T) {
 	}
 
 	eventually.True(t, pollTimeout, "five wait", func() bool { return f.Stats().Holding == 5 })
+	resume(pollTimeout)
 	f.Attach(next.near, "b", []uint32{p1, p2})
 	send("after")
 	for i := range 6 {
@@ -213,16 +215,36 @@ func TestMessagesWaitForTheNewServer(t *testing.T) {
 func TestANewServerMayBeKnownBeforeTheState(t *testing.T) {
 	cl := newCluster(t)
 	f := newFront(t, cl)
+	resume := pauseHold(f)
 	next := connect(t, f)
 	f.Attach(next.near, "b", []uint32{p1})
 	ph := newPhone(t)
 	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
 	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
 	eventually.True(t, pollTimeout, "it waits", func() bool { return f.Stats().Holding == 1 })
+	resume(pollTimeout)
 	next.nothing(t)
 	cl.takeover(t)
 	if s := next.next(t); s.To != p1 || s.Epoch != 2 {
 		t.Errorf("group %d in epoch %d", s.To, s.Epoch)
+	}
+}
+
+// pauseHold keeps held messages from expiring until resume, which adds to their time.
+func pauseHold(f *Front) (resume func(more time.Duration)) {
+	h := &f.held
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.pumped = true
+	return func(more time.Duration) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		for _, q := range h.groups {
+			for i := range q.frames {
+				q.frames[i].until = q.frames[i].until.Add(more)
+			}
+		}
+		f.start(f.pump)
 	}
 }
 
@@ -233,15 +255,17 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 	raw := []byte(message("BYE sip:x@127.0.0.9 SIP/2.0", route))
 	r := &receiver{Front: f, at: f.places.entry('p'), socket: f.places.entry('p').sockets[0]}
 	r.refresh()
+	resume := pauseHold(f)
 	for range maxHold + 10 {
 		if err := r.msg.Parse(raw); err != nil {
 			t.Fatal(err)
 		}
 		r.message(raw, sipmsg.Flow{Node: "a", Transport: sipmsg.UDP, Local: f.Addr('p'), Remote: netip.MustParseAddrPort("127.0.0.1:9")})
 	}
-	if s := f.Stats(); s.Dropped["hold-full"] < 10 || s.Holding > maxHold {
+	if s := f.Stats(); s.Dropped["hold-full"] != 10 || s.Holding != maxHold {
 		t.Errorf("%d wait, %d were dropped", s.Holding, s.Dropped["hold-full"])
 	}
+	resume(0)
 	eventually.True(t, pollTimeout, "nothing waits for ever", func() bool { return f.Stats().Holding == 0 })
 	wantStats(t, f.Stats, func(s Stats) bool { return s.Dropped["hold-full"]+s.Dropped["not-connected"] == maxHold+10 })
 }
