@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
@@ -39,6 +41,7 @@ func TestMixedLoad(t *testing.T) {
 	c := openCompany(b)
 
 	e2e.Progress("    warming up")
+	b.fillAuditLog()
 	b.underLoad(func() {
 		for i := range nodes {
 			c.outlast(b.plannedFailover(i))
@@ -64,6 +67,21 @@ func TestMixedLoad(t *testing.T) {
 	b.rest()
 	b.returnTo(before)
 	eventually.True(t, callTimeout, "no stream outlives its call in the kernel", func() bool { return b.offloaded() == 0 })
+}
+
+// fillAuditLog brings that log to its limit. Each message that is checked and deleted adds two
+// entries, which would otherwise count as growth.
+func (b *bed) fillAuditLog() {
+	const limit = 10_000
+	var exports errgroup.Group
+	exports.SetLimit(8)
+	for range limit {
+		exports.Go(func() error {
+			_, err := b.Nodes[0].Admin.Greeting(b.Context(), aor("away", 0))
+			return err
+		})
+	}
+	b.must(exports.Wait())
 }
 
 // rest precedes a footprint. A leader holds more than a follower, so the same node leads each time.
