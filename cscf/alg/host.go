@@ -33,9 +33,9 @@ type host struct {
 	others          int
 	codecsDown, amr bool
 
-	amrChecked time.Time
-	refused    session.Refusals
-	borrowed   borrowed
+	checked  time.Time // by endUnrelayed
+	refused  session.Refusals
+	borrowed borrowed
 }
 
 // hostOf returns the host of leg.Host or control.Poll.Host.

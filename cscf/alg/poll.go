@@ -98,9 +98,7 @@ func (a *ALG) receive(h *host, p control.Poll) <-chan struct{} {
 	if h == a.own {
 		a.gatewayHasAMR.Store(p.AMR)
 	}
-	if !p.AMR {
-		a.endAMRCalls(h, time.Now())
-	}
+	a.endUnrelayed(h, p, time.Now())
 	if p.Scanned {
 		busy := portSet{}
 		for _, port := range p.Busy {

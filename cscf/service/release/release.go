@@ -30,13 +30,14 @@ const (
 	ByeLost           = `Q.850;cause=31;text="BYE lost"`
 	NoSRTP            = `Q.850;cause=88;text="SRTP required"`
 	NoBearer          = `Q.850;cause=47;text="no bearer"`
+	NoMediaPort       = `Q.850;cause=47;text="no media port"`
 	Deregistered      = `Q.850;cause=31;text="phone de-registered"`
 	NoAMR             = `Q.850;cause=65;text="AMR needs the package bellwether-amr"`
 )
 
 // IsCause reports whether a Reason is one of the causes.
 func IsCause(reason string) bool {
-	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, Deregistered, NoAMR}, reason)
+	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, NoMediaPort, Deregistered, NoAMR}, reason)
 }
 
 // Listed is a Call-ID as the list of calls shows it. Queries and results have this form.

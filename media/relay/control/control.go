@@ -41,6 +41,7 @@ type Poll struct {
 	Handovers map[string]int    `json:",omitempty"` // of the sessions in Resume, as the gateway has them
 	Scanned   bool              `json:",omitempty"` // Busy is set
 	Busy      []uint16          `json:",omitempty"` // ports of the range that others have bound
+	Unbound   []string          `json:",omitempty"` // sessions for which the gateway keeps failing to open any socket
 
 	Keys map[string][]session.Key `json:",omitempty"` // DTMF, of the sessions in Resume
 

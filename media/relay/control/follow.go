@@ -22,6 +22,7 @@ const (
 	reportInterval = time.Second            // also the wait of a poll while there are sessions
 	idleWait       = 5 * time.Second        // the wait of a poll without sessions
 	rebindInterval = 100 * time.Millisecond // while a session's port is in use
+	bindTimeout    = 5 * time.Second        // after which such a session is in Poll.Unbound
 	replyTimeout   = 2 * time.Second        // beyond the wait
 	scanInterval   = time.Minute            // of the ports in use
 	minRetry       = 10 * time.Millisecond
@@ -92,7 +93,7 @@ func Run(ctx context.Context, cfg Config) {
 		for g := range current.epochs {
 			f := followers[g]
 			if f == nil {
-				f = &follower{Config: cfg, id: rand.Uint64() | 1, source: g, usage: used, resume: shared, sessions: map[string]*installed{}, unbound: map[string]bool{}}
+				f = &follower{Config: cfg, id: rand.Uint64() | 1, source: g, usage: used, resume: shared, sessions: map[string]*installed{}, unbound: map[string]time.Time{}}
 				followers[g] = f
 			}
 			wg.Go(func() { f.run(polls) })
@@ -134,7 +135,7 @@ type follower struct {
 	position Position
 	refused  session.Refusals // at position
 	sessions map[string]*installed
-	unbound  map[string]bool // sessions whose sockets could not be opened
+	unbound  map[string]time.Time // since when the sockets of a session cannot be opened
 
 	id, polls         uint64
 	urgent            bool            // SRTP may be waiting for a resume state to be stored
@@ -237,7 +238,7 @@ func (f *follower) nextPoll(now time.Time) Poll {
 		p.Resume = f.unacknowledged()
 	}
 	if p.Wait = reportInterval - now.Sub(f.reported); len(f.unbound) > 0 {
-		p.Wait = rebindInterval
+		p.Wait, p.Unbound = rebindInterval, f.withoutSockets(now)
 	}
 	if len(p.Resume) > 0 {
 		p.Wait, p.Handovers = 0, map[string]int{} // the reply tells that they are stored
@@ -250,6 +251,16 @@ func (f *follower) nextPoll(now time.Time) Poll {
 		}
 	}
 	return p
+}
+
+// withoutSockets returns Poll.Unbound. A session whose update has failed still runs as it was.
+func (f *follower) withoutSockets(now time.Time) (ids []string) {
+	for id, since := range f.unbound {
+		if _, runs := f.Gateway.Report(id); !runs && now.Sub(since) >= bindTimeout {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // unacknowledged returns the resume states that the ALG may lack.
@@ -273,9 +284,10 @@ func (f *follower) unacknowledged() map[string][]byte {
 func (f *follower) busyPorts() (busy []uint16) {
 	own := map[uint16]bool{}
 	for id, s := range f.sessions {
+		_, unbound := f.unbound[id]
 		for _, stream := range s.Streams {
 			for _, port := range []uint16{stream.Access.Local.Port(), stream.Core.Local.Port()} {
-				own[port], own[port+1] = !f.unbound[id], !f.unbound[id]
+				own[port], own[port+1] = !unbound, !unbound
 			}
 		}
 	}
@@ -325,13 +337,14 @@ func (f *follower) apply(u Update) {
 func (f *follower) put(s session.Session) {
 	err := f.Gateway.Put(s)
 	f.urgent = f.urgent || err == nil && len(s.Resume) > 0
-	if err != nil && !f.unbound[s.ID] {
+	_, known := f.unbound[s.ID]
+	if err != nil && !known {
 		callID, _ := CallOf(s.ID)
 		f.Log.Warn("relay the media of a call", "call", callID, "err", err)
 	}
 	if err == nil || errors.Is(err, session.ErrInvalid) {
 		delete(f.unbound, s.ID)
-	} else if !f.unbound[s.ID] {
-		f.unbound[s.ID], f.scanned = true, time.Time{}
+	} else if !known {
+		f.unbound[s.ID], f.scanned = time.Now(), time.Time{}
 	}
 }
