@@ -101,7 +101,9 @@ func (c *Controller) serveAPI() {
 			c.log.Error("the cluster port no longer serves the controllers' api", "err", err)
 		}
 	})
-	c.client, c.urgent = &client{Client: c.newClient()}, &client{Client: c.newClient()}
+	c.client = &client{Client: c.newClient(), unaryConns: maxBatchesUnderWay}
+	c.reserving = &client{Client: c.client.Client, unaryConns: maxBatchesUnderWay}
+	c.urgent = &client{Client: c.newClient(), unaryConns: 2 * maxBatchesUnderWay}
 }
 
 func (c *Controller) newClient() *http.Client {
@@ -221,7 +223,7 @@ func (c *Controller) askPropose(ctx context.Context, leader string, data []byte)
 func (c *Controller) askReserve(ctx context.Context, leader string, req reserveRequest) (reply reserveReply, err error) {
 	body, err := cbor.Marshal(req)
 	if err == nil {
-		err = c.call(ctx, c.client, leader, reservePath, body, &reply)
+		err = c.call(ctx, c.reserving, leader, reservePath, body, &reply)
 	}
 	if err == nil && reply.Err != nil {
 		err = reply.Err

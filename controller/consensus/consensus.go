@@ -155,6 +155,7 @@ type Controller struct {
 	mux       *http.ServeMux
 	server    *http.Server
 	client    *client
+	reserving *client // or under overload, registrations that begin would starve those that end
 	urgent    *client // for what must not wait behind proposals
 	leader    leaderWatch
 	beats     *beats

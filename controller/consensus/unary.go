@@ -24,7 +24,8 @@ const offerAgain = 10 * time.Second
 // client holds the connections for one class of requests.
 type client struct {
 	*http.Client
-	unary sync.Map // *unaryPeer by member
+	unaryConns int      // at most, to one member
+	unary      sync.Map // *unaryPeer by member
 }
 
 type unaryPeer struct {
@@ -39,7 +40,7 @@ func (c *Controller) unaryPeer(cl *client, node string) *unaryPeer {
 	}
 	peer, ok := cl.unary.Load(node)
 	if !ok {
-		peer, _ = cl.unary.LoadOrStore(node, &unaryPeer{Client: unary.NewClient(c.ctx, 2*maxBatchesUnderWay, func(ctx context.Context) (net.Conn, error) {
+		peer, _ = cl.unary.LoadOrStore(node, &unaryPeer{Client: unary.NewClient(c.ctx, cl.unaryConns, func(ctx context.Context) (net.Conn, error) {
 			return c.dial(ctx, node, unaryProtocol)
 		})})
 	}

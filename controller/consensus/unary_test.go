@@ -5,9 +5,11 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"sync"
 	"testing"
 
 	"bellwether/controller/consensus/unary"
+	"bellwether/controller/state"
 )
 
 func TestCallsUseHTTPOnlyWithAnEarlierRelease(t *testing.T) {
@@ -37,5 +39,31 @@ func TestOnlyAControllerMayProposeByACall(t *testing.T) {
 		if status, _, err := client.Post(c.ctx(), path, []byte{0x80}); status != want {
 			t.Errorf("%q: %d, %v; want %d", path, status, err, want)
 		}
+	}
+}
+
+func TestReservationsAndProposalsDoNotShareAQueue(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	c.populate(1)
+	leader, from := c.leader(), c.followers()[0]
+	ctx, release := context.WithCancel(t.Context())
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	defer release()
+	arrived := make(chan struct{}, from.client.unaryConns)
+	leader.Mux().HandleFunc("POST /slow", func(http.ResponseWriter, *http.Request) {
+		arrived <- struct{}{}
+		<-ctx.Done()
+	})
+	for range cap(arrived) {
+		calls.Go(func() { _ = from.call(ctx, from.client, leader.cfg.Node, "/slow", nil, nil) })
+		select {
+		case <-arrived:
+		case <-c.ctx().Done():
+			t.Fatal("a request has not reached the leader")
+		}
+	}
+	if _, err := from.Reserve(c.ctx(), state.SCSCF, "u@d"); err != nil {
+		t.Error(err)
 	}
 }

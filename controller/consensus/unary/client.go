@@ -1,10 +1,16 @@
 package unary
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"net"
+	"time"
 )
+
+// drainTimeout is how long a connection waits for the response to a request whose caller has
+// given up. If each such request cost a handshake, a busy server would only get busier.
+const drainTimeout = time.Second
 
 // Client is a pool of connections to one server. It is safe for concurrent use.
 type Client struct {
@@ -16,6 +22,7 @@ type Client struct {
 
 type pooled struct {
 	net.Conn
+	in   *bufio.Reader
 	stop func() bool // releases the hook that closes Conn with the Client
 }
 
@@ -75,25 +82,45 @@ func (c *Client) connect() error {
 		<-c.open
 		return err
 	}
-	c.idle <- &pooled{conn, context.AfterFunc(c.ctx, func() { abort(conn) })}
+	c.idle <- &pooled{conn, bufio.NewReaderSize(conn, headerLen), context.AfterFunc(c.ctx, func() { abort(conn) })}
 	return nil
 }
 
-// exchange returns conn to the pool, or closes conn after an error.
+// exchange hands conn on to release.
 func (c *Client) exchange(ctx context.Context, conn *pooled, path string, body []byte) (status int, reply []byte, err error) {
-	stop := context.AfterFunc(ctx, func() { abort(conn.Conn) })
+	interrupted := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		_ = conn.SetDeadline(time.Now()) // if this fails, so do reads and writes
+		close(interrupted)
+	})
+	unanswered := false
 	if err = writeFrame(conn.Conn, len(path), path, body); err == nil {
-		status, reply, err = readFrame(conn.Conn)
+		_, err = conn.in.Peek(1)
+		if unanswered = err != nil; !unanswered {
+			status, reply, err = readFrame(conn.in)
+		}
 	}
-	if !stop() {
-		err = ctx.Err()
+	if stop() {
+		c.release(conn, err)
+		return status, reply, err
 	}
-	if err != nil {
-		conn.stop()
-		abort(conn.Conn)
-		<-c.open
-		return 0, nil, err
+	go func(err error) {
+		if <-interrupted; unanswered {
+			_ = conn.SetDeadline(time.Now().Add(drainTimeout))
+			_, _, err = readFrame(conn.in)
+		}
+		c.release(conn, errors.Join(err, conn.SetDeadline(time.Time{})))
+	}(err)
+	return 0, nil, ctx.Err()
+}
+
+// release returns conn to the pool, or closes conn after an error.
+func (c *Client) release(conn *pooled, err error) {
+	if err == nil {
+		c.idle <- conn
+		return
 	}
-	c.idle <- conn
-	return status, reply, nil
+	conn.stop()
+	abort(conn.Conn)
+	<-c.open
 }

@@ -70,6 +70,13 @@ func TestPost(t *testing.T) {
 			f.post(2*time.Second, "2s", "a", context.DeadlineExceeded)
 			f.post(time.Minute, "0s", "b", nil)
 		}},
+		{"requests that time out at a busy server cost no handshakes", limit, func(f *fixture) {
+			for i := range 100 {
+				f.post(113*time.Millisecond, "500ms", fmt.Sprint(i), context.DeadlineExceeded)
+			}
+			<-time.After(2 * drainTimeout)
+			f.post(time.Minute, "0s", "b", nil)
+		}},
 		{"a slow request delays no other", 2, func(f *fixture) {
 			var wg sync.WaitGroup
 			wg.Go(func() { f.post(time.Minute, "30s", "a", nil) })
