@@ -230,16 +230,6 @@ func (k *Keyring) with(change func(*Keyring)) *Keyring {
 	return next.settled()
 }
 
-// Sign returns this PN's signature of a flow token.
-func (k *Keyring) Sign(token []byte) []byte { return ed25519.Sign(k.key, signable("flow", token)) }
-
-// Signed reports whether a PN of the ring has signed a flow token. While the CA of version
-// 0.1.0 is trusted, a token needs no signature.
-func (k *Keyring) Signed(peer chord.Peer, token, signature []byte) bool {
-	signed := func(key Key) bool { return ed25519.Verify(key[:], signable("flow", token), signature) }
-	return k.derived || peer == k.pn.Peer && signed(k.Key()) || slices.ContainsFunc(k.signers[peer], signed)
-}
-
 // stored is a Keyring on disk.
 type stored struct {
 	Version int        `json:"version"`
