@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
@@ -24,6 +26,8 @@ const (
 
 	chargeBatch = 200
 	chargeRetry = 2 * time.Second
+	// Deliveries a second, and at once. Each costs a sync, which the records of a busy PN then share.
+	chargeRate, chargeBurst = 10, 50
 )
 
 // account sees each response before it leaves this PN.
@@ -85,6 +89,7 @@ func (p *PN) callee(invite, resp *sipmsg.Message) string {
 func (p *PN) deliverCalls(to string, deliver func(batch [][]byte) error) {
 	expiry := time.NewTicker(time.Minute)
 	defer expiry.Stop()
+	pace := rate.NewLimiter(chargeRate, chargeBurst)
 	for away := false; ; {
 		for batch := p.cdrs.oldest(chargeBatch); len(batch) > 0; batch = p.cdrs.oldest(chargeBatch) {
 			err := deliver(batch)
@@ -95,6 +100,9 @@ func (p *PN) deliverCalls(to string, deliver func(batch [][]byte) error) {
 			}
 			if away = err != nil; away && !sleep(p.ctx, chargeRetry) {
 				return
+			}
+			if len(batch) < chargeBatch {
+				_ = pace.Wait(p.ctx) // a PN that closes delivers the rest at once
 			}
 		}
 		select {
