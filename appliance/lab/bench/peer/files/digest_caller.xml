@@ -1,10 +1,9 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- caller.xml with a challenge. The Via is that of a phone behind a NAT, since a PN would else
-     stay out of the dialog and be spared the ACK and the BYE. -->
+<!-- caller.xml with a challenge. -->
 <scenario name="caller: INVITE 407 ACK INVITE 100 180 200 ACK BYE 200">
   <send retrans="500"><![CDATA[
 INVITE sip:[field4]@ims.test SIP/2.0
-Via: SIP/2.0/UDP 127.63.0.1:[field2];branch=[branch];rport
+Via: SIP/2.0/UDP [field1]:[field2];branch=[branch];rport
 Max-Forwards: 70
 From: <sip:[field0]@ims.test>;tag=[pid]c[call_number]
 To: <sip:[field4]@ims.test>
@@ -44,7 +43,7 @@ Content-Length: 0
 ]]></send>
   <send retrans="500"><![CDATA[
 INVITE sip:[field4]@ims.test SIP/2.0
-Via: SIP/2.0/UDP 127.63.0.1:[field2];branch=[branch];rport
+Via: SIP/2.0/UDP [field1]:[field2];branch=[branch];rport
 Max-Forwards: 70
 From: <sip:[field0]@ims.test>;tag=[pid]c[call_number]
 To: <sip:[field4]@ims.test>
@@ -75,7 +74,7 @@ a=sendrecv
   <recv response="200" rrs="true"/>
   <send><![CDATA[
 ACK [next_url] SIP/2.0
-Via: SIP/2.0/UDP 127.63.0.1:[field2];branch=[branch];rport
+Via: SIP/2.0/UDP [field1]:[field2];branch=[branch];rport
 Max-Forwards: 70
 [routes]
 From: <sip:[field0]@ims.test>;tag=[pid]c[call_number]
@@ -88,7 +87,7 @@ Content-Length: 0
   <pause milliseconds="500"/>
   <send retrans="500"><![CDATA[
 BYE [next_url] SIP/2.0
-Via: SIP/2.0/UDP 127.63.0.1:[field2];branch=[branch];rport
+Via: SIP/2.0/UDP [field1]:[field2];branch=[branch];rport
 Max-Forwards: 70
 [routes]
 From: <sip:[field0]@ims.test>;tag=[pid]c[call_number]
