@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"fmt"
 	"net/netip"
 	"regexp"
 	"strings"
@@ -319,11 +320,37 @@ func TestNATMappingsAreKeptOpen(t *testing.T) {
 		check(t, "registered", pings(c, alice), 4)
 		c.start(state.PCSCF, 0)
 		c.start(state.PCSCF, 1)
+		pings(c, alice) // it may repeat the last one
 		check(t, "after a restart", pings(c, alice), 4)
 		alice.Register("Expires: 0")
 		check(t, "de-registered", pings(c, alice), 0)
 		bob.Silent() // no NAT
 	})
+	for lost := range 60 {
+		for _, takeover := range []bool{false, true} {
+			run(t, fmt.Sprint("with an outage after ", lost, " s, takeover ", takeover), func(t *testing.T, c *ims) {
+				alice := c.behindNAT()
+				registered(alice)
+				idle := 0
+				for second := range 100 {
+					c.Sleep(time.Second)
+					if idle++; idle >= 30 {
+						t.Fatalf("the NAT forgets the mapping after %d s", second)
+					}
+					for m, ok := alice.Take(); ok; m, ok = alice.Take() {
+						if second != lost {
+							alice.Answer(m, 200)
+							idle = 0
+						}
+					}
+					if second == lost && takeover {
+						c.start(state.PCSCF, 0)
+						c.start(state.PCSCF, 1)
+					}
+				}
+			})
+		}
+	}
 	run(t, "by the phone, if it offers keep", func(t *testing.T, c *ims) {
 		alice := c.behindNAT()
 		registered(alice)

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"bellwether/cscf/eventrouter/deadline"
@@ -19,6 +20,14 @@ import (
 // connectionKeepAlive is the interval in seconds that a phone on TCP or TLS is told
 // (RFC 5626 §4.4.1).
 const connectionKeepAlive = 120
+
+const (
+	// keepAliveRetry is when an OPTIONS without a response is sent once more: after a failover
+	// has ended, and before the NAT forgets.
+	keepAliveRetry = 2 * time.Second
+	// keepAliveCatchUp is how far back a worker that takes over sends the OPTIONS that were due.
+	keepAliveCatchUp = keepAliveRetry + 2*time.Second
+)
 
 // answerKeep gives the keep parameter in the Via of a 200 to REGISTER its value
 // (RFC 6223 §4.4), and reports whether the phone has offered keep-alives.
@@ -46,15 +55,24 @@ func (b *binding) needsKeepAlive() bool {
 	return !b.Flow.Transport.Reliable() && !b.Flow.Protected() && !slices.ContainsFunc(b.Contacts, b.direct)
 }
 
+// keepAliveAfter returns when the first OPTIONS after a time is due. That follows from the stored
+// binding, so a takeover keeps the interval. The id spreads phones that have registered at once.
+func (b *binding) keepAliveAfter(after time.Time, interval time.Duration) deadline.Second {
+	period := max(int64(interval/time.Second), 1)
+	first := b.Since.Unix() + period - int64(b.ID%uint64(max(period/2, 1)))
+	next := max(after.Unix(), min(b.Since.Unix(), time.Now().Unix())) + 1
+	return deadline.Second(next + ((first-next)%period+period)%period)
+}
+
 // scheduleKeepAlive schedules the first OPTIONS for a binding that needs them, with
-// mu held. The binding's id spreads those of a group that is loaded at once.
+// mu held.
 func (t *table) scheduleKeepAlive(b *binding) {
 	interval := t.c.cfg.KeepAlive
 	if _, scheduled := t.keptAlive[b.ID]; scheduled || interval <= 0 || b.Gone || !b.needsKeepAlive() {
 		return
 	}
 	t.keptAlive[b.ID] = true
-	t.keepAlives.Note(deadline.Of(time.Now().Add(interval/2+time.Duration(b.ID%uint64(interval/2)))), b.ID)
+	t.keepAlives.Note(b.keepAliveAfter(time.Now().Add(-keepAliveCatchUp), interval), b.ID)
 }
 
 // keepsAlive notes whether a phone sends keep-alives itself, with mu held. The store
@@ -69,9 +87,25 @@ func (t *table) keepsAlive(id uint64, itself bool) {
 func (t *table) keepAliveDue(ids []uint64) {
 	for _, id := range ids {
 		if b := t.nextKeepAlive(id, time.Now()); b != nil {
-			t.c.sendKeepAlive(b)
+			nonce := rand.Text()
+			t.unanswered.Store(nonce, b)
+			t.keepAliveRetries.Note(deadline.Second(time.Now().Add(keepAliveRetry).Unix()), nonce)
+			t.c.sendKeepAlive(b, nonce)
 		}
 	}
+}
+
+func (t *table) retryKeepAlives(nonces []string) {
+	for _, nonce := range nonces {
+		if b, ok := t.unanswered.LoadAndDelete(nonce); ok {
+			t.c.sendKeepAlive(b.(*binding), nonce)
+		}
+	}
+}
+
+// KeepAliveAnswered implements transaction.KeepAliveSender.
+func (c *CSCF) KeepAliveAnswered(callID string) {
+	c.table.unanswered.Delete(strings.TrimPrefix(callID, sipmsg.KeepAliveCallID))
 }
 
 // nextKeepAlive returns the binding if it gets an OPTIONS now.
@@ -83,17 +117,15 @@ func (t *table) nextKeepAlive(id uint64, now time.Time) *binding {
 		delete(t.keptAlive, id)
 		return nil
 	}
-	t.keepAlives.Note(deadline.Second(now.Add(t.c.cfg.KeepAlive).Unix()), id)
+	t.keepAlives.Note(b.keepAliveAfter(now, t.c.cfg.KeepAlive), id)
 	if !t.keptAlive[id] {
 		return nil
 	}
 	return b
 }
 
-// sendKeepAlive sends one OPTIONS without a transaction. The response has no Via
-// below ours, so the transaction layer discards it.
-func (c *CSCF) sendKeepAlive(b *binding) {
-	id := rand.Text()
+// sendKeepAlive sends one OPTIONS without a transaction.
+func (c *CSCF) sendKeepAlive(b *binding, id string) {
 	branch := token.Branch(c.cfg.Sealer.Seal(token.Token{Mode: token.Via, Group: c.cfg.Group}), id)
 	m := sipmsg.NewRequest("OPTIONS", b.Contacts[0])
 	m.Add(sipmsg.ViaHeader, "SIP/2.0/UDP "+c.advertised(b.Flow).String()+";branch="+branch)

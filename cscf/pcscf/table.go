@@ -29,6 +29,8 @@ type table struct {
 	overwritten, refused atomic.Uint64
 	arrivals             atomic.Uint64 // see order
 	ends, keepAlives     *deadline.Table[uint64]
+	keepAliveRetries     *deadline.Table[string]
+	unanswered           sync.Map // *binding, by the nonce of its last OPTIONS
 
 	mu          sync.RWMutex
 	bindings    map[uint64]kept
@@ -85,6 +87,7 @@ func newTable(c *CSCF) *table {
 	}
 	t.ends = deadline.New(c.core.After, t.expire)
 	t.keepAlives = deadline.New(c.core.After, t.keepAliveDue)
+	t.keepAliveRetries = deadline.New(c.core.After, t.retryKeepAlives)
 	return t
 }
 
@@ -94,6 +97,7 @@ func (t *table) stop() {
 	t.mu.Unlock()
 	t.ends.Stop()
 	t.keepAlives.Stop()
+	t.keepAliveRetries.Stop()
 }
 
 // at returns the binding of that id, live or gone, nil if there is none, with mu

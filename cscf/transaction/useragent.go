@@ -11,6 +11,11 @@ type UserAgent interface {
 	StraySuccess(l *Layer, m *sipmsg.Message, from Peer)
 }
 
+// KeepAliveSender is a User that sends OPTIONS without a transaction, and learns of their responses.
+type KeepAliveSender interface {
+	KeepAliveAnswered(callID string)
+}
+
 // rport asks for responses at the source port, which a NAT may have changed (RFC 3581).
 const rport = ";rport"
 
