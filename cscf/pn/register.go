@@ -105,7 +105,7 @@ func (p *PN) observe(r *transaction.Request, resp *sipmsg.Message) {
 			p.cfg.Log.Info("wrong user or password refused", "from", clip(from.URI), "source", r.From.Flow.Remote)
 		})
 	case resp.Status() == 200 && method == "REGISTER" && top(r.Message, sipmsg.Contact) != "":
-		p.sockets.registered(r.From.Flow, !p.tokenOf(r.Message, r.From.Flow).Direct, time.Now().Add(longestLifetime(resp)))
+		p.sockets.registered(r.From.Flow, !p.tokenOf(r.Message, r.From.Flow).Direct, keepAliveInterval, time.Now().Add(longestLifetime(resp)))
 	}
 }
 

@@ -24,6 +24,8 @@ import (
 const (
 	// keepAliveInterval is how often a UDP phone behind a NAT gets an OPTIONS.
 	keepAliveInterval = 25 * time.Second
+	// keepAliveRetry is when one more follows, unless something has come from the phone.
+	keepAliveRetry = 1500 * time.Millisecond
 	// maxStrangerSize bounds a request from outside the registered flows, in bytes: its
 	// transaction is kept while another PN challenges it.
 	maxStrangerSize = 16 << 10
@@ -53,6 +55,7 @@ type registered struct {
 	until     time.Time
 	guessed   time.Time // wrong credentials came last; for a minute the flow is a stranger's
 	keepAlive time.Time // of the next one; zero: it needs none
+	retry     time.Time // of the last one; zero: none is due
 }
 
 func listen(p *PN) (_ *sockets, err error) {
@@ -123,8 +126,11 @@ func (s *sockets) sourceOf(f sipmsg.Flow, now time.Time) guard.Source {
 	source := guard.Source{Addr: f.Remote.Addr()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r := s.flows[f]; r != nil && now.Sub(r.guessed) > time.Minute {
-		source.Flow = r.id
+	if r := s.flows[f]; r != nil {
+		r.retry = time.Time{} // the phone has refreshed its NAT's mapping
+		if now.Sub(r.guessed) > time.Minute {
+			source.Flow = r.id
+		}
 	}
 	source.Trunk = s.flows[f] == nil && s.pn.hasTrunkAt(f)
 	return source
@@ -214,7 +220,7 @@ func (s *sockets) send(f sipmsg.Flow, raw []byte) bool {
 }
 
 // registered notes that a phone has registered over a flow.
-func (s *sockets) registered(f sipmsg.Flow, behindNAT bool, until time.Time) {
+func (s *sockets) registered(f sipmsg.Flow, behindNAT bool, keepAliveIn time.Duration, until time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.flows[f]
@@ -226,17 +232,17 @@ func (s *sockets) registered(f sipmsg.Flow, behindNAT bool, until time.Time) {
 		r.until = until
 	}
 	if behindNAT && f.Transport == sipmsg.UDP {
-		r.keepAlive = time.Now().Add(keepAliveInterval)
+		r.keepAlive = time.Now().Add(keepAliveIn)
 	}
 	if c := s.conns[f.Conn]; c != nil {
 		s.strangers.Remove(c.place)
 	}
 }
 
-// keepAlive keeps the NATs' mappings open, and forgets the flows whose registrations have ended.
-func (s *sockets) keepAlive(now time.Time) {
-	var due []sipmsg.Flow
+// dueKeepAlives returns the flows that get an OPTIONS now, and forgets those whose registrations have ended.
+func (s *sockets) dueKeepAlives(now time.Time) (due []sipmsg.Flow) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	for f, r := range s.flows {
 		if now.After(r.until) {
 			delete(s.flows, f)
@@ -244,11 +250,17 @@ func (s *sockets) keepAlive(now time.Time) {
 				s.addStranger(c)
 			}
 		} else if !r.keepAlive.IsZero() && now.After(r.keepAlive) {
-			r.keepAlive, due = now.Add(keepAliveInterval), append(due, f)
+			r.keepAlive, r.retry, due = now.Add(keepAliveInterval), now.Add(keepAliveRetry), append(due, f)
+		} else if !r.retry.IsZero() && now.After(r.retry) {
+			r.retry, due = time.Time{}, append(due, f)
 		}
 	}
-	s.mu.Unlock()
-	for _, f := range due {
+	return due
+}
+
+// keepAlive keeps the NATs' mappings open.
+func (s *sockets) keepAlive(now time.Time) {
+	for _, f := range s.dueKeepAlives(now) {
 		s.send(f, fmt.Appendf(nil, "OPTIONS sip:%[1]v SIP/2.0\r\nVia: SIP/2.0/UDP %[2]v;branch=z9hG4bK%[3]s\r\nMax-Forwards: 70\r\n"+
 			"From: <sip:%[2]v>;tag=%[3]s\r\nTo: <sip:%[1]v>\r\nCall-ID: %[3]s\r\nCSeq: 1 OPTIONS\r\nContent-Length: 0\r\n\r\n", f.Remote, s.pn.addressFor(f.Transport, f.Remote.Addr()), rand.Text()))
 	}
