@@ -64,10 +64,10 @@ var (
 		Registration: 2800 * time.Microsecond, // bellwether bench register --nodes 9 --rate 400
 		Call:         4300 * time.Microsecond, // bellwether bench call --nodes 9 --rate 200
 		Peer:         0.004,                   // BenchmarkIdleBySize: what each node adds at the leader
-		Trunk:        1100 * time.Microsecond, // not measured: that of bellwether bench call on one node
+		Trunk:        2400 * time.Microsecond, // not measured: that of bellwether bench call on one node
 
 		Media: MediaCosts{
-			Go:         0.17 / 100, // make bench-rtpengine
+			Go:         0.18 / 100, // make bench-rtpengine
 			Kernel:     0.03 / 100, // the same
 			Transcoded: 1.7 / 100,  // BenchmarkCalls of media/relay/transcode: Opus with PCMA
 			Voicemail:  0.22 / 100, // not measured: that of a member in BenchmarkRoomBeside
