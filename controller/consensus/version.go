@@ -85,7 +85,12 @@ func (c *Controller) queryVersions(ctx context.Context) map[string]int {
 }
 
 func (c *Controller) queryVersion(ctx context.Context, node string) (version int) {
-	switch err := c.askBy(ctx, c.urgent, node, versionPath, nil, &version); {
+	err := c.askBy(ctx, c.urgent, node, versionPath, nil, &version)
+	if err != nil && !errors.Is(err, ErrNoSuchPath) {
+		// The connection may date from before the member's restart, and net/http repeats no POST.
+		err = c.askBy(ctx, c.urgent, node, versionPath, nil, &version)
+	}
+	switch {
 	case errors.Is(err, ErrNoSuchPath):
 		return unreportedVersion
 	case err != nil:
