@@ -35,6 +35,8 @@ func (c *Controller) answerApplied(w http.ResponseWriter, r *http.Request) {
 	case <-c.replayed:
 		answer(w, c.State().Index(), nil)
 	case <-r.Context().Done():
+	case <-c.ctx.Done():
+		answer(w, nil, errNotServing)
 	case <-time.After(attemptTimeout):
 		answer(w, nil, errNotServing)
 	}
