@@ -104,6 +104,11 @@ func (p *PN) deliverCalls(to string, deliver func(batch [][]byte) error) {
 			if len(batch) < chargeBatch {
 				_ = pace.Wait(p.ctx) // a PN that closes delivers the rest at once
 			}
+			select {
+			case now := <-expiry.C: // the queue of a busy PN is never empty
+				p.cdrs.expire(now, callTimeout)
+			default:
+			}
 		}
 		select {
 		case <-p.cdrs.ended:
