@@ -80,6 +80,7 @@ chaos: have-go ## break a cluster for CHAOS (10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos
 
 mixed: build ## run all kinds of calls and faults for MIXED (1h); needs root
+	@$(GO) mod download # the test builds appliance/cmd/addresses in a namespace without a network
 	MIXED=$(or $(MIXED),1h) E2E_BINARY=$(CURDIR)/bin/bellwether $(GO) test -C appliance/test/chaos -tags soak -v -timeout 0 -run TestMixedLoad
 
 sim: have-go ## simulate FAULTS (1000) faults and CHANGES (1000) of membership
