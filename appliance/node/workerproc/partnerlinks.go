@@ -3,10 +3,12 @@ package workerproc
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/netip"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"bellwether/appliance/config"
@@ -120,6 +122,9 @@ func (l *partnerLinks) serve(ctx context.Context, nc net.Conn) {
 	l.p.log.Info("link to the partner is up", "partner", node)
 	if err := path.control.Run(); ctx.Err() == nil {
 		l.p.log.Info("link to the partner ended; replicating through the fronts", "partner", node, "err", err)
+		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
+			l.p.store.PeerClosed(node)
+		}
 	}
 }
 

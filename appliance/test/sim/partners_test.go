@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
+	"bellwether/ha/pair"
 )
 
 func TestPartnersReplicateDirectlyAlsoAfterARestart(t *testing.T) {
@@ -22,5 +24,22 @@ func TestPartnersReplicateDirectlyAlsoAfterARestart(t *testing.T) {
 		if n := c.replicated.Load(); n < 8 {
 			c.t.Errorf("the partner links carry %d pending INVITEs of more than 8 calls", n)
 		}
+	})
+}
+
+// The call passes several groups whose standby has just exited, and each of them finds that out alone.
+func TestTheFirstCallAfterAShutdownHardlyWaitsForTheStandbys(t *testing.T) {
+	simulateMailbox(t, "n2 stops", func(c *cluster, o *office) {
+		n2 := c.all[1]
+		c.must(n2.askFront(c.t.Context(), rpc.Leave, nil))
+		time.Sleep(time.Second) // its workers become standbys
+		n2.holdSupervisor(time.Minute)
+		n2.kill(worker)
+		began := time.Now()
+		k := o.call(o.desk, "sip:*98@"+domain, 0)
+		if took := time.Since(began); took >= pair.Patience {
+			c.t.Errorf("the call is answered after %v", took)
+		}
+		c.must(k.end())
 	})
 }
