@@ -88,7 +88,7 @@ func (o *Coordinator) request(ctx context.Context, q renewRequest) (renewReply, 
 // carries that of the front.
 func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply, error) {
 	q, asked := renewRequest{Msg: m}, o.now()
-	if m.Node == o.node {
+	if m.Node == o.node && o.replayed() {
 		q.WithFront = o.instance
 	}
 	reply, err := o.request(ctx, q)
@@ -105,6 +105,17 @@ func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply
 	return reply.RenewReply, err
 }
 
+// replayed reports whether this front can use a lease. Before, it asks for none, because its
+// requests would keep the leader from moving the addresses that it does not serve.
+func (o *Coordinator) replayed() bool {
+	select {
+	case <-o.ctl.Replayed():
+		return true
+	default:
+		return false
+	}
+}
+
 // take accepts a lease of this front, unless st is older than the leader's state, and so
 // may give this node an address that it has no more.
 func (o *Coordinator) take(reply rpc.RenewReply, asked time.Duration, st *state.State) bool {
@@ -118,6 +129,11 @@ func (o *Coordinator) take(reply rpc.RenewReply, asked time.Duration, st *state.
 // beat keeps the lease by which this node holds addresses, and shows the leader
 // that this front is there, whenever the worker process's requests do not.
 func (o *Coordinator) beat(ctx context.Context) {
+	select {
+	case <-o.ctl.Replayed():
+	case <-ctx.Done():
+		return
+	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	slots := make(chan struct{}, maxBeats)
