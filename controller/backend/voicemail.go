@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,12 @@ import (
 )
 
 const mediaTimeout = 25 * time.Second
+
+// mediaReads change nothing.
+var mediaReads = []api.MediaOp{
+	api.ListMailboxes, api.ShowMailbox, api.GetMessage, api.GetGreeting,
+	api.ListAttendants, api.ShowAttendant, api.GetPrompt, api.ShowVoicemailSettings,
+}
 
 // Media has the voicemail worker answer a query. Changes, and the reading of a
 // recording, are audited.
@@ -80,7 +87,7 @@ func withoutVoicemailWorker(op api.MediaOp) (any, error) {
 
 func (s *Backend) askMedia(ctx context.Context, g state.Group, q api.MediaQuery) (reply api.MediaReply, _ error) {
 	query, _ := json.Marshal(q) // its types always encode
-	raw, err := s.cfg.Hub.Query(ctx, g.ID, query)
+	raw, err := s.cfg.Hub.QueryWithRetry(ctx, g.ID, query, slices.Contains(mediaReads, q.Op))
 	if err == nil {
 		err = json.Unmarshal(raw, &reply)
 	}

@@ -2,8 +2,11 @@ package hub
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
+	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 )
@@ -18,4 +21,22 @@ func (w *Hub) Query(ctx context.Context, g state.GroupID, query []byte) ([]byte,
 		return nil, fmt.Errorf("query group %d: %w", g, errNoProcess)
 	}
 	return server.Call(ctx, rpc.Query, rpc.Encode(rpc.QueryMsg{Group: g, Query: query}))
+}
+
+// QueryWithRetry is Query that waits for a link that reconnects, as from a relay to the direct
+// path. A query that may have arrived is repeated only if it is idempotent.
+func (w *Hub) QueryWithRetry(ctx context.Context, g state.GroupID, query []byte, idempotent bool) ([]byte, error) {
+	const retries, pause = 10, 100 * time.Millisecond
+	for retry := 0; ; retry++ {
+		reply, err := w.Query(ctx, g, query)
+		unlinked := errors.Is(err, errNoProcess) || idempotent && errors.Is(err, link.ErrClosed)
+		if !unlinked || retry == retries {
+			return reply, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(pause):
+		}
+	}
 }
