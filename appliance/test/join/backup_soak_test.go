@@ -23,6 +23,7 @@ import (
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/appliance/ops/backup"
 	"bellwether/appliance/test/e2e"
+	"bellwether/controller/api"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/packaging/eventually"
 )
@@ -33,8 +34,6 @@ func TestANodeWithoutVoicemailRestoresWhatItsHookCopied(t *testing.T) {
 	third := localcluster.NodeSpec{Name: "n3", Address: o.at(3), Service: o.at(13), Workers: []string{"p3", "i3", "s3"}, Setup: []string{"backup: {hook: " + dir + "/hook}"}}
 	o.Cluster = startOffice(t, []string{"alice", "bob"}, o.at.node(1), o.at.node(2), third)
 	n1, n2, n3 := o.Nodes[0], o.Nodes[1], o.Nodes[2]
-	whenLed(t, n1, "worker", "add", "v1", "--kind", "voicemail", "--node", "n1", "--yes")
-	whenLed(t, n1, "worker", "add", "v2", "--kind", "voicemail", "--node", "n2", "--yes")
 	awaitWhole(t, n1)
 	whenLed(t, n1, "voicemail", "set", "alice")
 	whenLed(t, n1, "trunk", "add", "provider", "--server", o.at(50).String())
@@ -61,7 +60,11 @@ func TestANodeWithoutVoicemailRestoresWhatItsHookCopied(t *testing.T) {
 	must(t, n3.Start())
 	eventuallySays(t, n3, `"enabled": true`, "voicemail", "show", "alice", "--json")
 	eventuallySays(t, n3, "answered", "cdr", "list")
-	eventuallySays(t, n3, "failed over  p3", "worker", "list") // the group with the trunks
+	eventually.True(t, time.Minute, "p3 serves the oldest P-CSCF group, which has the trunks", func() bool {
+		status, _ := n3.Admin.Status(t.Context())
+		proxies := slices.DeleteFunc(status.Workers, func(w api.Worker) bool { return w.Kind != "p-cscf" })
+		return len(proxies) == 3 && slices.MinFunc(proxies, func(a, b api.Worker) int { return int(a.Group) - int(b.Group) }).Serving == "p3"
+	})
 	o.call(n3)
 
 	emptyLog(t, n1)
