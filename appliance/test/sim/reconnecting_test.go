@@ -33,7 +33,7 @@ func TestAFrontThatIsSlowToCatchUpLosesItsAddress(t *testing.T) {
 }
 
 func TestMailboxesCanBeReadWhileALinkReturnsFromItsRelay(t *testing.T) {
-	simulateMailbox(t, "mended", func(c *cluster, _ *office) {
+	simulateMailbox(t, "restored", func(c *cluster, _ *office) {
 		n1, n2 := c.all[0], c.all[1]
 		c.net.Cut(n1.host, n2.host)
 		time.Sleep(3 * time.Second)
