@@ -151,6 +151,7 @@ func (c *coalescer) handle(f *Front, at *listener, turn int) {
 		}
 	}
 	r.End()
+	r.state = nil // an idle listener must not keep it in memory
 
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -85,6 +85,7 @@ func (f *Front) read(s *socket) {
 	r := &receiver{Front: f, at: s.listener, socket: s}
 	in := wire.NewReader(s.raw)
 	for {
+		r.state = nil // an idle socket must not keep it in memory
 		batch, err := in.Read()
 		if err != nil {
 			if f.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {

@@ -77,7 +77,7 @@ func (f *Front) Detach(c *link.Conn) {
 // routed returns who serves what according to a state.
 func (f *Front) routed(st *state.State) *routes {
 	r := f.workers.routes.Load()
-	if r.state == st || r.state.SameGroups(st) {
+	if r.state.SameGroups(st) {
 		return r
 	}
 	f.workers.mu.Lock()
@@ -96,7 +96,7 @@ func (f *Front) extract(st *state.State) *routes {
 	if old.state.Index() > st.Index() {
 		st = old.state
 	}
-	r := &routes{state: st, conns: make(map[state.GroupID]*link.Conn)}
+	r := &routes{state: st.Topology(), conns: make(map[state.GroupID]*link.Conn)}
 	newest := make(map[state.GroupID]uint64)
 	for c, claims := range w.claims {
 		for g, since := range claims.since {

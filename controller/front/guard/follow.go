@@ -19,7 +19,7 @@ type follower struct {
 // Follow takes the operator's rules of a state, if they may be others than before.
 func (g *Guard) Follow(st *state.State) {
 	f := &g.follower
-	if f.last.Load() == st {
+	if last := f.last.Load(); last != nil && st.SameTopology(last) {
 		return
 	}
 	f.mu.Lock()
@@ -28,7 +28,7 @@ func (g *Guard) Follow(st *state.State) {
 	if last != nil && st.Index() < last.Index() {
 		return // a reader that began before another one
 	}
-	f.last.Store(st)
+	f.last.Store(st.Topology())
 	if last != nil && st.SameBans(last) && st.SameNodes(last) && slices.Equal(last.TrustedPeers(), st.TrustedPeers()) {
 		return
 	}
