@@ -76,7 +76,7 @@ func (b *bed) fillDisk(i int, folder string) fault {
 func (b *bed) press(ctx context.Context, i int) error {
 	pids := b.Nodes[i].Processes("front")
 	for n := range 100 {
-		if _, err := b.Nodes[i].Admin.Set(ctx, "ha.takeovers_per_hour", strconv.Itoa(1000+n%2)); err != nil {
+		if _, err := b.Nodes[i].Admin.Set(ctx, "ha.takeovers_per_hour", strconv.Itoa(999+n%2)); err != nil {
 			return err
 		}
 	}

@@ -347,7 +347,7 @@ func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
 		ctx, cancel := context.WithTimeout(s.t.Context(), 2*diskStall)
 		defer cancel()
 		broken := n.process(front).Context()
-		_, _ = n.admin.Set(ctx, state.TakeoversSetting, strconv.Itoa(1000+s.random.IntN(1000))) // the node may end before it answers
+		_, _ = n.admin.Set(ctx, state.TakeoversSetting, strconv.Itoa(500+s.random.IntN(500))) // the node may end before it answers
 		if sleep(broken, 2*diskStall); broken.Err() == nil {
 			s.t.Fatalf("the front process of %v goes on without its disk", n)
 		}
