@@ -125,7 +125,5 @@ func (b *bed) jumpClock(i int, by time.Duration) fault {
 		name:  fmt.Sprintf("clock of %s by %v", n.Name, by),
 		parts: []part{{"jumps", set(by)}, {"set right", set(0)}},
 		heal:  set(0),
-
-		expiresBindings: true, // one of the two jumps is forward
 	}
 }

@@ -277,7 +277,7 @@ func (b *bed) suffer(f fault) (lost bool) {
 			b.Fatal(err)
 		}
 		kind := strings.TrimSpace(f.kind + " " + p.name)
-		v.Failures = append(v.Failures, streamFailures(f, v)...)
+		v.Failures = append(v.Failures, streamFailures(v)...)
 		lost = lost || v.Lost()
 		b.verdicts[kind] = append(b.verdicts[kind], v)
 		b.Logf("%-50s outage %5d ms, lost: %d registrations, %d confirmed, %d ringing", name, v.Outage.Milliseconds(), v.RegistrationsLost, v.ConfirmedLost, v.RingingLost)

@@ -23,8 +23,6 @@ type fault struct {
 	name  string
 	parts []part
 	heal  func(ctx context.Context) error // undoes what does not end by itself; may be nil
-
-	expiresBindings bool // those of phones behind a NAT, which are short
 }
 
 type part struct {

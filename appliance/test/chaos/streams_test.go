@@ -24,7 +24,7 @@ func (b *bed) addStreams(seed uint64, habits ...phone.Habit) {
 	}
 	s := crowd.Streams{
 		Prefix: "stream", Ports: crowd.PortsOf(cfg), Habits: habits, Seed: seed,
-		Wait: max(natExpires, habits[len(habits)-1].Delay(natExpires)) + soak.Timeout(20*time.Second),
+		Wait: habits[len(habits)-1].Delay(natExpires) + soak.Timeout(20*time.Second),
 	}
 	if err := b.crowd.AddStreams(b.Context(), s, func(all []api.NewSubscriber) error {
 		_, err := b.Nodes[0].Admin.ImportSubscribers(b.Context(), all)
@@ -35,12 +35,9 @@ func (b *bed) addStreams(seed uint64, habits ...phone.Habit) {
 }
 
 // streamFailures allows a stream phone the delay of its habit, and the outage on UDP as
-// retransmissions at doubling intervals find it. An expired binding returns with its refresh.
-func streamFailures(f fault, v crowd.Verdict) []string {
+// retransmissions at doubling intervals find it.
+func streamFailures(v crowd.Verdict) []string {
 	return v.StreamFailures(func(h phone.Habit) time.Duration {
-		if f.expiresBindings {
-			return soak.Timeout(natExpires)
-		}
 		return soak.Timeout(h.Delay(natExpires) + 2*v.Outage + 2*time.Second)
 	})
 }
