@@ -20,6 +20,7 @@ func TestAnIdleFrontDoesNotRetainAnOldState(t *testing.T) {
 	r := settled(f)
 	r.at.registers.since, r.at.registers.count = r.now, coalesceAfter
 	r.datagram([]byte(register), ph.addr) // coalesced
+	defer runtime.KeepAlive(r.at)         // a listener of its own, which the front does not hold
 	w.next(t)
 	ph.send(flow.Local, register)
 	w.next(t)
