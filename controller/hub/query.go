@@ -24,13 +24,15 @@ func (w *Hub) Query(ctx context.Context, g state.GroupID, query []byte) ([]byte,
 }
 
 // QueryWithRetry is Query that waits for a link that reconnects, as from a relay to the direct
-// path. A query that may have arrived is repeated only if it is idempotent.
+// path, and for a group between two epochs or leases. A query that may have reached the role
+// is repeated only if it is idempotent.
 func (w *Hub) QueryWithRetry(ctx context.Context, g state.GroupID, query []byte, idempotent bool) ([]byte, error) {
 	const retries, pause = 10, 100 * time.Millisecond
+	notServed := link.RemoteError(fmt.Sprintf("query group %d: the group is not served here", g)) // a link carries only the text
 	for retry := 0; ; retry++ {
 		reply, err := w.Query(ctx, g, query)
-		unlinked := errors.Is(err, errNoProcess) || idempotent && errors.Is(err, link.ErrClosed)
-		if !unlinked || retry == retries {
+		transient := errors.Is(err, errNoProcess) || errors.Is(err, notServed) || idempotent && errors.Is(err, link.ErrClosed)
+		if !transient || retry == retries {
 			return reply, err
 		}
 		select {

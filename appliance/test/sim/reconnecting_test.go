@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/appliance/test/sim/virtual"
+	"bellwether/controller/api"
 	"bellwether/controller/failover"
 	"bellwether/controller/state"
 )
@@ -42,5 +43,18 @@ func TestMailboxesCanBeReadWhileALinkReturnsFromItsRelay(t *testing.T) {
 			_, err := n2.admin.Mailbox(c.t.Context(), "1001")
 			c.must(err)
 		}
+	})
+}
+
+func TestMailboxesCanBeReadWhileTheirGroupChangesItsServer(t *testing.T) {
+	simulateMailbox(t, "planned", func(c *cluster, _ *office) {
+		n1, n2 := c.all[0], c.all[1]
+		done := make(chan error, 1)
+		go func() { done <- n2.carryOut(api.NodeFailover, n1.name) }()
+		for ; len(done) == 0; time.Sleep(ms) {
+			_, err := n2.admin.Mailbox(c.t.Context(), "1001")
+			c.check(err)
+		}
+		c.must(<-done)
 	})
 }
