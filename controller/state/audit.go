@@ -81,12 +81,24 @@ func (e AuditEntry) digest() string {
 	return hex.EncodeToString(sum[:])
 }
 
+// sharing lets equal texts of an entry and its predecessor share their memory. Every process holds the log.
+func (e AuditEntry) sharing(last AuditEntry) AuditEntry {
+	for _, text := range []*string{&e.Who, &e.What, &e.Target, &e.Detail, &e.Result, &e.Prev} {
+		for _, held := range []string{last.Who, last.What, last.Target, last.Detail, last.Result, last.Hash} {
+			if *text == held {
+				*text = held
+			}
+		}
+	}
+	return e
+}
+
 // record appends an entry.
 func (c *change) record(e AuditEntry) {
 	_, last := lastEntry(c.audit.tree)
 	e.Seq, e.Prev = last.Seq+1, last.Hash
 	e.Hash = e.digest()
-	c.audit.put(auditKey(e.Seq), e)
+	c.audit.put(auditKey(e.Seq), e.sharing(last))
 	for c.audit.n > maxAudit {
 		first, _ := firstEntry(c.audit.tree)
 		c.audit.remove(first)

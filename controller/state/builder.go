@@ -147,13 +147,14 @@ func (b *builder) address(a *address) error {
 }
 
 func (b *builder) audit(e AuditEntry) error {
-	if _, last := lastEntry(b.c.audit.tree); e.Seq == 0 || last.Seq != 0 && e.Seq != last.Seq+1 || b.c.audit.n >= maxAudit {
+	_, last := lastEntry(b.c.audit.tree)
+	if e.Seq == 0 || last.Seq != 0 && e.Seq != last.Seq+1 || b.c.audit.n >= maxAudit {
 		return fmt.Errorf("audit entry %d does not follow %d", e.Seq, last.Seq)
 	}
 	if err := (&PutAudit{e}).validate(); err != nil {
 		return err
 	}
-	b.c.audit.put(auditKey(e.Seq), e)
+	b.c.audit.put(auditKey(e.Seq), e.sharing(last))
 	return nil
 }
 
