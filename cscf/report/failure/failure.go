@@ -21,6 +21,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unique"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
@@ -120,8 +121,29 @@ type Log struct {
 type rings struct{ edge, inner ring }
 
 type ring struct {
-	records []*Record
+	records []*entry
 	added   uint64
+}
+
+// entry is a Record in a ring. Most records differ only in their request, so the rest is interned.
+type entry struct {
+	cursor           Cursor
+	callID, from, to string
+	cseq             uint32
+	rest             unique.Handle[Record]
+}
+
+func entryOf(r Record) *entry {
+	e := &entry{cursor: r.Cursor, callID: r.CallID, from: r.From, to: r.To, cseq: r.CSeq}
+	r.Cursor, r.CallID, r.From, r.To, r.CSeq = Cursor{}, "", "", "", 0
+	e.rest = unique.Make(r)
+	return e
+}
+
+func (e *entry) record() Record {
+	r := e.rest.Value()
+	r.Cursor, r.CallID, r.From, r.To, r.CSeq = e.cursor, e.callID, e.from, e.to, e.cseq
+	return r
 }
 
 func (l *Log) ring(refused, edge bool) *ring {
@@ -144,14 +166,15 @@ func (l *Log) Add(r Record) {
 	r.Trunk = bounded(r.Trunk, maxWord)
 	r.CallID, r.From, r.To = bounded(r.CallID, maxCallID), bounded(r.From, maxURI), bounded(r.To, maxURI)
 	r.Method, r.Reason = bounded(r.Method, maxWord), bounded(r.Reason, maxWord)
+	e := entryOf(r)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g := l.ring(!Failed(r.Status), r.Edge())
-	r.Cursor.Seq = g.added
+	e.cursor.Seq = g.added
 	if g.added < capacity {
-		g.records = append(g.records, &r)
+		g.records = append(g.records, e)
 	} else {
-		g.records[g.added%capacity] = &r
+		g.records[g.added%capacity] = e
 	}
 	g.added++
 }
@@ -187,16 +210,17 @@ func (l *Log) Find(q Query) Page {
 		calls[id] = true
 	}
 	match := strings.ToLower(q.Match)
-	all = slices.DeleteFunc(all, func(r *Record) bool {
+	all = slices.DeleteFunc(all, func(e *entry) bool {
 		if len(calls) > 0 {
-			return !calls[r.CallID]
+			return !calls[e.callID]
 		}
+		r := e.record()
 		return q.After.At != 0 && newestFirst(r.Cursor, q.After) <= 0 || !r.contains(match)
 	})
-	slices.SortFunc(all, func(a, b *Record) int { return newestFirst(a.Cursor, b.Cursor) })
+	slices.SortFunc(all, func(a, b *entry) int { return newestFirst(a.cursor, b.cursor) })
 	page := Page{More: len(all) > q.Limit}
-	for _, r := range all[:max(0, min(len(all), q.Limit))] {
-		page.Records = append(page.Records, *r)
+	for _, e := range all[:max(0, min(len(all), q.Limit))] {
+		page.Records = append(page.Records, e.record())
 	}
 	return page
 }

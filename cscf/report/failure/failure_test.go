@@ -1,6 +1,7 @@
 package failure
 
 import (
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,6 +60,28 @@ func TestAFloodOfRefusalsIsBoundedAndDisplacesNoFailure(t *testing.T) {
 	}
 	if got := l.Find(Query{Limit: 10}).Records; len(got) != 1 {
 		t.Errorf("failures are %+v, want one", got)
+	}
+}
+
+func TestRepeatedFailuresTakeLittleMemory(t *testing.T) {
+	heap := func() int {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int(m.HeapAlloc)
+	}
+	var l Log
+	r := Record{CallID: "call", CSeq: 2, Method: "INVITE", Status: 504, Reason: "Server Time-out", Previous: p1, Worker: s1, Next: i1}
+	before := heap()
+	for range innerCapacity {
+		l.Add(r)
+	}
+	if each := (heap() - before) / innerCapacity; each > 128 {
+		t.Errorf("a record takes %d bytes", each)
+	}
+	r.Cursor.Seq = innerCapacity - 1
+	if got := l.Find(Query{CallIDs: []string{"call"}, Limit: 1}).Records; !slices.Equal(got, []Record{r}) {
+		t.Errorf("the newest is %+v, want %+v", got, r)
 	}
 }
 
