@@ -146,7 +146,7 @@ func (s *Backend) prepareReplace(ctx context.Context, r api.PlanRun) error {
 	if err := plan.Stale(r.Basis, p); err != nil {
 		return err
 	}
-	if err := s.cfg.Controller.TransferLeadership(ctx, ""); err != nil {
+	if err := s.transferLeadership(ctx, ""); err != nil {
 		return api.Errorf(api.Unavailable, "%v", err).Advise("nothing else was changed; try again")
 	}
 	return nil

@@ -245,7 +245,7 @@ func (e planner) Commit(ctx context.Context, c state.Command) error {
 // Transfer hands the lead over. Where that fails a majority says whether this
 // controller still leads.
 func (e planner) Transfer(ctx context.Context, to string) error {
-	err := e.p.cfg.Controller.TransferLeadership(ctx, to)
+	err := e.p.transferLeadership(ctx, to)
 	if err != nil && e.p.cfg.Controller.Verify(ctx) != nil {
 		return fmt.Errorf("%w: %w", plan.ErrUnknown, err)
 	}
