@@ -39,7 +39,7 @@ type protection struct {
 
 type installedSet struct {
 	group state.GroupID
-	until int64 // Unix ms
+	until time.Time
 }
 
 func (p *protection) init() {
@@ -111,7 +111,7 @@ func (f *Front) Protect(u ipsec.Update) {
 	case u.Until == 0:
 		p.remove(id)
 	default:
-		p.sets[id] = installedSet{u.Group, u.Until}
+		p.sets[id] = installedSet{u.Group, machine.Monotonic(time.UnixMilli(u.Until))}
 		f.install(u)
 	}
 }
@@ -143,7 +143,7 @@ func (f *Front) ExpireSets(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id, s := range p.sets {
-		if s.until < now.UnixMilli() {
+		if s.until.Before(now) {
 			p.remove(id)
 		}
 	}

@@ -3,6 +3,7 @@
 // id and the end of the process. The zero Machine is the real operating system.
 //
 // It does not wrap timers or the time of day, which testing/synctest replaces.
+// [StepDetector] finds when the time of day was set.
 //
 // A real socket is returned as package net made it, so reading and writing cost nothing
 // more. Errors are those of package net, or of the simulation.

@@ -24,8 +24,9 @@ func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 }
 
 var (
-	_ role.Registrar = (*CSCF)(nil)
-	_ role.Refuser   = (*CSCF)(nil)
+	_ role.Registrar    = (*CSCF)(nil)
+	_ role.ClockWatcher = (*CSCF)(nil)
+	_ role.Refuser      = (*CSCF)(nil)
 )
 
 // Stats implements role.Role.

@@ -268,6 +268,16 @@ type StateWatcher interface {
 	StateChanged()
 }
 
+// ClockWatcher is a role whose records expire by the wall clock.
+type ClockWatcher interface {
+	// ClockStepped keeps their remaining lifetimes. Messages and timers wait for it. After a step
+	// back the store and the fronts keep the later times, since other nodes' clocks may be right.
+	ClockStepped(ClockStep)
+}
+
+// ClockStep is how far the wall clock was set.
+type ClockStep = machine.ClockStep
+
 // Refuser is a role that remembers why it refused a subscriber's request; see
 // [Refusals].
 type Refuser interface {

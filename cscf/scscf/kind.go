@@ -25,9 +25,10 @@ func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 }
 
 var (
-	_ role.Registrar  = (*CSCF)(nil)
-	_ role.CallLister = (*CSCF)(nil)
-	_ role.Refuser    = (*CSCF)(nil)
+	_ role.Registrar    = (*CSCF)(nil)
+	_ role.CallLister   = (*CSCF)(nil)
+	_ role.ClockWatcher = (*CSCF)(nil)
+	_ role.Refuser      = (*CSCF)(nil)
 )
 
 // Stats implements role.Role.

@@ -184,7 +184,10 @@ func (c core) Route(kind state.Kind, m *sipmsg.Message) (transaction.Peer, error
 func (c core) After(d time.Duration, fn func()) (stop func()) {
 	return c.e.p.timers.After(d, func() {
 		if c.e.p.ctx.Err() == nil {
-			go fn()
+			go func() {
+				c.e.p.steps.Check()
+				fn()
+			}()
 		}
 	})
 }

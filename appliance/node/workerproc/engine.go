@@ -89,6 +89,7 @@ func handle(shard int, e event) {
 		return
 	}
 	p := e.eng.p
+	p.steps.Check()
 	if p.waiting.Load() > 0 && !e.now {
 		p.catchUp(shard, e.eng.group.ID)
 	}

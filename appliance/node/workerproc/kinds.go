@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/role"
@@ -106,6 +108,16 @@ func hasWorker(st *state.State, node string, kind state.Kind) bool {
 		}
 	}
 	return false
+}
+
+// clockStepped tells the roles of a step of the wall clock.
+func (p *Process) clockStepped(step machine.ClockStep) {
+	p.log.Warn("the wall clock was stepped; a failover needs it to agree with the other nodes", "by", time.Duration(step).Round(time.Second))
+	for _, e := range *p.engines.Load() {
+		if w, ok := e.role.(role.ClockWatcher); ok {
+			w.ClockStepped(step)
+		}
+	}
 }
 
 // tellWatchers tells the roles that want it of a new cluster state.

@@ -144,6 +144,7 @@ type Process struct {
 
 	instance uint64               // of this process, as a holder of leases
 	clock    func() time.Duration // that leases are counted on
+	steps    *machine.StepDetector
 	began    time.Time
 	lease    lease.Holder
 	granted  atomic.Int64   // on that clock: when the last grant of the controllers was asked for
@@ -238,7 +239,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	if p.now = o.Current; p.now == nil {
 		p.now = func() *config.Config { return cfg }
 	}
-	p.began = time.Now()
+	p.began, p.steps = time.Now(), machine.NewStepDetector(p.clockStepped)
 	for p.instance == 0 {
 		p.instance = rand.Uint64()
 	}

@@ -34,6 +34,7 @@ func (p *Process) report(ctx context.Context) {
 			return
 		case <-cadence.After(reportEvery):
 		}
+		p.steps.Check()
 		nextCPU, now := cpuTime(), time.Now()
 		m := rpc.LoadMsg{CPU: (nextCPU - cpu).Seconds() / now.Sub(at).Seconds()}
 		m.Uptime, m.Setups = now.Sub(started), p.setups.Histogram()

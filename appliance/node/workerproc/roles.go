@@ -32,6 +32,7 @@ func (p *Process) start(st *state.State, g state.Group, doubted bool) (*engine, 
 		return nil, err
 	}
 	p.tables.sealer.Store(sealer)
+	p.steps.Check() // an earlier step is not this role's
 	at := p.serviceAddr(g.ID, addr)
 	own, _ := st.DirectAddr(g.ID, addr.Addr())
 	e := &engine{

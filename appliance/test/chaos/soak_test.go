@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"bellwether/appliance/lab/phone"
 )
 
 func TestEachRareFault(t *testing.T) {
@@ -46,11 +48,12 @@ func TestTheDrillRehearsesAndRestores(t *testing.T) {
 	}
 }
 
-// TestEachJumpOfAClock sets a node's clock forward and back. Registrations
-// end at a time of day, here in two hours: a clock that jumps past it ends them.
+// TestEachJumpOfAClock sets a node's clock forward and back, by more than the lifetime of the
+// bindings behind a NAT, and then of all.
 func TestEachJumpOfAClock(t *testing.T) {
 	b := startFull(t, small)
-	for _, by := range []time.Duration{10 * time.Minute, -10 * time.Minute} {
+	b.addStreams(1, phone.Linphone, phone.JsSIP)
+	for _, by := range []time.Duration{10 * time.Minute, -10 * time.Minute, 3 * time.Hour} {
 		b.each(t, []named{
 			{fmt.Sprint("the leader's by ", by), func() fault { return b.jumpClock(b.leader(), by) }},
 			{fmt.Sprint("a follower's by ", by), func() fault { return b.jumpClock(b.follower(), by) }},
