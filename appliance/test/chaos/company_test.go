@@ -16,6 +16,7 @@ import (
 	"bellwether/appliance/lab/echo"
 	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/lab/visitor"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/media/codec/g711"
@@ -151,6 +152,10 @@ func (c *company) during(name string, limit time.Duration, f func()) map[string]
 		if k.err != nil {
 			c.Errorf("%s, %s: %s: %v", time.Now().Format(time.TimeOnly), name, k.kind, k.err)
 		}
+	}
+	if slices.ContainsFunc(calls, func(k *call) bool { return k.err != nil }) {
+		c.Log("the most audio that a call lacks:", gaps)
+		e2e.PrintLogs(c, c.Cluster) // by the end of the run they have moved on
 	}
 	return gaps
 }
