@@ -9,6 +9,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/media/mediaserver"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -28,19 +29,31 @@ func TestVoicemailPlaysToThePhoneBehindANATAndNoStranger(t *testing.T) {
 	target := alice.acknowledge(ok)
 	answer, err := sdp.Parse(string(ok.Body()), 1)
 	must(t, err)
-	sendFrom := func(addr netip.Addr, ssrc byte) *net.UDPConn {
+	listen := func(addr netip.Addr) *net.UDPConn {
 		conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: addr.AsSlice()})
 		must(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
-		_, err = conn.WriteToUDPAddrPort([]byte{0x80, 11: ssrc, 171: 0}, netip.AddrPortFrom(alice.server.Addr(), answer.Sections[0].Port))
-		must(t, err)
 		return conn
 	}
-	sendFrom(stranger, 1)
-	nat := sendFrom(netip.MustParseAddrPort(alice.udp.LocalAddr().String()).Addr(), 2)
-	must(t, nat.SetDeadline(time.Now().Add(soak.HangTimeout)))
-	_, err = nat.Read(make([]byte, 1500))
-	must(t, err)
+	hears := func(conn *net.UDPConn) bool {
+		must(t, conn.SetReadDeadline(time.Now().Add(20*time.Millisecond)))
+		_, err := conn.Read(make([]byte, 1500))
+		return err == nil
+	}
+	other, nat := listen(stranger), listen(netip.MustParseAddrPort(alice.udp.LocalAddr().String()).Addr())
+	// Both send a stream, as phones do: the answer does not wait for the relay to open its port.
+	var sequence byte
+	eventually.True(t, soak.HangTimeout, "the phone hears its mailbox", func() bool {
+		sequence++
+		for i, conn := range []*net.UDPConn{other, nat} {
+			_, err := conn.WriteToUDPAddrPort([]byte{0x80, 3: sequence, 11: byte(1 + i), 171: 0}, netip.AddrPortFrom(alice.server.Addr(), answer.Sections[0].Port))
+			must(t, err)
+		}
+		return hears(nat)
+	})
+	if hears(other) {
+		t.Error("the stranger hears the mailbox")
+	}
 	alice.send(inDialog(alice, "BYE", target, ok, true))
 	alice.expect(200)
 
