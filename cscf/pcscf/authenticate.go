@@ -86,8 +86,12 @@ func (c *CSCF) challenge(r *transaction.Request, a hss.MultimediaAuthAnswer, sta
 	offered := digest.Offered(agent, func(alg digest.Algorithm) bool {
 		return a.Offers(string(alg)) || alg == digest.MD5 && !a.Offers(string(digest.SHA256))
 	})
+	made := time.Now()
+	if stale {
+		made = c.counts.nonceTime(a.IMPI, made)
+	}
 	r.ReplyStateless(407, "", func(resp *sipmsg.Message) {
-		for _, v := range c.digest.ChallengesFor(source(r.From.Flow), a.Realm, offered, stale, time.Now()) {
+		for _, v := range c.digest.ChallengesFor(source(r.From.Flow), a.Realm, offered, stale, made) {
 			resp.Add(sipmsg.ProxyAuthenticate, v)
 		}
 		digest.EndWithMD5(resp, sipmsg.ProxyAuthenticate, r.From.Flow)

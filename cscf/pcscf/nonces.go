@@ -36,3 +36,10 @@ func (n *nonceCounts) check(impi string, now time.Time, verify func(*digest.Uses
 	}
 	return verdict
 }
+
+// nonceTime is the NonceTime of a subscriber's uses.
+func (n *nonceCounts) nonceTime(impi string, now time.Time) time.Time {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.uses[impi].NonceTime(now)
+}

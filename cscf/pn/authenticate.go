@@ -77,6 +77,7 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 			p.uses[a.aor] = uses
 			return true
 		case verdict == digest.Stale:
+			now = uses.NonceTime(now)
 		case !p.ring.Settled() || !p.authoritative(a): // it may have been changed at a PN that is cut off
 			p.reply(r, 480, sipmsg.WrongCredentials, (*sipmsg.Message).RetryLater)
 			return false

@@ -264,7 +264,11 @@ func (c *CSCF) again(r *transaction.Request, p proof, why attempt, of string, st
 func (c *CSCF) challenge(r *transaction.Request, p proof, stale bool) {
 	agent, _ := r.Message.Value(sipmsg.UserAgent)
 	has := digest.Offered(agent, p.has)
-	values := c.cfg.Digest.Challenges(p.answer.Realm, has, stale, time.Now())
+	made := time.Now()
+	if stale {
+		made = c.users.nonceTime(p.answer.IMPI, made)
+	}
+	values := c.cfg.Digest.Challenges(p.answer.Realm, has, stale, made)
 	if v := p.answer.Vector; has(digest.AKAv1MD5) {
 		sim := digest.AKAChallenge(p.answer.Realm, v.RAND, v.AUTN, v.CK, v.IK, stale)
 		if slices.ContainsFunc(p.creds, func(cred digest.Credentials) bool { return cred.Algorithm == digest.AKAv1MD5 }) {

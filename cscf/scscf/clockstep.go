@@ -51,3 +51,10 @@ func (g *registrar) shift(step role.ClockStep) {
 		}
 	}
 }
+
+// nonceTime is the NonceTime of a user's uses, which a step cannot shift: nonces carry their time.
+func (g *registrar) nonceTime(impi string, now time.Time) time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.user(impi).Uses.NonceTime(now)
+}

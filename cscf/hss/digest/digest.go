@@ -359,7 +359,8 @@ func (s *Server) proves(c Credentials, method, ha1 string) bool {
 
 // use notes the use of a nonce in credentials that are proved.
 func (s *Server) use(c Credentials, made time.Time, lifetime time.Duration, uses *Uses, now time.Time) Verdict {
-	if now.Sub(made) > lifetime || made.Sub(now) > skew {
+	future := made.Sub(now) > skew && made.Sub(time.UnixMilli(uses.latest())).Abs() > skew // see NonceTime
+	if now.Sub(made) > lifetime || future {
 		return Stale
 	}
 	count := c.Count

@@ -63,12 +63,24 @@ func (u *Uses) take(nonce string, count uint32, made, oldest time.Time) bool {
 // Until is when the last remembered nonce ends, given their lifetime; zero if
 // there is none.
 func (u Uses) Until(lifetime time.Duration) time.Time {
-	var last int64
-	for _, s := range u.Seen {
-		last = max(last, s.Made)
-	}
-	if last = max(last, u.Floor); last == 0 {
+	last := u.latest()
+	if last == 0 {
 		return time.Time{}
 	}
 	return time.UnixMilli(last).Add(lifetime)
+}
+
+// NonceTime returns the time for the challenge that follows a Stale verdict. That is now, unless
+// the clock is behind the used nonces: Floor could then refuse a new one as a replay.
+func (u Uses) NonceTime(now time.Time) time.Time {
+	return time.UnixMilli(max(now.UnixMilli(), u.latest()+1))
+}
+
+// latest returns when the newest used nonce was made, in Unix milliseconds.
+func (u Uses) latest() int64 {
+	last := u.Floor
+	for _, s := range u.Seen {
+		last = max(last, s.Made)
+	}
+	return last
 }
