@@ -12,6 +12,10 @@ import (
 func TestASuccessorResetsTheConnectionsOfASilentHandset(t *testing.T) {
 	bothFamilies(t, func(t *testing.T, b bed) {
 		s := b.agree(t, 1000)
+		// A SYN that waits for neighbour discovery is sent twice. The second SYN-ACK would take the
+		// one challenge ACK that Linux sends in 500 ms, and leave the reset to the next round.
+		b.phone.tell(t, b.node, s.ID(), 1)
+		b.node.tell(t, b.phone, s.ID(), 1)
 		outgoing, _ := b.phone.connect(t, b.node, s.ID())
 		_, incoming := b.node.connect(t, b.phone, s.ID())
 		b.node.Close()
