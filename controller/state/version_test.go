@@ -66,10 +66,10 @@ func TestNewKindsStateANewVersion(t *testing.T) {
 	}
 }
 
-// Release 8ff2034 has this Version, and this many lines of testdata/commands.txt.
+// Release 07e0b42 has this Version, and this many lines of testdata/commands.txt.
 const (
-	releasedVersion = 3
-	releasedFields  = 252
+	releasedVersion = 4
+	releasedFields  = 374
 )
 
 // TestEveryFieldStatesItsVersion fails for a new command, or a new field of
