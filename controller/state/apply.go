@@ -125,7 +125,7 @@ func (c *change) once(cmd *Command) Result {
 	if r, ok := c.recent.get(id); ok {
 		return r
 	}
-	if r, ok := c.s.older.get(id); ok {
+	if r, ok := valueAt(c.s.older, id); ok {
 		return r
 	}
 	r := c.run(cmd)

@@ -54,7 +54,7 @@ func (s *State) Audit() iter.Seq[AuditEntry] { return valuesOf(s.audit) }
 func (s *State) Acks() iter.Seq[AckAlarm] { return valuesOf(s.acks) }
 
 // Ack returns the acknowledgement of an alarm.
-func (s *State) Ack(key string) (AckAlarm, bool) { return s.acks.get(key) }
+func (s *State) Ack(key string) (AckAlarm, bool) { return valueAt(s.acks, key) }
 
 // VerifyAudit checks the chain of an audit log, which may begin anywhere.
 func VerifyAudit(entries iter.Seq[AuditEntry]) error {

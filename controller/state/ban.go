@@ -77,7 +77,7 @@ func (c *change) removeBan(p netip.Prefix) Result {
 func (s *State) Bans() iter.Seq[Ban] { return valuesOf(s.bans) }
 
 // Ban returns the ban or allowance of exactly that prefix.
-func (s *State) Ban(p netip.Prefix) (Ban, bool) { return s.bans.get(banKey(p)) }
+func (s *State) Ban(p netip.Prefix) (Ban, bool) { return valueAt(s.bans, banKey(p)) }
 
 // SameBans reports whether s and other certainly have the same bans; it takes
 // constant time.

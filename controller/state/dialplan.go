@@ -110,7 +110,7 @@ func (d *DialPlanChange) since() int {
 
 // Caller returns a subscriber's own settings, which may be empty.
 func (s *State) Caller(impi string) Caller {
-	c, _ := s.dial.callers.get(impi)
+	c, _ := valueAt(s.dial.callers, impi)
 	c.IMPI = impi
 	return c
 }

@@ -34,7 +34,7 @@ func TestTrunksAndRoutesSurviveASnapshot(t *testing.T) {
 	}
 	s = must(DecodeSnapshot(&snapshot))
 	got, _ := s.Trunk("a")
-	if got.Password != trunk.Password || s.RouteCount() != 2 || s.dial.numbers.len() != 1 || s.Caller("x").Class != ClassPremium {
+	if got.Password != trunk.Password || s.RouteCount() != 2 || s.dial.numbers.n != 1 || s.Caller("x").Class != ClassPremium {
 		t.Errorf("restored %+v", s.dial)
 	}
 	for addr, want := range map[string]bool{"198.51.100.1": true, "::ffff:192.0.2.9": true, "198.51.100.2": false} {

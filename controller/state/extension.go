@@ -115,7 +115,7 @@ func (h *OpeningHours) validate() error {
 
 // Extension returns that of a number; false if it is Empty.
 func (s *State) Extension(number string) (Extension, bool) {
-	e, ok := s.dial.extensions.get(number)
+	e, ok := valueAt(s.dial.extensions, number)
 	e.Number = number
 	return e, ok
 }
@@ -163,7 +163,7 @@ func (p *dialPlan) removeUser(impi string, identities []Identity) {
 	p.putMMTel(MMTel{IMPI: impi})
 	for _, id := range identities {
 		number, _, _ := strings.Cut(strings.TrimPrefix(id.URI, "sip:"), "@")
-		if e, ok := p.extensions.get(number); ok && !e.Answers() && !strings.HasPrefix(number, "+") {
+		if e, ok := valueAt(p.extensions, number); ok && !e.Answers() && !strings.HasPrefix(number, "+") {
 			_ = p.putExtension(Extension{Number: number}) // a removal passes no limit
 		}
 	}

@@ -31,7 +31,7 @@ func (s *State) External(impi string) bool { return s.ExternalRevision(impi) != 
 // ExternalRevision returns the log index at which an external subscriber was last
 // downloaded, and 0 for anybody else.
 func (s *State) ExternalRevision(impi string) uint64 {
-	revision, _ := s.externals.get(impi)
+	revision, _ := valueAt(s.externals, impi)
 	return revision
 }
 

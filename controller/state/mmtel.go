@@ -91,7 +91,7 @@ func (u MMTel) Validate() error {
 
 // MMTel returns a subscriber's services; false if they are Empty.
 func (s *State) MMTel(impi string) (MMTel, bool) {
-	u, ok := s.dial.mmtel.get(impi)
+	u, ok := valueAt(s.dial.mmtel, impi)
 	u.IMPI = impi
 	return u, ok
 }

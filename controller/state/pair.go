@@ -192,7 +192,7 @@ func (s *State) Served(g GroupID) bool {
 // Holder is the node that holds a node's service addresses now: itself, unless
 // they were moved.
 func (s *State) Holder(node string) string {
-	if h, ok := s.holders.get(node); ok {
+	if h, ok := valueAt(s.holders, node); ok {
 		return h
 	}
 	return node

@@ -108,4 +108,4 @@ func (s *State) ActiveNode(id GroupID) string {
 }
 
 // PrivateIdentity returns the IMPI of the subscriber that has a canonical public identity.
-func (s *State) PrivateIdentity(aor string) (string, bool) { return s.identities.get(aor) }
+func (s *State) PrivateIdentity(aor string) (string, bool) { return valueAt(s.identities, aor) }

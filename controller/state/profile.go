@@ -48,13 +48,13 @@ func (s *State) HasProfiles() bool { return s.profileBytes > 0 }
 
 // Profile returns the profile of a private identity, or nil.
 func (s *State) Profile(impi string) *Profile {
-	p, _ := s.profiles.get(impi)
+	p, _ := valueAt(s.profiles, impi)
 	return p
 }
 
 // SharedProfile returns a shared iFC set or the profile of AllSubscribers, or nil.
 func (s *State) SharedProfile(name string) *Profile {
-	p, _ := s.shared.get(name)
+	p, _ := valueAt(s.shared, name)
 	return p
 }
 
@@ -72,7 +72,7 @@ func (s *State) Profiles() iter.Seq[*Profile] {
 }
 
 // IMPI returns the private identity of the subscriber with a canonical public identity.
-func (s *State) IMPI(aor string) (string, bool) { return s.identities.get(aor) }
+func (s *State) IMPI(aor string) (string, bool) { return valueAt(s.identities, aor) }
 
 func (p *Profile) hasPSIs() bool { return len(p.PSIs)+len(p.Wildcards) > 0 }
 

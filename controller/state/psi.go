@@ -32,10 +32,10 @@ func (w wildcard) matches(aor string) bool {
 
 // PSI returns the profile that lists a distinct or wildcarded PSI as written, or nil.
 func (s *State) PSI(psi string) *Profile {
-	if p, ok := s.psis.get(psi); ok {
+	if p, ok := valueAt(s.psis, psi); ok {
 		return p
 	}
-	w, _ := s.wildcards.get(psi)
+	w, _ := valueAt(s.wildcards, psi)
 	return w.profile
 }
 
@@ -43,10 +43,10 @@ func (s *State) PSI(psi string) *Profile {
 // subscriber's identity is no PSI. A distinct PSI comes before the wildcards, and among
 // these the longest fixed prefix wins, then the first by name.
 func (s *State) MatchPSI(aor string) (psi string, p *Profile) {
-	if p, ok := s.psis.get(aor); ok {
+	if p, ok := valueAt(s.psis, aor); ok {
 		return aor, p
 	}
-	if s.wildcards.len() == 0 || len(aor) > maxUser || s.subscribed(aor) {
+	if s.wildcards.n == 0 || len(aor) > maxUser || s.subscribed(aor) {
 		return "", nil
 	}
 	return s.matchWildcard(aor)
@@ -64,9 +64,9 @@ func (s *State) matchWildcard(aor string) (psi string, p *Profile) {
 
 // subscribed also finds a subscriber's global number in a SIP URI, as the I-CSCF does.
 func (s *State) subscribed(aor string) bool {
-	_, ok := s.identities.get(aor)
+	_, ok := valueAt(s.identities, aor)
 	if end := strings.IndexAny(aor, ";@"); !ok && end > 0 && strings.HasPrefix(aor, "sip:+") {
-		_, ok = s.identities.get("tel:" + aor[len(sipScheme):end])
+		_, ok = valueAt(s.identities, "tel:"+aor[len(sipScheme):end])
 	}
 	return ok
 }

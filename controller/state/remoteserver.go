@@ -25,7 +25,7 @@ type RemoteServer struct {
 
 // RemoteServer returns the S-CSCF of another core that serves a subscriber.
 func (s *State) RemoteServer(impi string) (RemoteServer, bool) {
-	if r, ok := s.remoteServers.get(impi); ok {
+	if r, ok := valueAt(s.remoteServers, impi); ok {
 		return *r, true
 	}
 	return RemoteServer{}, false
@@ -50,8 +50,8 @@ func (s *State) SameSubscriptions(other *State) bool {
 // SameSubscription reports that a subscriber is in both states, unchanged and with the
 // same profiles. It may be false although that is so.
 func (s *State) SameSubscription(other *State, impi string) bool {
-	a, ok := s.subscribers.get(impi)
-	b, _ := other.subscribers.get(impi)
+	a, ok := valueAt(s.subscribers, impi)
+	b, _ := valueAt(other.subscribers, impi)
 	return ok && a == b && s.Profile(impi) == other.Profile(impi) && s.shared.root == other.shared.root
 }
 

@@ -97,9 +97,9 @@ func (m *SMS) queueKey() string { return m.Queue + "\x00" + smsKey(m.ID) }
 
 // SMS returns a short message, or nil. Neither it nor those below may be changed.
 func (s *State) SMS(id uint64) *SMS {
-	m, ok := s.sms.waiting.get(smsKey(id))
+	m, ok := valueAt(s.sms.waiting, smsKey(id))
 	if !ok {
-		m, _ = s.sms.ended.get(smsKey(id))
+		m, _ = valueAt(s.sms.ended, smsKey(id))
 	}
 	return m
 }
@@ -108,7 +108,7 @@ func (s *State) SMS(id uint64) *SMS {
 func (s *State) LastSMS() uint64 { return s.sms.last }
 
 // SMSCount is the number of short messages that wait.
-func (s *State) SMSCount() int { return s.sms.waiting.len() }
+func (s *State) SMSCount() int { return s.sms.waiting.n }
 
 // WaitingSMS goes through the waiting short messages after an ID, oldest first.
 func (s *State) WaitingSMS(after uint64) iter.Seq[*SMS] {
@@ -171,7 +171,7 @@ func (s *smsStore) change(c *SMSChange) (r Result) {
 		return s.submit(c.Submit)
 	}
 	for _, e := range c.End {
-		if m, waits := s.waiting.get(smsKey(e.ID)); waits {
+		if m, waits := valueAt(s.waiting, smsKey(e.ID)); waits {
 			s.end(*m, e)
 			r.N++
 		}
@@ -181,9 +181,9 @@ func (s *smsStore) change(c *SMSChange) (r Result) {
 
 func (s *smsStore) submit(parts []SMS) Result {
 	first := parts[0]
-	to, _ := s.to.get(first.Queue)
-	from, _ := s.from.get(first.Sender)
-	earlier, repeated := s.submitted.get(first.Key)
+	to, _ := valueAt(s.to, first.Queue)
+	from, _ := valueAt(s.from, first.Sender)
+	earlier, repeated := valueAt(s.submitted, first.Key)
 	switch {
 	case repeated && first.At-earlier.At < int64(smsRepeatWindow/time.Second):
 		return Result{N: int(earlier.ID)}
@@ -191,7 +191,7 @@ func (s *smsStore) submit(parts []SMS) Result {
 		return refused(Limit, SMSRecipientFull)
 	case from+len(parts) > MaxSMSPerSender && first.Sender != "":
 		return refused(Limit, SMSSenderFull)
-	case s.waiting.len()+len(parts) > MaxSMS:
+	case s.waiting.n+len(parts) > MaxSMS:
 		return refused(Limit, SMSCentreFull)
 	}
 	if repeated { // a key has one message, or a snapshot would give another index
@@ -226,8 +226,8 @@ func (s *smsStore) store(m *SMS) {
 }
 
 func (s *smsStore) count(m *SMS, delta int) {
-	to, _ := s.to.get(m.Queue)
-	from, _ := s.from.get(m.Sender)
+	to, _ := valueAt(s.to, m.Queue)
+	from, _ := valueAt(s.from, m.Sender)
 	setOrRemove(&s.to, m.Queue, to+delta)
 	setOrRemove(&s.from, m.Sender, from+delta)
 }
@@ -238,7 +238,7 @@ func (s *smsStore) end(m SMS, e SMSEnd) {
 	setOrRemove(&s.queues, m.queueKey(), nil)
 	s.count(&m, -1)
 	m.TPDU, m.Report, m.Outcome, m.Ended = nil, nil, e.Outcome, e.At
-	if s.store(&m); s.ended.len() > maxEndedSMS {
+	if s.store(&m); s.ended.n > maxEndedSMS {
 		key, oldest := firstEntry(s.ended)
 		setOrRemove(&s.ended, key, nil)
 		setOrRemove(&s.submitted, oldest.Key, nil)

@@ -37,7 +37,7 @@ type Spread struct {
 func (s *State) Spread(k Kind) Spread { return spreadOf(k, s.settings, s.groups, s.workers) }
 
 func firstNew(k Kind, settings tree[string]) GroupID {
-	text, ok := settings.get(firstNewSetting + string(k))
+	text, ok := valueAt(settings, firstNewSetting+string(k))
 	if !ok {
 		return 0
 	}
@@ -55,7 +55,7 @@ func spreadOf(k Kind, settings tree[string], groups tree[Group], workers tree[Wo
 		if g.Kind != k {
 			continue
 		}
-		if home, _ := workers.get(g.Home); home.Mode != Drained {
+		if home, _ := valueAt(workers, g.Home); home.Mode != Drained {
 			sp.groups, users = append(sp.groups, g), users+g.Users
 			if g.ID < first {
 				old++
@@ -64,7 +64,7 @@ func spreadOf(k Kind, settings tree[string], groups tree[Group], workers tree[Wo
 	}
 	n := max(1, len(sp.groups))
 	sp.mean, sp.goal = users/n, users/n
-	if policy, _ := settings.get(PlacementSetting); policy == PlaceByArrival {
+	if policy, _ := valueAt(settings, PlacementSetting); policy == PlaceByArrival {
 		// Each old group keeps as many as that policy allows: goal + goal/10 + ArrivalSlack.
 		sp.goal = 10 * (users - old*ArrivalSlack) / (10*n + old)
 	}

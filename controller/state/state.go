@@ -88,7 +88,7 @@ func (s *State) SameSubscribers(other *State) bool {
 // String describes the state without its content.
 func (s *State) String() string {
 	return fmt.Sprintf("{cluster %s index %d nodes %d workers %d subscribers %d}",
-		s.clusterID, s.index, s.nodes.len(), s.workers.len(), s.subscribers.len())
+		s.clusterID, s.index, s.nodes.n, s.workers.n, s.subscribers.n)
 }
 
 // GoString is String.
@@ -98,7 +98,7 @@ func (s *State) GoString() string { return s.String() }
 func (s *State) LogValue() slog.Value { return slog.StringValue(s.String()) }
 
 // Setting returns the value of a setting.
-func (s *State) Setting(name string) (string, bool) { return s.settings.get(name) }
+func (s *State) Setting(name string) (string, bool) { return valueAt(s.settings, name) }
 
 // Settings goes through all settings.
 func (s *State) Settings() iter.Seq2[string, string] {
@@ -109,13 +109,13 @@ func (s *State) Settings() iter.Seq2[string, string] {
 func (s *State) Nodes() iter.Seq[Node] { return valuesOf(s.nodes) }
 
 // Node returns the node of that name.
-func (s *State) Node(name string) (Node, bool) { return s.nodes.get(name) }
+func (s *State) Node(name string) (Node, bool) { return valueAt(s.nodes, name) }
 
 // Workers goes through all workers by id.
 func (s *State) Workers() iter.Seq[Worker] { return valuesOf(s.workers) }
 
 // Worker returns the worker of that id.
-func (s *State) Worker(id string) (Worker, bool) { return s.workers.get(id) }
+func (s *State) Worker(id string) (Worker, bool) { return valueAt(s.workers, id) }
 
 // Groups goes through all groups by id.
 func (s *State) Groups() iter.Seq[Group] { return valuesOf(s.groups) }
@@ -126,14 +126,14 @@ func (s *State) Group(id GroupID) (Group, bool) {
 	if n, i := s.groups.root, int(id)-1; n != nil && i >= 0 && i < len(n.values) && n.values[i].ID == id {
 		return n.values[i], true
 	}
-	return s.groups.get(groupKey(id))
+	return valueAt(s.groups, groupKey(id))
 }
 
 // Assignment returns the group that user is assigned to, unless nobody serves
 // that group: the user then has to be assigned anew. At the P-CSCF a user is a
 // canonical AOR, at the S-CSCF an IMPI.
 func (s *State) Assignment(k Kind, user string) (GroupID, bool) {
-	g, ok := s.assigned(k).get(user)
+	g, ok := valueAt(s.assigned(k), user)
 	if !ok || !s.Served(g) {
 		return 0, false
 	}
@@ -152,7 +152,7 @@ func (s *State) Subscriber(impi string) (Subscriber, bool) { return s.subscriber
 func (s *State) Subscription(impi string) (Subscriber, bool) { return s.subscriber(impi, false) }
 
 func (s *State) subscriber(impi string, secrets bool) (sub Subscriber, ok bool) {
-	k, ok := s.subscribers.get(impi)
+	k, ok := valueAt(s.subscribers, impi)
 	if ok {
 		sub = k.subscriber(secrets)
 	}
@@ -170,7 +170,7 @@ func (s *State) SubscriberByIdentity(aor string) (Subscriber, bool) {
 func (s *State) SubscriptionByIdentity(aor string) (Subscriber, bool) { return s.owner(aor, false) }
 
 func (s *State) owner(aor string, secrets bool) (Subscriber, bool) {
-	impi, ok := s.identities.get(aor)
+	impi, ok := valueAt(s.identities, aor)
 	if !ok {
 		return Subscriber{}, false
 	}
@@ -189,7 +189,7 @@ func (s *State) Subscribers() iter.Seq[Subscriber] {
 }
 
 // SubscriberCount is the number of subscribers.
-func (s *State) SubscriberCount() int { return s.subscribers.len() }
+func (s *State) SubscriberCount() int { return s.subscribers.n }
 
 // With is the number of subscribers who have secrets for exactly these schemes.
 func (s *State) With(set Schemes) int { return s.schemes[set] }

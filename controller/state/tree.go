@@ -17,8 +17,8 @@ const smallLeaf = 16
 // tree is a sorted map that never changes: a B+ tree whose versions share what
 // they have in common. The zero value is empty.
 //
-// Every package that imports a State compiles each method of tree and twig again, for each T.
-// So all but the lookups are functions, and no method of State names a table.
+// Every package that imports a State would compile each method of tree and twig again, for each T.
+// So they have none, and no method of State names a table.
 type tree[T any] struct {
 	root *twig[T] // nil: empty
 	n    int
@@ -33,11 +33,9 @@ type twig[T any] struct {
 	children []*twig[T]
 }
 
-func (t tree[T]) len() int { return t.n }
-
-// get returns what is under a key.
-func (t tree[T]) get(key string) (v T, ok bool) {
-	if leaf, i := t.find(key); leaf != nil {
+// valueAt returns what is under a key.
+func valueAt[T any](t tree[T], key string) (v T, ok bool) {
+	if leaf, i := findLeaf(t, key); leaf != nil {
 		return leaf.values[i], true
 	}
 	return v, false
@@ -45,7 +43,7 @@ func (t tree[T]) get(key string) (v T, ok bool) {
 
 // ownKey returns the tree's own copy of a key, so that others need not keep theirs.
 func ownKey[T any](t tree[T], key string) (string, bool) {
-	if leaf, i := t.find(key); leaf != nil {
+	if leaf, i := findLeaf(t, key); leaf != nil {
 		return leaf.keys[i], true
 	}
 	return "", false
@@ -57,7 +55,7 @@ func keyOwner[T any](t tree[T]) func(key string) string {
 	var following []string
 	return func(key string) string {
 		if len(following) == 0 || following[0] != key {
-			leaf, i := t.find(key)
+			leaf, i := findLeaf(t, key)
 			if leaf == nil {
 				return strings.Clone(key)
 			}
@@ -68,14 +66,14 @@ func keyOwner[T any](t tree[T]) func(key string) string {
 	}
 }
 
-// find returns the leaf with a key, and where it is there; nil: nowhere.
-func (t tree[T]) find(key string) (leaf *twig[T], at int) {
+// findLeaf returns the leaf with a key, and where it is there; nil: nowhere.
+func findLeaf[T any](t tree[T], key string) (leaf *twig[T], at int) {
 	n := t.root
 	if n == nil {
 		return nil, 0
 	}
 	for n.children != nil {
-		n = n.children[n.child(key)]
+		n = n.children[childIndex(n.keys, key)]
 	}
 	if len(n.keys) <= smallLeaf {
 		if i := slices.Index(n.keys, key); i >= 0 {
@@ -89,9 +87,9 @@ func (t tree[T]) find(key string) (leaf *twig[T], at int) {
 	return nil, 0
 }
 
-// child is the place of the child that a key belongs to.
-func (n *twig[T]) child(key string) int {
-	i, ok := slices.BinarySearch(n.keys[1:], key)
+// childIndex is the place of the child that a key belongs to.
+func childIndex(keys []string, key string) int {
+	i, ok := slices.BinarySearch(keys[1:], key)
 	if ok {
 		i++
 	}
@@ -124,31 +122,34 @@ func valuesOf[T any](t tree[T]) iter.Seq[T] {
 }
 
 // entriesFrom goes through the entries whose keys are not less than a key.
+// It passes yield to no generic function, or an importer would not know that yield does not escape.
 func entriesFrom[T any](t tree[T], key string) iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
-		if t.root != nil {
-			t.root.from(key, yield)
+		for from, more := key, t.root != nil; more; {
+			var keys []string
+			var values []T
+			keys, values, from, more = leafFrom(t.root, from)
+			for i, k := range keys {
+				if !yield(k, values[i]) {
+					return
+				}
+			}
 		}
 	}
 }
 
-// from is a method, or an importer would not know that yield does not escape.
-func (n *twig[T]) from(key string, yield func(string, T) bool) bool {
-	if n.children != nil {
-		for i := n.child(key); i < len(n.children); i++ {
-			if !n.children[i].from(key, yield) {
-				return false
-			}
+// leafFrom returns the entries of a key's leaf from that key on, and, if there are more leaves,
+// the key at which the next one begins.
+func leafFrom[T any](n *twig[T], key string) (keys []string, values []T, next string, more bool) {
+	for n.children != nil {
+		i := childIndex(n.keys, key)
+		if i+1 < len(n.keys) {
+			next, more = n.keys[i+1], true
 		}
-		return true
+		n = n.children[i]
 	}
 	i, _ := slices.BinarySearch(n.keys, key)
-	for ; i < len(n.keys); i++ {
-		if !yield(n.keys[i], n.values[i]) {
-			return false
-		}
-	}
-	return true
+	return n.keys[i:], n.values[i:], next, more
 }
 
 // entriesBefore goes through the entries whose keys are less than a key, the greatest
@@ -163,7 +164,7 @@ func entriesBefore[T any](t tree[T], key string) iter.Seq2[string, T] {
 
 func twigBefore[T any](n *twig[T], key string, yield func(string, T) bool) bool {
 	if n.children != nil {
-		for i := n.child(key); i >= 0; i-- {
+		for i := childIndex(n.keys, key); i >= 0; i-- {
 			if !twigBefore(n.children[i], key, yield) {
 				return false
 			}
@@ -211,6 +212,10 @@ var edits atomic.Uint64
 
 // open begins to change a tree, which itself stays as it is.
 func open[T any](t tree[T]) table[T] { return table[T]{tree: t, edit: edits.Add(1)} }
+
+func (t *table[T]) len() int { return t.n }
+
+func (t *table[T]) get(key string) (T, bool) { return valueAt(t.tree, key) }
 
 // fixed returns the tree as it is now, whatever is changed later.
 func (t *table[T]) fixed() tree[T] {
@@ -264,7 +269,7 @@ func editable[T any](n *twig[T], edit uint64) *twig[T] {
 // node on its right.
 func putInTwig[T any](n *twig[T], edit uint64, key string, v T) (added bool, right *twig[T]) {
 	if n.children != nil {
-		i := n.child(key)
+		i := childIndex(n.keys, key)
 		n.children[i] = editable(n.children[i], edit)
 		added, more := putInTwig(n.children[i], edit, key, v)
 		if more != nil {
@@ -337,7 +342,7 @@ func removeFromTwig[T any](n *twig[T], edit uint64, key string) {
 		n.keys, n.values = slices.Delete(n.keys, i, i+1), slices.Delete(n.values, i, i+1)
 		return
 	}
-	i := n.child(key)
+	i := childIndex(n.keys, key)
 	c := editable(n.children[i], edit)
 	n.children[i] = c
 	removeFromTwig(c, edit, key)

@@ -45,8 +45,8 @@ func TestATreeIsASortedMapWhoseVersionsStay(t *testing.T) {
 
 func compare(t *testing.T, name string, got tree[int], want map[string]int, r *rand.Rand) {
 	t.Helper()
-	if got.len() != len(want) || !maps.Equal(maps.Collect(entriesOf(got)), want) {
-		t.Fatalf("%s: %d entries, want %d", name, got.len(), len(want))
+	if got.n != len(want) || !maps.Equal(maps.Collect(entriesOf(got)), want) {
+		t.Fatalf("%s: %d entries, want %d", name, got.n, len(want))
 	}
 	sorted := slices.Sorted(maps.Keys(want))
 	keys := func(seq func(func(string, int) bool)) (out []string) {
@@ -68,7 +68,7 @@ func compare(t *testing.T, name string, got tree[int], want map[string]int, r *r
 	for range 50 {
 		at := fmt.Sprint(r.IntN(4000))
 		i, there := slices.BinarySearch(sorted, at)
-		if v, ok := got.get(at); ok != there || v != want[at] {
+		if v, ok := valueAt(got, at); ok != there || v != want[at] {
 			t.Fatalf("%s: %s is %d, %v, want %d", name, at, v, ok, want[at])
 		}
 		if after := keys(entriesFrom(got, at)); !slices.Equal(after, sorted[i:]) {
@@ -114,7 +114,7 @@ func TestKeysInDescendingOrderReserveLittleMemory(t *testing.T) {
 	}
 	slots := 0
 	for key := range entriesOf(tab.tree) {
-		if leaf, at := tab.find(key); at == 0 {
+		if leaf, at := findLeaf(tab.tree, key); at == 0 {
 			slots += cap(leaf.keys)
 		}
 	}

@@ -76,14 +76,14 @@ func (c *change) ownerOf(identity string) Owner {
 }
 
 func ownerOf(identities tree[string], subscribers tree[kept], externals tree[uint64], identity string) Owner {
-	impi, ok := identities.get(identity)
+	impi, ok := valueAt(identities, identity)
 	if !ok {
 		return Owner{}
 	}
-	if _, external := externals.get(impi); external {
+	if _, external := valueAt(externals, impi); external {
 		return Owner{IMPI: impi, External: true}
 	}
-	k, _ := subscribers.get(impi)
+	k, _ := valueAt(subscribers, impi)
 	return Owner{IMPI: impi, Since: k.subscriber(false).Since}
 }
 
@@ -92,7 +92,7 @@ func (s *State) UserServices(identity string) UserServices {
 	if s.Schema() < ServicesVersion {
 		return s.listedServices(identity)
 	}
-	u, _ := s.services.get(identity)
+	u, _ := valueAt(s.services, identity)
 	return u
 }
 

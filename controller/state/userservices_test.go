@@ -76,8 +76,8 @@ func TestListedServicesMigrateAndLoseTheirLimit(t *testing.T) {
 	late, _ := s.PublishServices(map[string]UserServices{extension: {Attendant: true}})
 	s = afterEach(t, s, toServicesVersion)
 	check(s, few)
-	if next, results := s.Apply(s.Index()+1, late); results[0].Err == nil || next.settings.len() > 0 {
-		t.Errorf("a late list got %v, and %d settings are left", results[0].Err, next.settings.len())
+	if next, results := s.Apply(s.Index()+1, late); results[0].Err == nil || next.settings.n > 0 {
+		t.Errorf("a late list got %v, and %d settings are left", results[0].Err, next.settings.n)
 	}
 	check(viaSnapshot(t, withServices(t, s, many)), many)
 }
