@@ -9,9 +9,9 @@ PREFIX   ?= /usr/local
 override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 FOLDERS  := appliance controller cscf ha media packaging tui
 
-# With these, the program, the tests, the lint and every clone share one build cache.
+# With these, the program, the tests, the lint, the package (debian/rules) and every clone share one build cache.
 export CGO_ENABLED := 0
-export GOFLAGS += -trimpath -buildvcs=false
+export GOFLAGS += -trimpath -buildvcs=false -gcflags=all=-dwarf=false
 export GO PKG TESTFLAGS
 
 .PHONY: help build install uninstall conformance deb demo test test-all test-integration test-deb soak interop chaos mixed sim lint widget fuzz bench bench-peer bench-ring bench-janus bench-rtpengine docs deps have-go clean

@@ -10,8 +10,16 @@ total=$("$go" list -deps -f '{{if .Stale}}x{{end}}' "$@")
 total=$(echo "$total" | wc -l)
 [ "$total" -lt 400 ] || echo "Compiling $what. The first time takes several minutes on two cores; Go keeps the result."
 
-# With -v, go names each package that it compiles. GOGC trades the compiler's memory for time.
-{ GOGC=400 "$go" list -export -v "$@" 2>&1 >/dev/null || echo "compiling $what failed"; } | {
+# A compiler collects garbage only at its limit. There is one for each core, and together with go
+# itself they get half of the memory that is available, to the machine or to its container.
+limit=$(cat /proc/meminfo /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null | awk -v cores="$(nproc)" '
+	$1 == "MemAvailable:" { mib = $2 / 1024 }
+	/^[0-9]+$/ && $1 / 1048576 < mib { mib = $1 / 1048576 }
+	END { mib /= 2 * (cores + 1); printf "%d", (mib > 1500 ? 1500 : mib) }')
+[ "$limit" -lt 400 ] || export GOGC=off GOMEMLIMIT="${limit}MiB"
+
+# With -v, go names each package that it compiles.
+{ "$go" list -export -v "$@" 2>&1 >/dev/null || echo "compiling $what failed"; } | {
 	count=0
 	while IFS= read -r line; do
 		case $line in
