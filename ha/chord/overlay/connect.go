@@ -32,7 +32,6 @@ type links struct {
 	instance    uint64 // random; tells this run of the peer from any other
 	sessions    map[chord.Peer]*session
 	lastSession uint64
-	inbound     map[chord.Peer]*inbound
 	handshakes  []handshake
 	warmth      warmth
 	declined    bool // a super node has refused to attach this peer
@@ -40,7 +39,7 @@ type links struct {
 
 func newLinks() links {
 	return links{
-		instance: rand.Uint64() | 1, sessions: map[chord.Peer]*session{}, inbound: map[chord.Peer]*inbound{},
+		instance: rand.Uint64() | 1, sessions: map[chord.Peer]*session{},
 		warmth: warmth{began: map[chord.Peer]time.Time{}},
 	}
 }
@@ -93,7 +92,7 @@ func (s *session) check(remote hello) error {
 	switch {
 	case remote.Self != s.peer:
 		return otherPeer(remote.Self)
-	case s.ctx.Err() != nil, remote.Instance != 0 && remote.Session == 0, s.linked && (remote.identity != s.remote || remote.Instance == 0):
+	case s.ctx.Err() != nil, remote.Session == 0, s.linked && remote.identity != s.remote:
 		return errors.New("it has restarted, or has taken this peer for down")
 	}
 	return nil
@@ -152,14 +151,15 @@ func (o *Overlay) serveInbound(handshake context.Context, end context.CancelFunc
 		end()
 		o.serveGuest(conn)
 		return nil
+	case err == errOldPeer: // logged once for each peer
+		return nil
 	case err != nil:
 		return err
 	}
 	o.step(func(now time.Time) { o.reportClock(remote, now) })
 	own := o.hello(conn, hello{})
-	if remote.Instance == 0 {
-		err = o.serveOneWay(conn, remote.Self, answer)
-	} else if own.InUse, err = o.addressInUse(handshake, remote); own.InUse {
+	own.InUse, err = o.addressInUse(handshake, remote)
+	if own.InUse {
 		_ = answer(own)
 		return fmt.Errorf("it is %s, and %s", remote.Self, addressInUse)
 	} else if err == nil {
@@ -236,7 +236,7 @@ func (o *Overlay) dialBack(conn *tls.Conn, remote hello) {
 }
 
 // greet returns the hello of the peer at an address. With dialBack it fails with ErrNoWayBack
-// if that peer is in a ring and cannot dial this one. One of version 0.1.0 does not try.
+// if that peer is in a ring and cannot dial this one.
 func (o *Overlay) greet(ctx context.Context, address string, dialBack bool) (hello, error) {
 	if chord.Peer(address) == o.cfg.Self { // which a NAT may not send back
 		return hello{}, errors.New("it is this peer's own address")
@@ -246,7 +246,7 @@ func (o *Overlay) greet(ctx context.Context, address string, dialBack bool) (hel
 		return c.remote, err
 	}
 	defer c.close()
-	if !dialBack || c.remote.Instance == 0 || !c.remote.Joined && c.remote.Super == "" {
+	if !dialBack || !c.remote.Joined && c.remote.Super == "" {
 		return c.remote, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*connectTimeout+handshakeTimeout)

@@ -3,7 +3,6 @@ package overlay
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
 	"errors"
@@ -386,41 +385,6 @@ func TestAForwarderDoesNotLetARevokedPeerIn(t *testing.T) {
 		if got := f.received[[2]chord.Peer{ring[1].name, h.name}]; got != 5 || len(f.downs) != 2 {
 			t.Errorf("%d payloads have come, 5 before the revocation; down: %v", got, f.downs)
 		}
-	})
-}
-
-// The other end is scripted as version 0.1.0: four fields of a hello, messages one way, and bytes back.
-func TestLinksWithAPeerOfTheFirstRelease(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		f := newTraffic(w)
-		h, old := f.ring(1)[0], w.hosts[1]
-		cfg := w.config(old, "")
-		secure := (&Overlay{cfg: cfg}).tlsConfig()
-		f.send(h, old, 0)
-		raw, err := cfg.Listener.Accept()
-		must(t, err)
-		in, m := tls.Server(raw, secure), chord.Message{}
-		must(t, errors.Join(readFrame(in, new(hello)), writeFrame(in, hello{Self: old.name, Joined: true})))
-		raw, err = w.dial(t.Context(), old, h)
-		must(t, err)
-		out := tls.Client(raw, secure)
-		must(t, errors.Join(writeFrame(out, hello{Self: old.name}), readFrame(out, new(hello)), readFrame(in, &m)))
-		if m.Type != chord.MsgPayload || !bytes.Equal(m.Payload, []byte{0, 0, 0, 1}) {
-			t.Errorf("got %+v", m)
-		}
-		must(t, writeFrame(out, m))
-		for range 20 {
-			beat := make([]byte, 1)
-			_, errRead := out.Read(beat)
-			_, errWrite := in.Write(beat)
-			must(t, errors.Join(errRead, errWrite))
-		}
-		silent := time.Now()
-		err = discard(out)
-		if time.Sleep(time.Second); f.downAfter(silent, h, old) > heartbeatTimeout+w.latency || f.received[[2]chord.Peer{old.name, h.name}] != 1 {
-			t.Errorf("the link ended with %v after %v, and %v have come", err, time.Since(silent), f.received)
-		}
-		_, _ = in.NetConn().Close(), out.NetConn().Close()
 	})
 }
 

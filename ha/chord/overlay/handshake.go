@@ -34,7 +34,6 @@ type hello struct {
 	Super  chord.Peer `cbor:"3,keyasint,omitzero"` // that an ordinary node is attached to
 	Clock  int64      `cbor:"4,keyasint,omitzero"` // in Unix seconds
 
-	// A peer of version 0.1.0 neither sends nor reads the rest.
 	identity
 	To       chord.Peer `cbor:"7,keyasint,omitzero"`  // with which the dialler has Session
 	Resumes  uint64     `cbor:"8,keyasint,omitzero"`  // the Session of the other end, if the dialler knows it
@@ -106,7 +105,10 @@ func (o *Overlay) readHello(conn *tls.Conn) (h hello, err error) {
 	if h.Self == o.cfg.Self {
 		return h, errors.New("it has this peer's own address")
 	}
-	return h, o.letIn(conn, h.Self)
+	if err := o.letIn(conn, h.Self); err != nil {
+		return h, err
+	}
+	return h, o.checkVersion(h)
 }
 
 // connection has passed the handshakes.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net/netip"
 	"slices"
 	"time"
@@ -17,7 +16,7 @@ import (
 const maxBatch = 256
 
 // frame is what a link carries after the hellos: a message, or one of the other parts. Its
-// CBOR keys are on the wire, and a peer of version 0.1.0 reads it as a message.
+// CBOR keys are on the wire.
 type frame struct {
 	chord.Message
 	N       uint64     `cbor:"100,keyasint,omitzero"` // counts the frames of a session, but for heartbeats
@@ -32,7 +31,6 @@ type frame struct {
 type link struct {
 	conn   *tls.Conn
 	via    chord.Peer // that forwards it; "": it is direct
-	oneWay bool       // to a peer of version 0.1.0; see inbound
 	seen   netip.Addr // see Route
 	opened time.Time
 	meter  meter
@@ -46,7 +44,7 @@ type link struct {
 
 func newLink(c connection) *link {
 	l := &link{
-		conn: c.Conn, via: tunnelOf(c).via, oneWay: c.remote.Instance == 0, seen: c.remote.Seen,
+		conn: c.Conn, via: tunnelOf(c).via, seen: c.remote.Seen,
 		opened: time.Now(), wake: make(chan struct{}, 1), beatDue: true,
 	}
 	l.meter.start(c.Conn, c.rtt, l.via != "")
@@ -63,16 +61,12 @@ func signal(c chan<- struct{}) {
 }
 
 // serveLink runs a link that addLink has taken, until it ends.
-func (o *Overlay) serveLink(s *session, l *link) (err error) {
+func (o *Overlay) serveLink(s *session, l *link) error {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	context.AfterFunc(ctx, l.close)
 	o.wg.Go(func() { o.write(ctx, s, l) })
-	if l.oneWay {
-		err = discard(&l.meter)
-	} else {
-		err = o.receive(s.peer, &l.meter, s.turn, func(now time.Time, f *frame) (bool, error) { return o.receiveFrame(now, s, l, f) })
-	}
+	err := o.receive(s, l)
 	o.step(func(now time.Time) { o.removeLink(now, s, l, fmt.Errorf("wait for a heartbeat: %w", err)) })
 	return err
 }
@@ -105,9 +99,7 @@ func (o *Overlay) write(ctx context.Context, s *session, l *link) {
 
 // dequeue returns what a link is to write next. Overlay.mu is held.
 func (s *session) dequeue(now time.Time, l *link) (batch []*frame) {
-	if l.oneWay {
-		s.acknowledge(l.written)
-	} else if l.beatDue {
+	if l.beatDue {
 		beat := &heartbeat{Received: s.received, Sent: now.Sub(l.opened) + 1}
 		if l.echo != 0 {
 			beat.Echo = l.echo + now.Sub(l.echoed)
@@ -157,22 +149,21 @@ func (o *Overlay) receiveFrame(now time.Time, s *session, l *link, f *frame) (bo
 // used reports whether a frame keeps its session from being idle.
 func (f *frame) used() bool { return f.Reach == nil && !f.Idle }
 
-// receive passes a peer's messages to the node, those that came together in one step. isNew
-// sees each frame first, with o.mu held. turn, of capacity 1, is full during the callbacks.
-func (o *Overlay) receive(from chord.Peer, conn io.Reader, turn chan struct{}, isNew func(time.Time, *frame) (bool, error)) (err error) {
+// receive passes a peer's messages to the node, those that came together in one step.
+func (o *Overlay) receive(s *session, l *link) (err error) {
 	var batch []*frame
-	for r := bufio.NewReader(conn); err == nil; {
-		f := &frame{Message: chord.Message{From: from, To: o.cfg.Self}}
+	for r := bufio.NewReader(&l.meter); err == nil; {
+		f := &frame{Message: chord.Message{From: s.peer, To: o.cfg.Self}}
 		if err = readFrame(r, f); err == nil {
 			if batch = append(batch, f); r.Buffered() > 0 && len(batch) < maxBatch && len(f.Records) == 0 && f.Segment == nil {
 				continue
 			}
 		}
 		var payloads [][]byte
-		turn <- struct{}{}
+		s.turn <- struct{}{}
 		o.step(func(now time.Time) {
 			for _, f := range batch {
-				switch ok, errFrame := isNew(now, f); {
+				switch ok, errFrame := o.receiveFrame(now, s, l, f); {
 				case errFrame != nil:
 					err = errFrame
 					return
@@ -188,9 +179,9 @@ func (o *Overlay) receive(from chord.Peer, conn io.Reader, turn chan struct{}, i
 			}
 		})
 		for _, payload := range payloads {
-			o.cfg.Receive(from, payload)
+			o.cfg.Receive(s.peer, payload)
 		}
-		<-turn
+		<-s.turn
 		batch = nil
 	}
 	return err

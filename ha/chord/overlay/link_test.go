@@ -42,14 +42,20 @@ func TestALinkOutlivesTheConnectionBeforeIt(t *testing.T) {
 		defer wg.Wait()
 		wg.Go(func() { _ = to.serveInbound(t.Context(), func() {}, lingering{server}) })
 		probe := tls.Client(client, from.tlsConfig())
-		must(t, writeFrame(probe, hello{Self: from.name[:len(from.name)-1], Clock: time.Now().Unix()}))
+		must(t, writeFrame(probe, hello{Self: from.name[:len(from.name)-1], Clock: time.Now().Unix(), identity: identity{Instance: 1}}))
 		must(t, readFrame(probe, new(hello)))
 		must(t, client.Close())
 
 		link := w.link(from, to, 0)
 		defer func() { _ = link.NetConn().Close() }()
-		if _, err := io.ReadFull(link, make([]byte, 4)); err != nil {
-			t.Errorf("the link has no four heartbeats: %v", err)
+		for beats := 0; beats < 4; {
+			var f frame
+			if err := readFrame(link, &f); err != nil {
+				t.Fatalf("the link has no four heartbeats: %v", err)
+			}
+			if f.Beat != nil {
+				beats++
+			}
 		}
 	})
 }
@@ -61,7 +67,7 @@ func TestAStallOfItsOwnDoesNotMakeAPNTakeAPeerForDown(t *testing.T) {
 		go func() { _, _ = peer.Write([]byte{0}) }() // its last heartbeat
 		var m meter
 		m.start(stalling{ours, new(sync.Once)}, 0, false)
-		err := discard(&m)
+		_, err := io.Copy(io.Discard, &m)
 		heard, _, _ := m.state()
 		if !errors.Is(err, os.ErrDeadlineExceeded) || heard.Sub(start) != 3*heartbeatTimeout || time.Since(heard) != heartbeatTimeout {
 			t.Errorf("heard after %v, and down %v later: %v", heard.Sub(start), time.Since(heard), err)

@@ -82,7 +82,7 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 			if err == nil || ctx.Err() != nil {
 				return err
 			}
-			if len(former) == 0 && (errors.Is(err, ErrNoWayBack) || errors.Is(err, ErrAddressInUse)) {
+			if len(former) == 0 && (errors.Is(err, ErrNoWayBack) || errors.Is(err, ErrAddressInUse) || errors.Is(err, errOldPeer)) {
 				refusal = fmt.Errorf("join the ring by way of %s: %w", address, err)
 			}
 			causes, timedOut = append(causes, fmt.Sprintf("%s: %v", address, err)), timedOut || isTimeout(err)
@@ -128,7 +128,7 @@ func (o *Overlay) join(ctx context.Context, address string, dialBack bool) error
 		}
 	})
 	if ordinary {
-		return o.awaitAttachment(ctx, super)
+		return o.awaitAttachment(ctx)
 	}
 	serving, since := 0, time.Now()
 	return o.await(ctx, func(now time.Time) (bool, error) {
@@ -140,7 +140,7 @@ func (o *Overlay) join(ctx context.Context, address string, dialBack bool) error
 		case o.node.Joined():
 			return true, nil
 		case now.Sub(since) > joinTimeout+joinRoundTrips*route.RTT || slices.Contains(o.node.DownPeers(), super):
-			return true, o.silence(super)
+			return true, errSilent
 		}
 		return false, nil
 	})

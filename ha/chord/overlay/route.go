@@ -13,7 +13,7 @@ type Route struct {
 	Via chord.Peer // the peer that forwards; "": the link is direct
 	RTT time.Duration
 	// Of a direct link, Remote is the address that its packets come from, and Seen the one that
-	// this peer's come from at the other end; zero if that is of version 0.1.0. Where one is not
+	// this peer's come from at the other end. Where one is not
 	// the host of that peer's name, the peer is behind a NAT that it has not declared.
 	Remote, Seen netip.Addr
 }

@@ -26,7 +26,7 @@ const (
 type session struct {
 	peer   chord.Peer
 	id     uint64
-	remote identity // zero before the first link, and with a one-way link
+	remote identity // zero before the first link
 	began  time.Time
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -108,7 +108,7 @@ func (o *Overlay) flushed() bool {
 func (o *Overlay) addLink(now time.Time, s *session, l *link, remote identity) {
 	first := !s.linked
 	s.links, s.linked, s.remote = append(s.links, l), true, remote
-	if first && !l.oneWay {
+	if first {
 		o.sendReach(now, s)
 	}
 	if first && o.node.IsDown(s.peer) && !o.node.Left() {
@@ -118,11 +118,7 @@ func (o *Overlay) addLink(now time.Time, s *session, l *link, remote identity) {
 }
 
 func (o *Overlay) removeLink(now time.Time, s *session, l *link, cause error) {
-	heard, rtt, _ := l.meter.state()
-	// The peer's answers may be lost, too, so it must take this peer for down as well.
-	if in := o.inbound[s.peer]; l.oneWay && in != nil && in.opened.Before(heard) && s.ctx.Err() == nil {
-		in.close()
-	}
+	_, rtt, _ := l.meter.state()
 	if s.links = slices.DeleteFunc(s.links, func(x *link) bool { return x == l }); len(s.links) == 0 {
 		s.cause, s.tried, s.grace = cause, time.Time{}, now.Add(chord.TickInterval+6*rtt)
 	}
@@ -155,7 +151,7 @@ func (o *Overlay) tendSession(now time.Time, s *session) {
 		if s.current = l; l != nil {
 			signal(l.wake)
 		}
-		o.setDirect(now, s, l != nil && l.via == "" && !l.oneWay)
+		o.setDirect(now, s, l != nil && l.via == "")
 	}
 	o.dialIfDue(now, s)
 	o.forwardIfDue(now, s)
@@ -232,21 +228,14 @@ func (o *Overlay) endSession(s *session, cause error) {
 
 // tendLinks is called at each tick.
 func (o *Overlay) tendLinks(now time.Time, ticks int) {
-	for _, l := range o.inbound {
-		signal(l.beat)
-	}
 	for _, s := range o.sessions {
 		for _, l := range s.links {
-			if !l.oneWay && (l.via == "" || ticks%forwardedBeatTicks == 0) {
+			if l.via == "" || ticks%forwardedBeatTicks == 0 {
 				l.beatDue = true
 				signal(l.wake)
 			}
 		}
-		switch {
-		case s.current == nil || s.idle || len(s.queue) > 0 || o.warmth.peers[s.peer] || now.Sub(cmp.Or(s.used, s.began)) < idleTimeout:
-		case s.current.oneWay:
-			o.closeSession(s)
-		default:
+		if s.current != nil && !s.idle && len(s.queue) == 0 && !o.warmth.peers[s.peer] && now.Sub(cmp.Or(s.used, s.began)) >= idleTimeout {
 			s.enqueue(now, &frame{Idle: true})
 			s.idle = true
 		}

@@ -14,7 +14,7 @@ import (
 // attachTimeout is how long a starting ordinary node waits for one super node.
 const attachTimeout = handshakeTimeout
 
-func (o *Overlay) awaitAttachment(ctx context.Context, super chord.Peer) error {
+func (o *Overlay) awaitAttachment(ctx context.Context) error {
 	since := time.Now()
 	return o.await(ctx, func(now time.Time) (bool, error) {
 		switch {
@@ -23,16 +23,8 @@ func (o *Overlay) awaitAttachment(ctx context.Context, super chord.Peer) error {
 		case o.declined:
 			return true, errors.New("it accepts no ordinary nodes")
 		}
-		return true, o.silence(super)
+		return true, errSilent
 	})
-}
-
-// silence returns the error for a super node that has not let this peer in. o.mu is held.
-func (o *Overlay) silence(super chord.Peer) error {
-	if s := o.sessions[super]; s != nil && s.current != nil && s.current.oneWay && o.inbound[super] == nil {
-		return fmt.Errorf("%s cannot connect back to %s, which version 0.1.0 needs; upgrade it", super, o.cfg.Self)
-	}
-	return errSilent
 }
 
 // Promote makes an ordinary node a super node, and returns when it serves its keys. Its

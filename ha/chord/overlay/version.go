@@ -1,0 +1,24 @@
+package overlay
+
+import (
+	"errors"
+	"log/slog"
+	"time"
+
+	"bellwether/ha/chord"
+)
+
+// errOldPeer refuses a peer of a release before the previous one.
+var errOldPeer = errors.New("it runs version 0.1.0; upgrade every PN to 0.2.0 first, or stop all PNs and upgrade them together")
+
+// checkVersion refuses and logs a peer that is too old, whichever end has dialled. Every hello
+// since version 0.2.0 has an Instance.
+func (o *Overlay) checkVersion(remote hello) error {
+	if remote.Instance != 0 {
+		return nil
+	}
+	o.step(func(time.Time) {
+		o.logOnce(slog.LevelError, chord.Fault{Peer: remote.Self, Cause: "a peer of the ring is refused"}, "cause", errOldPeer)
+	})
+	return errOldPeer
+}
