@@ -49,14 +49,23 @@ func newJournal(store ha.Store, log *slog.Logger) *journal {
 	return &journal{store: store, log: log, wake: make(chan struct{}, 1), dirty: map[string]any{}}
 }
 
-// load passes the stored records to restore, and returns the stored peers and tier.
-func (j *journal) load(restore func(chord.Change)) (peers []chord.Peer, super bool, err error) {
+// lastRun is what the journal has of a peer's place in the ring.
+type lastRun struct {
+	member bool // it has entered a ring; only then are its peers or its tier stored
+	super  bool
+	peers  []chord.Peer // none, if all others have left
+}
+
+// load passes the stored records to restore.
+func (j *journal) load(restore func(chord.Change)) (last lastRun, err error) {
 	j.store.Range(storeGroup, func(r ha.Record) bool {
 		var c chord.Change
 		if r.Key == peersKey {
-			err = decoding.Unmarshal(r.Value, &peers)
+			last.member = true
+			err = decoding.Unmarshal(r.Value, &last.peers)
 		} else if r.Key == superKey {
-			err = decoding.Unmarshal(r.Value, &super)
+			last.member = true
+			err = decoding.Unmarshal(r.Value, &last.super)
 		} else if strings.HasPrefix(r.Key, recordPrefix) {
 			if err = decoding.Unmarshal(r.Value, &c); err == nil {
 				restore(c)
@@ -67,7 +76,7 @@ func (j *journal) load(restore func(chord.Change)) (peers []chord.Peer, super bo
 		}
 		return err == nil
 	})
-	return peers, super, err
+	return last, err
 }
 
 func (j *journal) add(changes []chord.Change) {

@@ -50,7 +50,7 @@ func parseBootstrap(setting string) (addresses, malformed []string) {
 
 // enter joins the ring of the first peer that answers, of the setting or of the last run.
 // A peer that was in a ring before goes on alone if none does, as in a partition.
-func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
+func (o *Overlay) enter(ctx context.Context, last lastRun) error {
 	addresses, malformed := parseBootstrap(o.cfg.Bootstrap)
 	for _, word := range malformed {
 		o.cfg.Log.Warn("a bootstrap value is not host:port, and is ignored", "value", word)
@@ -58,17 +58,17 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 	var ordinary bool
 	o.step(func(time.Time) { ordinary = o.node.Ordinary() })
 	unset := len(addresses)+len(malformed) == 0
-	if ordinary && unset && len(former) == 0 {
+	if ordinary && unset && !last.member {
 		return errors.New("start an ordinary node: it cannot found a ring, and needs a bootstrap peer")
 	}
-	alone := len(former) > 0 || !ordinary && (unset || o.cfg.NewRing)
-	for _, p := range former {
+	alone := last.member || !ordinary && (unset || o.cfg.NewRing)
+	for _, p := range last.peers {
 		if !slices.Contains(addresses, string(p)) {
 			addresses = append(addresses, string(p))
 		}
 	}
 	candidates, attempts := inTurn(addresses), joinAttempts
-	if len(former) > 0 {
+	if last.member {
 		candidates, attempts = o.byAnswer(ctx, addresses), 1
 	}
 	var causes []string
@@ -77,12 +77,12 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 		causes, timedOut = nil, false
 		for address, err := range candidates {
 			if err == nil {
-				err = o.join(ctx, address, !ordinary && len(former) == 0)
+				err = o.join(ctx, address, !ordinary && !last.member)
 			}
 			if err == nil || ctx.Err() != nil {
 				return err
 			}
-			if len(former) == 0 && (errors.Is(err, ErrNoWayBack) || errors.Is(err, ErrAddressInUse) || errors.Is(err, errOldPeer)) {
+			if !last.member && (errors.Is(err, ErrNoWayBack) || errors.Is(err, ErrAddressInUse) || errors.Is(err, errOldPeer)) {
 				refusal = fmt.Errorf("join the ring by way of %s: %w", address, err)
 			}
 			causes, timedOut = append(causes, fmt.Sprintf("%s: %v", address, err)), timedOut || isTimeout(err)
@@ -97,14 +97,17 @@ func (o *Overlay) enter(ctx context.Context, former []chord.Peer) error {
 	if len(causes) > 0 {
 		o.cfg.Log.Warn("no peer of the ring answers, so this one starts alone", "causes", strings.Join(causes, "; "))
 	}
-	o.step(func(time.Time) {
+	expected := last.peers
+	if ordinary || o.cfg.NewRing { // which may know its ring only by the setting
 		for _, address := range addresses {
-			former = append(former, chord.Peer(address))
+			expected = append(expected, chord.Peer(address))
 		}
+	}
+	o.step(func(time.Time) {
 		if ordinary {
-			o.node.Attach(former...)
+			o.node.Attach(expected...)
 		} else {
-			o.node.Found(former...)
+			o.node.Found(expected...)
 		}
 	})
 	return nil

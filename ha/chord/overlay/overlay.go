@@ -10,6 +10,8 @@
 //   - Messages to a peer arrive once and in order, or it is reported down. That holds while its
 //     link changes between a direct one and one that a third peer forwards.
 //   - A new peer founds no ring because its bootstrap peers are down, unless told to.
+//   - A peer that has entered a ring always starts again, and waits only for the peers that it
+//     knew last: its bootstrap peers may have left.
 //
 // Failure modes: a peer is down when neither this one nor one that could forward has had its
 // heartbeat for a second, or on a long path for some round trips. While the journal
@@ -118,9 +120,9 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		outages: map[chord.Peer]outages{}, faults: map[chord.Fault]time.Time{},
 	}
 	o.ctx, o.cancel = context.WithCancel(context.Background())
-	former, super, err := o.journal.load(o.node.Restore)
+	last, err := o.journal.load(o.node.Restore)
 	if err == nil {
-		if cfg.Ordinary && !super {
+		if cfg.Ordinary && !last.super {
 			o.node.Attach()
 		}
 		if cfg.Entering != nil {
@@ -129,7 +131,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		o.wg.Go(func() { o.journal.run(o.ctx) })
 		o.wg.Go(o.accept)
 		o.wg.Go(o.tick)
-		err = o.enter(ctx, former)
+		err = o.enter(ctx, last)
 	}
 	if err != nil {
 		o.Close()
@@ -137,7 +139,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 	}
 	o.step(func(time.Time) {
 		o.joined = true
-		for _, p := range former { // it may be on the other side of a partition
+		for _, p := range last.peers { // it may be on the other side of a partition
 			if !slices.Contains(o.node.Peers(), p) {
 				o.node.Expect(p)
 			}
