@@ -11,4 +11,5 @@ func TestRecordsOfReleasesLoadWhole(t *testing.T) {
 	cbortest.Released[Membership](t, "members.json", json.Marshal)
 	cbortest.Released[AgentGroup](t, "agent-group.json", json.Marshal)
 	cbortest.Released[Trial](t, "trial.json", json.Marshal)
+	cbortest.Released[UserServices](t, "user-services.cbor", encMode.Marshal)
 }

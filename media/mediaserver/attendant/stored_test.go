@@ -9,6 +9,7 @@ import (
 
 func TestRecordsOfReleasesLoadWhole(t *testing.T) {
 	cbortest.Released[stored](t, "attendant.json", json.Marshal)
+	cbortest.Released[position](t, "position.json", json.Marshal)
 }
 
 func TestAStoredPositionLoadsWhole(t *testing.T) {

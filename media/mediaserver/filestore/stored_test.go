@@ -2,12 +2,14 @@ package filestore
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"bellwether/controller/machine"
+	"bellwether/cscf/encoding/cborenc/cbortest"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -23,4 +25,8 @@ func TestStoredFilesAndEntriesLoadWhole(t *testing.T) {
 	if got != (entry{Deleted: true, Unreferenced: 7, ttl: time.Hour}) {
 		t.Errorf("the entry is %+v", got)
 	}
+}
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[entry](t, "entry.json", json.Marshal)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/cscf/encoding/cborenc/cbortest"
 	"bellwether/cscf/ua"
 )
 
@@ -26,4 +27,8 @@ func TestAStoredCallLoadsWhole(t *testing.T) {
 	if s := e.Inherit()[0]; !reflect.DeepEqual(s.record, want) || string(s.Inherited()) != "ab\xffd" || len(e.Records.Load("")) != 3 {
 		t.Errorf("got %+v with %q", s.record, s.Inherited())
 	}
+}
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[record](t, "call.cbor", cbor.Marshal)
 }

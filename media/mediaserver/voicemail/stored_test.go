@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/encoding/cborenc/cbortest"
 	"bellwether/media/mediaserver/kv"
 )
@@ -13,6 +14,10 @@ func TestRecordsOfReleasesLoadWhole(t *testing.T) {
 	cbortest.Released[Message](t, "message.json", json.Marshal)
 	cbortest.Released[pinHash](t, "pin.json", json.Marshal)
 	cbortest.Released[kv.Blob](t, "greeting.json", json.Marshal)
+	cbortest.Released[Delivery](t, "delivery.json", json.Marshal)
+	cbortest.Released[state.Owner](t, "owner.json", json.Marshal)
+	cbortest.Released[depositPosition](t, "deposit.json", json.Marshal)
+	cbortest.Released[retrievalPosition](t, "retrieval.json", json.Marshal)
 }
 
 func TestStoredPositionsLoadWhole(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"bellwether/cscf/encoding/cborenc/cbortest"
 )
 
 func TestAStoredEventLoadsWhole(t *testing.T) {
@@ -14,4 +16,8 @@ func TestAStoredEventLoadsWhole(t *testing.T) {
 	if want := (Record{ID: "ended_a", Call: "a", Type: Ended, At: 7, Body: []byte("{}")}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
+}
+
+func TestRecordsOfReleasesLoadWhole(t *testing.T) {
+	cbortest.Released[Record](t, "event.cbor", cbor.Marshal)
 }

@@ -54,6 +54,7 @@ func fill(v reflect.Value, r *rand.Rand, all bool) {
 		v.SetBool(true)
 	case kind == reflect.String:
 		v.SetString(fmt.Sprintf("ü%*d", width, n))
+	case kind == reflect.Interface: // it has no type to fill
 	case kind == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		fill(v.Elem(), r, all)
