@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"os"
 	"os/exec"
@@ -34,10 +33,9 @@ import (
 )
 
 const (
-	chunkRelease = "8ff2034" // the last that keeps audio in records
-	perMailbox   = 20
-	month        = 30 * 24 * time.Hour
-	copyWithin   = 5 * time.Minute
+	perMailbox = 20
+	month      = 30 * 24 * time.Hour
+	copyWithin = 5 * time.Minute
 )
 
 func must(t testing.TB, err error) {
@@ -210,24 +208,19 @@ func (o office) plays(messages message) {
 	}
 }
 
-func buildChunkRelease(t *testing.T) string {
-	return build(t, filepath.Join(os.Getenv(insideVariable), chunkRelease), chunkRelease)
-}
-
-func TestAClustersAudioMigratesAfterTheLastUpgrade(t *testing.T) {
+func TestAClustersAudioMigratesWhenAllUpgradeTogether(t *testing.T) {
 	const messages = 60
-	o := startOffice(t, buildChunkRelease(t), messages)
+	o := startOffice(t, build(t, chunkRelease), messages)
 	n1, n2 := o.Nodes[0], o.Nodes[1]
 	o.storeChunks(messages)
+	o.plays(3)
+	_, err := o.Nodes[2].Admin.SetMailbox(t.Context(), "1000", api.MailboxChange{Greeting: wav.Encode(make([]int16, g711.Rate))})
+	must(t, errors.Join(err, o.Stop()))
 	for _, n := range o.Nodes {
-		o.plays(3)
-		_, err := o.Nodes[2].Admin.SetMailbox(t.Context(), "1000", api.MailboxChange{Greeting: wav.Encode(make([]int16, g711.Rate))})
-		if files := append(audioFiles(n1.DataDir()), audioFiles(n2.DataDir())...); err != nil || len(files) > 0 {
-			t.Fatalf("before the upgrade of %s: %q, %v", n.Name, files, err)
-		}
-		must(t, errors.Join(n.Stop(), os.Remove(program(n)), os.Symlink(e2e.Binary(t), program(n)), n.Start()))
-		o.await(o.inSync)
+		must(t, errors.Join(os.Remove(program(n)), os.Symlink(e2e.Binary(t), program(n))))
 	}
+	must(t, o.Start())
+	o.await(o.inSync)
 	eventually.True(t, copyWithin, "the migration begins", func() bool { return len(audioFiles(n1.DataDir())) > 3 })
 	n1.Kill()
 	t.Logf("n1 was killed with %d files", len(audioFiles(n1.DataDir())))
@@ -281,25 +274,11 @@ func awaitRingFiles(t testing.TB, at *localring.PN, n int) {
 	})
 }
 
-func TestARingsAudioMigratesAfterTheLastUpgrade(t *testing.T) {
+func TestARingsAudioMigratesWhenAllUpgradeTogether(t *testing.T) {
 	const messages = 60
-	released := buildChunkRelease(t)
+	released := build(t, chunkRelease)
 	ring := startRing(t, released, 3)
-	for _, pn := range ring[:2] {
-		pn.Binary = e2e.Binary(t)
-		must(t, errors.Join(pn.Stop(), pn.Run()))
-		// The founder of so young a ring may not have stored its peers, and starts alone.
-		eventually.True(t, copyWithin, "the ring is whole", func() bool {
-			listed, _ := pn.Ring(t.Context())
-			share := 0.0
-			for _, m := range listed.PNs {
-				share += m.Share
-			}
-			return len(listed.PNs) == len(ring) && math.Abs(share-1) < 1e-9
-		})
-	}
-	storeAll(t, 0, 10, ring[2], ring[2].WriteBlob)
-	storeAll(t, 10, messages, ring[0], ring[0].WriteBlob)
+	storeAll(t, 0, messages, ring[0], kv.Chunks{Records: ring[0]}.WriteBlob)
 	plays := func(audio kv.Audio) {
 		t.Helper()
 		for m := range message(messages) {
@@ -308,17 +287,13 @@ func TestARingsAudioMigratesAfterTheLastUpgrade(t *testing.T) {
 			}
 		}
 	}
-	plays(ring[2])
-	if keys, err := ring[1].Keys(t.Context(), "", 10); len(keys) != messages/perMailbox {
-		t.Errorf("the ring lists %q, %v", keys, err)
+	for _, pn := range ring {
+		must(t, pn.Stop())
 	}
-	must(t, ring[2].Stop())
-	time.Sleep(16 * time.Second) // in which a ring without that PN would migrate
-	if files := audioFiles(ring[0].Dir); len(files) > 0 {
-		t.Fatalf("while a PN of the release is down: %q", files)
+	for _, pn := range ring {
+		pn.Binary = e2e.Binary(t)
+		must(t, pn.Run())
 	}
-	ring[2].Binary = e2e.Binary(t)
-	must(t, ring[2].Run())
 	eventually.True(t, copyWithin, "the migration begins", func() bool { return len(audioFiles(ring[0].Dir)) > 3 })
 	localring.Kill(ring...)
 	t.Logf("all were killed with %d files", len(audioFiles(ring[0].Dir)))
@@ -326,6 +301,9 @@ func TestARingsAudioMigratesAfterTheLastUpgrade(t *testing.T) {
 		must(t, pn.Run())
 	}
 	awaitRingFiles(t, ring[0], messages)
+	if keys, err := ring[1].Keys(t.Context(), "", 10); len(keys) != messages/perMailbox {
+		t.Errorf("the ring lists %q, %v", keys, err)
+	}
 	list, err := output(exec.Command(ring[0].Binary, "pn", "list", "--dir", ring[0].Dir))
 	if t.Logf("%s", list); bytes.Count(list, []byte(" 14 of ")) != len(ring) {
 		t.Errorf("pn list does not show the use: %v", err)

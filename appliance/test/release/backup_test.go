@@ -9,7 +9,7 @@ import (
 )
 
 func TestANewBackupKeepsWhatTheReleaseStored(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
+	eachStored(t, anyRelease, func(t *testing.T, r *release) {
 		n, file := r.unpack(t), filepath.Join(t.TempDir(), "new.tar")
 		check(t, n.cluster.Start())
 		check(t, n.cluster.WaitReady(hangContext(t)))
@@ -19,6 +19,9 @@ func TestANewBackupKeepsWhatTheReleaseStored(t *testing.T) {
 		n.mustRun(t, "backup restore --key backup.key --yes "+file)
 		r.start(t, n)
 		n.wantOutput(t, r.contents.NodeOnly)
+		if s := r.contents.Services; s != nil {
+			n.wantServices(t, *s)
+		}
 		if v := r.contents.Voicemail; v != nil {
 			n.wantVoicemail(t, *v)
 		}

@@ -1,4 +1,4 @@
-//go:build integration || soak
+//go:build soak
 
 package release
 
@@ -16,37 +16,28 @@ import (
 	"bellwether/appliance/test/e2e"
 )
 
-var clockFlag = flag.String("clock", "", "run the stored nodes with their clock at this `date`, such as 2027-06-01")
+var clockFlag = flag.String("clock", "", "check what has not expired at this `date`, such as 2027-06-01")
 
 // shiftedBinaries holds the programs that shiftedBinary built, by their clock.
 var shiftedBinaries = map[time.Time]string{}
 
-// binary returns the program that runs on the stored data. Registrations and
-// certificates in that data expire. On a day when it is not all valid, the
-// program is built with its clock at the day after the release.
-func (r *release) binary(t *testing.T) string {
+// clock returns the time at which the stored data is checked, and a program whose clock
+// shows it. If some of the data is not valid today, that is the day after the release.
+func (r *release) clock(t *testing.T) (now time.Time, binary string) {
 	t.Helper()
 	if *clockFlag != "" {
-		date, err := time.Parse(time.DateOnly, *clockFlag)
-		check(t, err)
-		return shiftedBinary(t, date)
+		now = parseDate(t, *clockFlag)
+		return now, shiftedBinary(t, now)
 	}
-	var audit struct{ Entries []struct{ At time.Time } }
-	convert(t, r.contents.State["audit"], &audit)
-	made := audit.Entries[len(audit.Entries)-1].At
-	until, err := time.Parse(time.DateOnly, r.contents.RegisteredUntil)
-	check(t, err)
-	var users map[string]struct{ Expires time.Time }
-	convert(t, r.contents.Registered, &users)
-	for _, u := range users { // a registration may be shorter than the others
-		if u.Expires.Before(until) {
-			until = u.Expires
-		}
+	now = time.Now()
+	if r.validAt(t, now) && len(loadRelease(t, r.name).dropExpired(t, now)) == 0 {
+		return now, e2e.Binary(t)
 	}
-	if now := time.Now(); now.Before(made) || now.After(until.Add(-time.Hour)) {
-		return shiftedBinary(t, made.AddDate(0, 0, 1))
+	now = r.recordedAt(t).AddDate(0, 0, 1)
+	if dropped := loadRelease(t, r.name).dropExpired(t, now); len(dropped) > 0 || !r.validAt(t, now) {
+		t.Fatalf("the data is not all valid on the day after the release; expired: %q", dropped)
 	}
-	return e2e.Binary(t)
+	return now, shiftedBinary(t, now)
 }
 
 // shiftedBinary links the program with a package time that moves the time of day

@@ -10,36 +10,40 @@ import (
 )
 
 func TestStartsOnTheDataDirectory(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
+	eachStored(t, anyRelease, func(t *testing.T, r *release) {
 		n := r.unpack(t)
 		r.start(t, n)
 		n.wantOutput(t, r.contents.State)
 		n.wantOutput(t, r.contents.NodeOnly)
-		n.wantOutput(t, r.contents.Registered)
 
 		// These phones never register: calls reach them by the stored bindings.
 		t.Run("stored registrations take calls", func(t *testing.T) {
 			caller := n.phone(t, r.caller(t))
 			check(t, caller.Register(hangContext(t)))
-			registered := r.registered()
+			registered := slices.DeleteFunc(r.registered(), func(a account) bool { return a.expired })
 			if len(registered) != len(r.contents.Registered) {
 				t.Fatalf("got %d phones with a port, want %d", len(registered), len(r.contents.Registered))
 			}
 			for _, a := range registered {
+				line := "user show " + a.AOR
+				n.wantOutput(t, map[string]any{line: r.contents.Registered[line]})
 				n.phone(t, a)
 				call(t, caller, a.AOR)
 			}
 		})
+		if s := r.contents.Services; s != nil {
+			n.wantServices(t, *s)
+		}
 		n.wantAuthenticated(t, r.contents.Phones)
 		if v := r.contents.Voicemail; v != nil {
-			awaitMigration(t, n.DataDir(), n.LogFile())
+			r.awaitAudioFiles(t, *v, n.DataDir(), n.LogFile())
 			n.wantVoicemail(t, *v)
 		}
 	})
 }
 
 func TestRestoresTheBackup(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
+	eachStored(t, anyRelease, func(t *testing.T, r *release) {
 		n := r.unpack(t)
 		check(t, os.RemoveAll(n.DataDir()))
 		if err := hasFields(n.mustRun(t, "backup verify --key backup.key backup.tar --json"), r.surface.BackupVerify); err != nil {
@@ -48,12 +52,17 @@ func TestRestoresTheBackup(t *testing.T) {
 		n.mustRun(t, "backup restore --key backup.key backup.tar --yes")
 		r.start(t, n)
 		n.wantOutput(t, r.contents.State)
+		if r.hasFullBackups() {
+			n.wantOutput(t, r.contents.NodeOnly)
+			n.wantServices(t, *r.contents.Services)
+			n.wantVoicemail(t, *r.contents.Voicemail)
+		}
 		n.wantAuthenticated(t, r.contents.Phones)
 	})
 }
 
 // wantOutput checks what commands print. A later version may know more
-// settings, and a restore adds to the audit log.
+// settings, a restore adds to the audit log, and a start to the incidents.
 func (n *node) wantOutput(t *testing.T, want map[string]any) {
 	t.Helper()
 	if len(want) == 0 {
@@ -65,7 +74,7 @@ func (n *node) wantOutput(t *testing.T, want map[string]any) {
 			if err != nil {
 				return err
 			}
-			return hasValues(out, want[line], line == "settings list" || line == "audit")
+			return hasValues(out, want[line], line == "settings list" || line == "audit" || line == "incident list")
 		})
 	}
 }

@@ -7,12 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/icholy/digest"
+	"github.com/pion/rtp"
 
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/tone"
@@ -25,6 +28,7 @@ type scriptedCall struct {
 	account                account
 	sip                    net.Conn
 	rtp                    *net.UDPConn
+	remote                 netip.AddrPort // of RTP
 	id, target, to, routes string
 	cseq                   int
 }
@@ -34,15 +38,22 @@ func (n *node) dial(t *testing.T, a account, uri string) *scriptedCall {
 	t.Helper()
 	sip, err := net.Dial("udp", n.P().String())
 	check(t, err)
-	rtp, err := net.ListenUDP("udp", &net.UDPAddr{IP: localhost.AsSlice()})
+	audio, err := net.ListenUDP("udp", &net.UDPAddr{IP: localhost.AsSlice()})
 	check(t, err)
-	t.Cleanup(func() { check(t, errors.Join(sip.Close(), rtp.Close())) })
-	c := &scriptedCall{t: t, account: a, sip: sip, rtp: rtp, id: rand.Text(), target: "sip:" + n.domain, to: "<" + a.AOR + ">"}
+	t.Cleanup(func() { check(t, errors.Join(sip.Close(), audio.Close())) })
+	c := &scriptedCall{t: t, account: a, sip: sip, rtp: audio, id: rand.Text(), target: "sip:" + n.domain, to: "<" + a.AOR + ">"}
 	c.request("REGISTER", "", "")
 
 	c.id, c.target, c.to = rand.Text(), uri, "<"+uri+">"
 	answer := c.request("INVITE", "application/sdp", fmt.Sprintf(
-		"v=0\r\no=- 1 1 IN IP4 %[1]s\r\ns=-\r\nc=IN IP4 %[1]s\r\nt=0 0\r\nm=audio %d RTP/AVP 0\r\n", localhost, rtp.LocalAddr().(*net.UDPAddr).Port))
+		"v=0\r\no=- 1 1 IN IP4 %[1]s\r\ns=-\r\nc=IN IP4 %[1]s\r\nt=0 0\r\nm=audio %d RTP/AVP 0\r\n", localhost, audio.LocalAddr().(*net.UDPAddr).Port))
+	media := regexp.MustCompile(`c=IN IP4 (\S+)`).FindStringSubmatch(answer)
+	port := regexp.MustCompile(`m=audio (\d+)`).FindStringSubmatch(answer)
+	if media == nil || port == nil {
+		t.Fatalf("%s answered without audio:\n%s", uri, answer)
+	}
+	c.remote, err = netip.ParseAddrPort(media[1] + ":" + port[1])
+	check(t, err)
 	bracketed := regexp.MustCompile(`<[^>]*>`)
 	c.to, c.target = header(answer, "To"), strings.Trim(bracketed.FindString(header(answer, "Contact")), "<>")
 	for _, route := range bracketed.FindAllString(header(answer, "Record-Route"), -1) {
@@ -80,6 +91,31 @@ func (c *scriptedCall) request(method, contentType, body string) string {
 		c.t.Fatalf("%s %s got\n%s", method, c.target, response)
 	}
 	return response
+}
+
+func (c *scriptedCall) press(keys string) {
+	c.t.Helper()
+	for _, key := range keys {
+		c.request("INFO", "application/dtmf-relay", fmt.Sprintf("Signal=%c\r\nDuration=100\r\n", key))
+	}
+}
+
+// play sends a tone until the end of the test.
+func (c *scriptedCall) play(hz float64) {
+	var sender sync.WaitGroup
+	c.t.Cleanup(sender.Wait)
+	sender.Go(func() {
+		generator, pcm := tone.NewGenerator(hz, 8000), make([]int16, g711.Rate/50)
+		packet := rtp.Packet{Header: rtp.Header{Version: 2, SSRC: 1}}
+		for tick := time.Tick(20 * time.Millisecond); c.t.Context().Err() == nil; <-tick {
+			generator.Fill(pcm)
+			packet.SequenceNumber++
+			packet.Timestamp += uint32(len(pcm))
+			packet.Payload = g711.PCMU.Encode(nil, pcm)
+			datagram, _ := packet.Marshal()                     // it has no extension or padding
+			_, _ = c.rtp.WriteToUDPAddrPort(datagram, c.remote) // the listener misses what fails
+		}
+	})
 }
 
 // hear waits for a tenth of a second of a tone.

@@ -5,8 +5,9 @@
 //
 // Each release is a folder in testdata, named after its commit and written by
 // that release's own build, and a file COMMIT.api.txt beside it. The tests run
-// on every folder. With the tag soak they also build each release from the git
-// history and upgrade a cluster of it under calls.
+// on every folder. They leave out what has expired, except with the tag soak, which
+// shifts the program's clock. That tag also builds the previous release from the
+// git history, and upgrades a cluster and a ring of it under calls.
 //
 // The stored nodes use 127.0.0.1 and the default ports, so the tests run one at
 // a time in a network namespace of their own. That needs root or user

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRestoresTheBackupAtOtherAddresses(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
+	eachStored(t, anyRelease, func(t *testing.T, r *release) {
 		n, host := r.unpack(t), loopback.Network()
 		check(t, os.RemoveAll(n.DataDir()))
 		n.Address, n.Service = host(1), host(11)

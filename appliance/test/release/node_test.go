@@ -25,11 +25,16 @@ const recordedCall = "new-call"
 // TestKeepsTheSurfaceOfANode asks the stored node, in the order in which
 // surface.json was recorded.
 func TestKeepsTheSurfaceOfANode(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
+	eachStored(t, anyRelease, func(t *testing.T, r *release) {
 		n := r.unpack(t)
 		r.start(t, n)
 		registered := r.registered()
-		n.phone(t, registered[0])
+		for _, a := range registered {
+			p := n.phone(t, a)
+			if a.expired {
+				check(t, p.Register(hangContext(t)))
+			}
+		}
 		caller := n.phone(t, r.caller(t))
 		check(t, caller.Register(hangContext(t)))
 		withCall := strings.NewReplacer(recordedCall, call(t, caller, registered[0].AOR))

@@ -25,10 +25,12 @@ type account struct {
 	Password, Algorithm string
 	K, OPc              string
 	Port                uint16 // of its stored registration; 0: it has none
+
+	expired bool // that registration
 }
 
 // phone opens a built-in phone that answers calls. It is not registered.
-func (n *node) phone(t *testing.T, a account) *phone.Phone {
+func (n *node) phone(t *testing.T, a account, options ...func(*phone.Config)) *phone.Phone {
 	t.Helper()
 	cfg := phone.Config{
 		AOR: a.AOR, IMPI: a.User, Password: a.Password, Domain: n.domain,
@@ -40,6 +42,9 @@ func (n *node) phone(t *testing.T, a account) *phone.Phone {
 		opc, err := hex.DecodeString(a.OPc)
 		check(t, err)
 		cfg.SIM = aka.NewSIM(aka.Key(k), aka.Key(opc))
+	}
+	for _, option := range options {
+		option(&cfg)
 	}
 	p, err := phone.New(cfg)
 	check(t, err)

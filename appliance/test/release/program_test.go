@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"bellwether/appliance/ops/setup"
@@ -20,13 +21,26 @@ import (
 	"bellwether/tui/wizard"
 )
 
+// outputs caches the results of commands, since a release repeats most checks of the one before.
+type outputs map[string]func() ([]byte, error)
+
+// once is output, unless a command has already run under the key.
+func (o outputs) once(key string, cmd *exec.Cmd) ([]byte, error) {
+	if o[key] == nil {
+		o[key] = sync.OnceValues(func() ([]byte, error) { return output(cmd) })
+	}
+	return o[key]()
+}
+
 // TestKeepsCommandsAndFlags passes each flag to the parser, since a flag that
 // the help hides is still kept. --help keeps the command from running.
 func TestKeepsCommandsAndFlags(t *testing.T) {
+	runs := outputs{}
 	eachRelease(t, func(t *testing.T, r *release) {
 		binary := e2e.Binary(t)
 		help := func(command string, flags ...string) ([]byte, error) {
-			return output(exec.CommandContext(hangContext(t), binary, slices.Concat(strings.Fields(command), []string{"--help"}, flags)...))
+			cmd := exec.CommandContext(hangContext(t), binary, slices.Concat(strings.Fields(command), []string{"--help"}, flags)...)
+			return runs.once(cmd.String(), cmd)
 		}
 		// The help of an unknown subcommand is that of its parent, so the usage must name the command.
 		wantUsage := func(typed, command string, flags ...string) {
@@ -69,6 +83,7 @@ func TestKeepsCommandsAndFlags(t *testing.T) {
 }
 
 func TestKeepsConfigurationKeys(t *testing.T) {
+	runs := outputs{}
 	eachRelease(t, func(t *testing.T, r *release) {
 		config, file := r.surface.Config, filepath.Join(t.TempDir(), "bellwether.yaml")
 		// configCheck writes the smallest configuration with more keys, as JSON, which is YAML.
@@ -91,7 +106,7 @@ func TestKeepsConfigurationKeys(t *testing.T) {
 			text, err := json.Marshal(nested)
 			check(t, err)
 			check(t, os.WriteFile(file, text, 0o600))
-			return output(exec.CommandContext(hangContext(t), e2e.Binary(t), "config", "check", "--json", "-c", file))
+			return runs.once(string(text), exec.CommandContext(hangContext(t), e2e.Binary(t), "config", "check", "--json", "-c", file))
 		}
 		out, err := configCheck()
 		check(t, err)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,6 +27,7 @@ type release struct {
 	dir      string // absolute
 	contents contents
 	surface  surface
+	binary   string // runs on the stored data; set by eachStored
 }
 
 // contents is contents.json. The maps hold, by command, what it prints.
@@ -40,6 +42,8 @@ type contents struct {
 	Trunk     *trunk
 	Voicemail *voicemail
 	PN        *storedPN
+
+	Services *services // since 07e0b42
 }
 
 // surface is surface.json. A list of fields has entries like ".workers[].lag: number".
@@ -90,8 +94,10 @@ func releaseNames() (names []string, err error) {
 
 // eachRelease runs test as a subtest for every release.
 func eachRelease(t *testing.T, test func(*testing.T, *release)) {
-	eachReleaseWith(t, func(*release) bool { return true }, test)
+	eachReleaseWith(t, anyRelease, test)
 }
+
+func anyRelease(*release) bool { return true }
 
 // eachReleaseWith runs test for the releases that match, of which there must be one.
 func eachReleaseWith(t *testing.T, match func(*release) bool, test func(*testing.T, *release)) {
@@ -99,14 +105,7 @@ func eachReleaseWith(t *testing.T, match func(*release) bool, test func(*testing
 	check(t, err)
 	matched := false
 	for _, name := range names {
-		dir, err := filepath.Abs(filepath.Join("testdata", name))
-		check(t, err)
-		r := &release{name: name, dir: dir}
-		for file, into := range map[string]any{"contents.json": &r.contents, "surface.json": &r.surface} {
-			decoder := json.NewDecoder(strings.NewReader(readFile(t, filepath.Join(dir, file))))
-			decoder.DisallowUnknownFields() // a new section needs a test
-			check(t, decoder.Decode(into))
-		}
+		r := loadRelease(t, name)
 		if match(r) {
 			matched = true
 			t.Run(name, func(t *testing.T) { test(t, r) })
@@ -117,9 +116,23 @@ func eachReleaseWith(t *testing.T, match func(*release) bool, test func(*testing
 	}
 }
 
-// first reports whether r is the first release, which has no short user names, no node
-// failover and a fixed list of nodes.
+func loadRelease(t *testing.T, name string) *release {
+	dir, err := filepath.Abs(filepath.Join("testdata", name))
+	check(t, err)
+	r := &release{name: name, dir: dir}
+	for file, into := range map[string]any{"contents.json": &r.contents, "surface.json": &r.surface} {
+		decoder := json.NewDecoder(strings.NewReader(readFile(t, filepath.Join(dir, file))))
+		decoder.DisallowUnknownFields() // a new section needs a test
+		check(t, decoder.Decode(into))
+	}
+	return r
+}
+
+// first reports whether r is the first release, which has no short user names.
 func (r *release) first() bool { return r.name == "87528a0" }
+
+// hasFullBackups reports whether r backs up voicemail and call records, and also a ring.
+func (r *release) hasFullBackups() bool { return !r.first() && r.name != chunkRelease }
 
 // node is a node under test.
 type node struct {
@@ -139,7 +152,7 @@ func (r *release) unpack(t *testing.T) *node {
 	var status struct{ Domain string }
 	convert(t, r.contents.State["status"], &status)
 	spec := localSpec(status.Domain, 1)
-	spec.Binary, spec.Bare, spec.Nodes[0].Workers = r.binary(t), true, nil
+	spec.Binary, spec.Bare, spec.Nodes[0].Workers = r.binary, true, nil
 	for _, w := range workers {
 		spec.Nodes[0].Workers = append(spec.Nodes[0].Workers, w.ID)
 	}
@@ -185,11 +198,15 @@ func (r *release) start(t *testing.T, n *node) {
 
 // run runs a command line of words, without quoting, against the node.
 func (n *node) run(t *testing.T, line string) ([]byte, error) {
-	target := []string{"-c", n.ConfigFile()}
-	if n.pnDir != "" {
-		target = []string{"--dir", n.pnDir}
+	cmd := exec.CommandContext(hangContext(t), n.binary, strings.Fields(line)...)
+	switch {
+	case n.pnDir == "":
+		cmd.Args = append(cmd.Args, "-c", n.ConfigFile())
+	case slices.Contains([]string{"pn", "voicemail", "attendant"}, cmd.Args[1]):
+		cmd.Args = append(cmd.Args, "--dir", n.pnDir)
+	default:
+		cmd.Env = append(os.Environ(), "BELLWETHER_PN_DIR="+n.pnDir)
 	}
-	cmd := exec.CommandContext(hangContext(t), n.binary, append(strings.Fields(line), target...)...)
 	cmd.Dir = n.dir
 	return output(cmd)
 }

@@ -4,19 +4,23 @@ package release
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/icholy/digest"
 
-	"bellwether/appliance/lab/localring"
-	"bellwether/appliance/test/e2e"
+	"bellwether/appliance/lab/phone"
+	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -32,37 +36,71 @@ type voicemail struct {
 	Caller       account
 	Tones        map[string]float64
 	Mailbox, PIN string
-	Message      map[string]any
-	MessageUntil string `json:"message_until"`
-	Samples      string `json:"samples_sha256"`
+	Message      map[string]any // nil: expired
+	MessageUntil string         `json:"message_until"`
+	Samples      string         `json:"samples_sha256"`
 }
 
-// storedPN is what pn.tar.gz holds.
-type storedPN struct {
-	Phones    []account
-	State     map[string]any
-	Voicemail voicemail
+// services is what the stored forwardings, ring groups, hours, rooms and texts do.
+type services struct {
+	Caller, Callee account
+	Calls          map[string]int // the status by URI; with 200, Callee answers
+	Room           struct{ URI, PIN string }
+	Text           *struct { // nil: expired, or of a ring
+		To          account
+		Text, Until string
+	}
 }
 
-func TestStartsOnTheDirectoryOfAPN(t *testing.T) {
-	eachReleaseWith(t, func(r *release) bool { return r.contents.PN != nil }, func(t *testing.T, r *release) {
-		n, dir := r.unpack(t), e2e.Dir(t) // the PN has the domain and the address of the node, which stays down
-		_, err := output(exec.Command("tar", "-xzpf", filepath.Join(r.dir, "pn.tar.gz"), "--no-same-owner", "-C", dir))
-		check(t, err)
-		pn := localring.PN{Binary: n.binary}
-		pn.Dir = filepath.Join(dir, "pn")
-		n.pnDir = pn.Dir
-		check(t, pn.Run())
-		defer func() { check(t, pn.Stop()) }()
-
-		n.wantOutput(t, r.contents.PN.State)
-		n.wantAuthenticated(t, r.contents.PN.Phones)
-		for _, e := range r.surface.PNJSON {
-			n.wantFields(t, e.key, e.value)
+// wantServices makes the calls, talks in the room, and receives the text.
+func (n *node) wantServices(t *testing.T, s services) {
+	t.Helper()
+	var answered atomic.Int64
+	callee := n.phone(t, s.Callee, func(c *phone.Config) { c.OnTalk = func(*phone.Talk) { answered.Add(1) } })
+	caller := n.phone(t, s.Caller)
+	check(t, errors.Join(callee.Register(hangContext(t)), caller.Register(hangContext(t))))
+	for _, uri := range slices.Sorted(maps.Keys(s.Calls)) {
+		before := answered.Load()
+		talks, ended := make(chan *phone.Talk, 1), make(chan phone.Result, 1)
+		ctx := hangContext(t)
+		go func() {
+			result, _ := caller.Call(ctx, uri, phone.CallOptions{OnTalk: func(k *phone.Talk) { talks <- k }}) // the Result has the error
+			ended <- result
+		}()
+		var result phone.Result
+		select {
+		case talk := <-talks:
+			eventually.True(t, soak.HangTimeout, "the callee has the call to "+uri, func() bool { return answered.Load() > before })
+			talk.HangUp()
+			result = <-ended
+		case result = <-ended:
 		}
-		awaitMigration(t, pn.Dir, pn.LogFile())
-		n.wantVoicemail(t, r.contents.PN.Voicemail)
-	})
+		if result.Status != s.Calls[uri] {
+			t.Errorf("call %s: got %+v, want %d", uri, result, s.Calls[uri])
+		}
+	}
+
+	enter := func(a account) *scriptedCall {
+		c := n.dial(t, a, s.Room.URI)
+		c.press(s.Room.PIN + "#")
+		return c
+	}
+	const hz = 1100 // in no prompt
+	speaker, listener := enter(s.Caller), enter(s.Callee)
+	speaker.play(hz)
+	listener.hear(hz)
+	speaker.request("BYE", "", "")
+	listener.request("BYE", "", "")
+
+	if s.Text != nil {
+		var texts sync.Map
+		recipient := n.phone(t, s.Text.To, func(c *phone.Config) { c.OnMessage = func(_, text string) { texts.Store(text, true) } })
+		check(t, recipient.Register(hangContext(t)))
+		eventually.True(t, soak.HangTimeout, "the stored text arrives", func() bool {
+			_, ok := texts.Load(s.Text.Text)
+			return ok
+		})
+	}
 }
 
 // listen opens the provider's port, before the node starts.
@@ -98,8 +136,21 @@ func (k *trunk) wantRegister(t *testing.T, conn *net.UDPConn) {
 	}
 }
 
-// wantVoicemail checks the stored message, hears greeting and prompt, and opens the mailbox by its PIN.
+// wantVoicemail checks the stored message, and hears greeting and prompt.
 func (n *node) wantVoicemail(t *testing.T, v voicemail) {
+	t.Helper()
+	if v.Message != nil {
+		n.wantVoiceMessage(t, v)
+	}
+	for uri, hz := range v.Tones {
+		c := n.dial(t, v.Caller, uri)
+		c.hear(hz)
+		c.request("BYE", "", "")
+	}
+}
+
+// wantVoiceMessage exports the stored message, and listens to it with the mailbox's PIN.
+func (n *node) wantVoiceMessage(t *testing.T, v voicemail) {
 	t.Helper()
 	wantMessage := func(message map[string]any) {
 		n.wantOutput(t, map[string]any{"voicemail show " + v.Mailbox: map[string]any{"messages": []any{message}}})
@@ -111,15 +162,8 @@ func (n *node) wantVoicemail(t *testing.T, v voicemail) {
 	if got := fmt.Sprintf("%x", sha256.Sum256([]byte(readFile(t, file)[wavHeader:]))); got != v.Samples {
 		t.Errorf("the message's samples have the hash %s, want %s", got, v.Samples)
 	}
-	for uri, hz := range v.Tones {
-		c := n.dial(t, v.Caller, uri)
-		c.hear(hz)
-		c.request("BYE", "", "")
-	}
 	c := n.dial(t, v.Caller, "sip:*98@"+n.domain)
-	for _, key := range v.Mailbox + "#" + v.PIN + "#11" { // listen, and skip the announcement
-		c.request("INFO", "application/dtmf-relay", fmt.Sprintf("Signal=%c\r\nDuration=100\r\n", key))
-	}
+	c.press(v.Mailbox + "#" + v.PIN + "#11") // listen, and skip the announcement
 	wantMessage(map[string]any{"id": v.Message["id"], "heard": true})
 	c.request("BYE", "", "")
 }

@@ -36,7 +36,7 @@ func (n *node) wantShortName(t *testing.T, a account, enabled bool) {
 }
 
 func TestANewPasswordEnablesTheShortNameOfAStoredSubscriber(t *testing.T) {
-	eachReleaseWith(t, (*release).first, func(t *testing.T, r *release) {
+	eachStored(t, (*release).first, func(t *testing.T, r *release) {
 		n := r.unpack(t)
 		r.start(t, n)
 		a := r.contents.Phones[slices.IndexFunc(r.contents.Phones, func(a account) bool { return a.Password != "" })]

@@ -7,10 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -21,8 +19,6 @@ import (
 	"bellwether/controller/api"
 )
 
-const todaysVersion = "today"
-
 // launcher starts a node from the program beside its configuration file, and
 // tells the node, as the package's unit does, that it is started again from there.
 const launcher = `#!/bin/sh
@@ -30,100 +26,47 @@ export BELLWETHER_RESTARTS_FROM="$(dirname "$3")/bellwether"
 exec "$BELLWETHER_RESTARTS_FROM" "$@"
 `
 
-func init() {
-	fetchReleases = func(dir string) error {
-		names, err := releaseNames()
-		for _, name := range names {
-			err = errors.Join(err, fetchRelease(name, filepath.Join(dir, name)))
-		}
-		return err
-	}
-}
-
-func fetchRelease(commit, dir string) error {
-	if _, err := output(exec.Command("git", "-C", "../../..", "archive", "-o", dir+".tar", commit)); err != nil {
-		return fmt.Errorf("the upgrade test builds commit %s, so it needs a clone with the whole history (git fetch --unshallow): %w", commit, err)
-	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	if _, err := output(exec.Command("tar", "-xf", dir+".tar", "-C", dir)); err != nil {
-		return err
-	}
-	_, err := output(exec.Command("go", "list", "-C", dir, "-deps", "./appliance/cmd/bellwether"))
-	return err
-}
-
-// build builds the program of a source tree as make build does.
-func build(t *testing.T, tree, version string) string {
-	t.Helper()
-	e2e.Progress("building version %s", version)
-	path := filepath.Join(e2e.Dir(t), "bellwether")
-	cmd := exec.Command("go", "build", "-C", tree, "-trimpath", "-buildvcs=false",
-		"-ldflags", "-s -w -X main.version="+version, "-o", path, "./appliance/cmd/bellwether")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	_, err := output(cmd)
-	check(t, err)
-	return path
-}
-
 // TestRollingUpgradeLosesNothing upgrades three nodes one by one under calls.
 // In between, both versions serve their own groups, and a node of each version
 // is failed over and killed.
 func TestRollingUpgradeLosesNothing(t *testing.T) {
-	today := build(t, "../../..", todaysVersion)
-	eachRelease(t, func(t *testing.T, r *release) {
-		u := startUpgrade(t, r, build(t, filepath.Join(os.Getenv(insideVariable), r.name), r.name))
-		leader := u.cluster.Node(u.cluster.Leader(hangContext(t)))
-		followers := slices.DeleteFunc(slices.Clone(u.cluster.Nodes), func(n *localcluster.Node) bool { return n == leader })
-		if !r.first() {
-			u.callOverTrunk()
-			u.callFromTheWeb(followers)
-			u.keepMailboxes(followers)
-		}
+	today := build(t, workingTree)
+	u := startUpgrade(t)
+	leader := u.cluster.Node(u.cluster.Leader(hangContext(t)))
+	followers := slices.DeleteFunc(slices.Clone(u.cluster.Nodes), func(n *localcluster.Node) bool { return n == leader })
+	u.callOverTrunk()
+	u.callFromTheWeb(followers)
+	u.keepMailboxes(followers)
 
-		u.upgrade(followers[0], today)
-		upgraded := &node{Node: followers[0], binary: program(followers[0]), domain: clusterDomain}
-		early := account{AOR: "sip:1001@" + clusterDomain, User: "1001@" + clusterDomain, Password: e2e.Password, Algorithm: "MD5"}
-		upgraded.setPassword(t, "add", "1001", early.Password)
-		upgraded.wantShortName(t, early, !r.first()) // whose controllers could not store it
-		u.lead(leader)
-		silent := 0
-		if r.first() {
-			silent = 2
-			if err := u.command(followers[0], "node failover "+followers[0].Name+" --yes"); !strings.Contains(fmt.Sprint(err), "the leader runs an older version") {
-				t.Fatalf("a node failover under the old leader: got %v, want a refusal", err)
-			}
-		}
-		const limit = "caller set 1001 --max-calls 2"
-		if err := u.command(followers[0], limit); !strings.Contains(fmt.Sprint(err), "needs schema 4") {
-			t.Fatalf("%s beside older controllers: got %v, want a refusal", limit, err)
-		}
-		u.failOver(followers[0], followers[0])
-		u.failOver(followers[1], followers[0])
-		u.wantDashboard(followers[0], silent)
-		u.lead(leader)
-		u.kill(leader)
-		u.upgrade(followers[1], today)
-		u.kill(followers[0])
-		u.failOver(leader, followers[1])
-		u.upgrade(leader, today)
-		u.wantDashboard(leader, 0)
-		upgraded.setPassword(t, "password", "1001", early.Password)
-		upgraded.wantShortName(t, early, true)
-		check(t, u.command(leader, limit))
-		if !r.first() {
-			awaitFiles(t, func() (*api.VoicemailStorage, error) {
-				page, err := leader.Admin.Mailboxes(t.Context(), api.MediaListQuery{})
-				return page.Storage, err
-			})
-			u.kill(followers[0]) // so the messages are read from the files of both nodes
-		}
-
-		if done := u.crowd.Done(); done.Calls == 0 || done.Registrations == 0 {
-			t.Errorf("got the load %+v, want calls and registrations", done)
-		}
+	u.upgrade(followers[0], today)
+	upgraded := &node{Node: followers[0], binary: program(followers[0]), domain: clusterDomain}
+	early := account{AOR: "sip:1001@" + clusterDomain, User: "1001@" + clusterDomain, Password: e2e.Password, Algorithm: "MD5"}
+	upgraded.setPassword(t, "add", "1001", early.Password)
+	upgraded.wantShortName(t, early, true)
+	u.lead(leader)
+	check(t, u.command(followers[0], "caller set 1001 --max-calls 2"))
+	u.failOver(followers[0], followers[0])
+	u.failOver(followers[1], followers[0])
+	u.wantDashboard(followers[0])
+	u.lead(leader)
+	u.kill(leader)
+	u.upgrade(followers[1], today)
+	u.kill(followers[0])
+	u.failOver(leader, followers[1])
+	u.upgrade(leader, today)
+	u.wantDashboard(leader)
+	upgraded.setPassword(t, "password", "1001", early.Password)
+	upgraded.wantShortName(t, early, true)
+	upgraded.wantOutput(t, map[string]any{"caller list": []any{map[string]any{"impi": early.User, "max_calls": 2.0}}})
+	awaitFiles(t, func() (*api.VoicemailStorage, error) {
+		page, err := leader.Admin.Mailboxes(t.Context(), api.MediaListQuery{})
+		return page.Storage, err
 	})
+	u.kill(followers[0]) // so the messages are read from the files of both nodes
+
+	if done := u.crowd.Done(); done.Calls == 0 || done.Registrations == 0 {
+		t.Errorf("got the load %+v, want calls and registrations", done)
+	}
 }
 
 // upgrade is a cluster under a crowd. The test is its package manager and service manager.
@@ -135,14 +78,13 @@ type upgrade struct {
 	checks   []func(step string)
 }
 
-func startUpgrade(t *testing.T, r *release, binary string) *upgrade {
+func startUpgrade(t *testing.T) *upgrade {
 	t.Helper()
+	binary := build(t, previousRelease)
 	spec := localSpec(clusterDomain, 3)
 	spec.Binary, spec.Flood = filepath.Join(e2e.Dir(t), "launcher"), []string{"per_source: 100000"} // all phones are one source
 	for i := range spec.Nodes {
-		if !r.first() {
-			spec.Nodes[i].Setup = []string{"webcall: {balancer_port: 8090}"}
-		}
+		spec.Nodes[i].Setup = []string{"webcall: {balancer_port: 8090}"}
 	}
 	check(t, os.WriteFile(spec.Binary, []byte(launcher), 0o700))
 	u := &upgrade{t: t, cluster: e2e.Create(t, spec), versions: map[string]string{}}
@@ -152,7 +94,7 @@ func startUpgrade(t *testing.T, r *release, binary string) *upgrade {
 	}
 	for _, n := range u.cluster.Nodes {
 		u.install(n, binary)
-		u.versions[n.Name], cfg.Proxies = r.name, append(cfg.Proxies, n.P())
+		u.versions[n.Name], cfg.Proxies = versionOf(t, previousRelease), append(cfg.Proxies, n.P())
 	}
 	check(t, u.cluster.Start())
 	check(t, u.cluster.WaitReady(hangContext(t)))
@@ -205,9 +147,9 @@ func (u *upgrade) command(n *localcluster.Node, line string) error {
 func (u *upgrade) upgrade(n *localcluster.Node, binary string) {
 	u.install(n, binary)
 	u.waitFor("the new version is seen", n, func(s api.Status) bool {
-		return slices.ContainsFunc(s.Nodes, func(o api.Node) bool { return o.Name == n.Name && o.Installed == todaysVersion })
+		return slices.ContainsFunc(s.Nodes, func(o api.Node) bool { return o.Name == n.Name && o.Installed == versionOf(u.t, workingTree) })
 	})
-	u.versions[n.Name] = todaysVersion
+	u.versions[n.Name] = versionOf(u.t, workingTree)
 	u.rehearse("upgrade "+n.Name, func() error {
 		done := make(chan error, 1)
 		go func() { done <- u.command(n, "cluster upgrade --yes") }()
@@ -255,8 +197,8 @@ func (u *upgrade) failOver(n, upgraded *localcluster.Node) {
 }
 
 // wantDashboard checks that every node lists all calls, that an upgraded node has graphs
-// of all nodes, and that its list of failures counts the nodes that are too old to contribute.
-func (u *upgrade) wantDashboard(n *localcluster.Node, old int) {
+// of all nodes, and that its list of failures lacks no node.
+func (u *upgrade) wantDashboard(n *localcluster.Node) {
 	check(u.t, u.command(n, "router"))
 	for _, other := range u.cluster.Nodes {
 		calls, err := other.Admin.Calls(hangContext(u.t), api.CallQuery{})
@@ -266,8 +208,8 @@ func (u *upgrade) wantDashboard(n *localcluster.Node, old int) {
 	}
 	checkSoon(u.t, "the dashboard has its data", func() error {
 		page, err := n.Admin.Failures(hangContext(u.t), api.FailureQuery{})
-		if err != nil || page.Silent != old {
-			return errors.Join(err, fmt.Errorf("the failures lack %d nodes, want %d", page.Silent, old))
+		if err != nil || page.Silent != 0 {
+			return errors.Join(err, fmt.Errorf("the failures lack %d nodes", page.Silent))
 		}
 		h, err := n.Admin.History(hangContext(u.t), time.Now().Add(-5*time.Second))
 		if !slices.ContainsFunc(h.Samples, func(s api.Sample) bool { return s.Calls > 0 && len(s.Nodes) == len(u.versions) }) {

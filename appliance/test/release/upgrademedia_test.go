@@ -99,7 +99,7 @@ func (m *mailboxes) add(user string, proxy netip.AddrPort) {
 	m.all = append(m.all, b)
 }
 
-// leaveMessages adds one to each mailbox, and checks all messages and the subscribers' lamps.
+// leaveMessages adds one to each mailbox, and checks all messages and lamps.
 func (m *mailboxes) leaveMessages(step string) {
 	var calls errgroup.Group
 	for _, b := range m.all {
@@ -115,6 +115,7 @@ func (m *mailboxes) leaveMessages(step string) {
 	for _, b := range m.all {
 		m.wantMessages(b, step)
 		b.subscriber.Shows(b.counts())
+		b.plain.Shows(b.counts())
 	}
 }
 
@@ -167,38 +168,8 @@ func (u *upgrade) keepMailboxes(nodes []*localcluster.Node) {
 	for i, user := range users {
 		m.add(user, u.cluster.Nodes[i].P())
 	}
-	wasUpgraded := false
 	u.afterEach(func(step string) {
-		admin := u.cluster.Nodes[slices.IndexFunc(u.cluster.Nodes, (*localcluster.Node).Running)].Admin
-		m.admin = admin
-		upgraded := u.servedByToday(admin, "v1")
-		for _, b := range m.all {
-			if !upgraded || !wasUpgraded { // the release's voicemail worker stores no subscriptions
-				check(t, b.subscribe())
-			}
-		}
+		m.admin = u.cluster.Nodes[slices.IndexFunc(u.cluster.Nodes, (*localcluster.Node).Running)].Admin
 		m.leaveMessages(step)
-		for _, b := range m.all {
-			user, err := admin.User(hangContext(t), b.aor)
-			if check(t, err); upgraded && u.servedByToday(admin, user.SCSCF.Home) {
-				b.plain.Shows(b.counts())
-			}
-		}
-		wasUpgraded = upgraded
 	})
-}
-
-// servedByToday reports whether an upgraded node serves the group of a worker.
-func (u *upgrade) servedByToday(admin *api.Client, home string) bool {
-	var server *localcluster.Node
-	eventually.True(u.t, soak.HangTimeout, "the group of "+home+" is served", func() bool {
-		w, _ := admin.Worker(u.t.Context(), home)
-		for _, n := range u.cluster.Nodes {
-			if n.Running() && slices.Contains(n.Workers, w.Serving) {
-				server = n
-			}
-		}
-		return server != nil
-	})
-	return u.versions[server.Name] == todaysVersion
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -23,38 +22,36 @@ import (
 // TestARelayedCallWithAPNOfARelease has a phone for each pair of owner and PN. Those at today's PN
 // say that they are behind a NAT.
 func TestARelayedCallWithAPNOfARelease(t *testing.T) {
-	eachReleaseWith(t, func(r *release) bool { return r.contents.PN != nil }, func(t *testing.T, r *release) {
-		released := build(t, filepath.Join(os.Getenv(insideVariable), r.name), r.name)
-		proxies := []netip.AddrPort{netip.MustParseAddrPort("127.0.0.11:5060"), netip.MustParseAddrPort("127.0.0.12:5060")}
-		var pns []*localring.PN
-		for _, at := range proxies {
-			pn := &localring.PN{Binary: released, Flags: []string{"--address", at.Addr().String()}}
-			pn.Dir, pns = filepath.Join(e2e.Dir(t), "pn"), append(pns, pn)
-			t.Cleanup(func() { localring.Kill(pn) })
+	released := build(t, previousRelease)
+	proxies := []netip.AddrPort{netip.MustParseAddrPort("127.0.0.11:5060"), netip.MustParseAddrPort("127.0.0.12:5060")}
+	var pns []*localring.PN
+	for _, at := range proxies {
+		pn := &localring.PN{Binary: released, Flags: []string{"--address", at.Addr().String()}}
+		pn.Dir, pns = filepath.Join(e2e.Dir(t), "pn"), append(pns, pn)
+		t.Cleanup(func() { localring.Kill(pn) })
+	}
+	check(t, pns[0].Found(clusterDomain))
+	check(t, pns[1].Join(hangContext(t), pns[0]))
+	var users []string
+	for number := 1000; len(users) < 4; number++ {
+		u, err := pns[0].SetPassword(hangContext(t), fmt.Sprint(number), e2e.Password)
+		if check(t, err); u.SIP == proxies[len(users)%2] {
+			users = append(users, fmt.Sprint(number))
 		}
-		check(t, pns[0].Found(clusterDomain))
-		check(t, pns[1].Join(hangContext(t), pns[0]))
-		var users []string
-		for number := 1000; len(users) < 4; number++ {
-			u, err := pns[0].SetPassword(hangContext(t), fmt.Sprint(number), e2e.Password)
-			if check(t, err); u.SIP == proxies[len(users)%2] {
-				users = append(users, fmt.Sprint(number))
-			}
+	}
+	check(t, pns[1].Stop())
+	pns[1].Binary = build(t, workingTree)
+	check(t, pns[1].Run())
+	var all []*speaker
+	for i, user := range users {
+		all = append(all, newSpeaker(t, user, proxies[i/2], 400+200*i, i >= 2))
+	}
+	for _, old := range all[:2] {
+		for _, relayed := range all[2:] {
+			old.talksTo(t, relayed, pns[1])
+			relayed.talksTo(t, old, pns[1])
 		}
-		check(t, pns[1].Stop())
-		pns[1].Binary = build(t, "../../..", todaysVersion)
-		check(t, pns[1].Run())
-		var all []*speaker
-		for i, user := range users {
-			all = append(all, newSpeaker(t, user, proxies[i/2], 400+200*i, i >= 2))
-		}
-		for _, old := range all[:2] {
-			for _, relayed := range all[2:] {
-				old.talksTo(t, relayed, pns[1])
-				relayed.talksTo(t, old, pns[1])
-			}
-		}
-	})
+	}
 }
 
 type speaker struct {
