@@ -140,7 +140,7 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 	}
 	complete := pnFlags(c, &s)
 	c.Flags().StringVar(&s.Bootstrap, "bootstrap", "", "bootstrap `PNS`, as space-separated host:port (default: those in the token)")
-	c.Flags().BoolVar(&s.NewRing, "new-ring", false, "with a token of version 0.1.0, start alone if no PN answers, and merge when one does")
+	c.Flags().BoolVar(&s.NewRing, "new-ring", false, "with a token that begins with bwpn1, start alone if no PN answers, and merge when one does")
 	c.Flags().BoolVar(&s.Ordinary, "ordinary", false, "serve phones but keep no users, until this PN is promoted")
 	c.MarkFlagsMutuallyExclusive("ordinary", "new-ring")
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -35,7 +35,7 @@ func (a *app) pnToken(dir *string) *cobra.Command {
 	c := &cobra.Command{
 		Use: "token", Short: "Create a token with which machines join the ring", Args: exactly(),
 		Long: "Create a token for 'bellwether pn join' and 'bellwether pn ca install', at a PN that holds the CA's key. It admits\n" +
-			"any number of PNs until it expires or is revoked, so keep it like a password. In a ring of version 0.1.0 that has\n" +
+			"any number of PNs until it expires or is revoked, so keep it like a password. In a ring that has\n" +
 			"no CA of its own yet, the token holds the ring's secret and does not expire. See docs/guides/ring-security.md.",
 		Example: "  bellwether pn token --for 2h\n  bellwether pn token --list\n  bellwether pn token --revoke 3f9c2a7be410",
 	}
@@ -50,7 +50,7 @@ func (a *app) pnToken(dir *string) *cobra.Command {
 			return r.Tokens, err
 		case c.Flags().Changed("revoke"):
 			return client.ChangeTrust(ctx, api.RingTrustChange{Op: api.RevokeTokenOp, Token: revoke})
-		case good == 0: // which a PN of version 0.1.0 answers, too
+		case good == 0: // which also works in a ring without a CA of its own
 			return client.Token(ctx)
 		}
 		r, err := client.ChangeTrust(ctx, api.RingTrustChange{Op: api.CreateTokenOp, TTL: good})
@@ -135,7 +135,7 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 	replace, finish := &api.RingTrustChange{Op: api.ReplaceCAOp}, &api.RingTrustChange{Op: api.FinishCAOp}
 	replacing := a.pnTrustChange(dir, &cobra.Command{
 		Use: "replace", Short: "Make a new CA at this PN, and print the token that installs it", Args: exactly(), SuggestFor: []string{"new", "create", "rotate"},
-		Long: "Make a new CA, whose key this PN holds: after an upgrade from version 0.1.0, or when a holder is stolen or the last\n" +
+		Long: "Make a new CA, whose key this PN holds: if the ring has none of its own, or when a holder is stolen or the last\n" +
 			"one is lost. Give the token to 'bellwether pn ca install' at every other PN, then run 'bellwether pn ca finish'.\n" +
 			"The ring serves meanwhile. Beside a cluster, run this at a pn worker.",
 	}, replace, &consent{})

@@ -45,9 +45,10 @@ func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
 		return advisePN(err)
 	}
 	admin, err := pn.Admin(asking)
-	if err == nil { // else the PN is of version 0.1.0
-		defer admin.Close()
+	if err != nil {
+		return err
 	}
+	defer admin.Close()
 	line := CommandLine()
 	line.Commands = slices.DeleteFunc(line.Commands, func(c screens.Command) bool {
 		return !screens.AtPN(c.Words)

@@ -2,8 +2,6 @@ package pn
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -14,17 +12,7 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
-const (
-	// The record filesName of formatKey says that every PN has known audio files. From then on a
-	// PN that is down does not count as one of version 0.1.0.
-	formatKey, filesName = "format", "audio-files"
-	// upgradeAfter is how long that must be so: an ordinary node shows only once it has reattached.
-	upgradeAfter = 10 * time.Second
-
-	surveyRetry = 2 * time.Second // doubles up to a minute while the ring is not upgraded
-	surveyEvery = 10 * time.Minute
-	warnEvery   = 30 * time.Second
-)
+const warnEvery = 30 * time.Second
 
 // ringAudio is the filestore.Host of a PN: a file is where the replicas of its entry are.
 type ringAudio struct {
@@ -32,15 +20,11 @@ type ringAudio struct {
 	node  *filestore.Node
 	store *filestore.Store
 	view  atomic.Pointer[filestore.View]
-
-	founder  bool      // the ring begins with this run of this PN
-	marked   bool      // the ring has the record filesName
-	allSince time.Time // every PN is up and upgraded; zero: not so
 }
 
 func newRingAudio(p *PN) *ringAudio {
-	a := &ringAudio{PN: p, founder: p.cfg.Ring.Bootstrap == "" && p.cfg.Stored != nil && p.cfg.Stored() == 0}
-	a.view.Store(&filestore.View{Active: true, Partial: true})
+	a := &ringAudio{PN: p}
+	a.view.Store(&filestore.View{Active: true, Partial: true, Upgraded: true})
 	a.node = filestore.NewNode(filestore.Config{
 		Self: string(p.self), Dir: filestore.OpenDir(p.cfg.Machine, p.cfg.AudioDir), Log: p.cfg.Log,
 		Ask: func(ctx context.Context, node string, request []byte) ([]byte, error) {
@@ -58,10 +42,6 @@ func newRingAudio(p *PN) *ringAudio {
 
 // enter precedes the entry into the ring, during which the PN owns its first files.
 func (a *ringAudio) enter() {
-	if _, a.marked = kv.Find(a.Shared(formatKey), filesName); a.marked {
-		a.view.Store(&filestore.View{Active: true, Partial: true, Upgraded: true})
-	}
-	a.reportMark() // the copy may have come just before the PN stopped
 	a.wg.Go(func() { a.store.Run(a.ctx) })
 }
 
@@ -117,53 +97,12 @@ func names(peers []chord.Peer) (all []string) {
 
 // watchMembers keeps the view up to date.
 func (a *ringAudio) watchMembers() {
-	var last []chord.Peer
-	var due time.Time
-	for pause, retry := time.Duration(0), surveyRetry; sleep(a.ctx, pause); pause = time.Second {
-		up, down, attached := a.ring.Members()
-		v := filestore.View{
-			Active: true, Upgraded: a.View().Upgraded, Settled: len(down) == 0 && a.ring.Complete(),
+	for pause := time.Duration(0); sleep(a.ctx, pause); pause = time.Second {
+		up, down, _ := a.ring.Members()
+		a.view.Store(&filestore.View{
+			Active: true, Upgraded: true, Settled: len(down) == 0 && a.ring.Complete(),
 			Peers: names(up), Partial: len(down) > 0, Copies: 1 + min(len(up), chord.Replicas),
-		}
-		a.view.Store(new(v))
-		if members := slices.Concat(up, []chord.Peer{""}, down, attached); !slices.Equal(members, last) {
-			last, retry = members, surveyRetry
-		} else if time.Now().Before(due) {
-			continue
-		}
-		if v.Upgraded = a.upgraded(); v.Upgraded {
-			_ = a.share(a.ctx, formatKey) // the next survey repeats it
-		}
-		a.view.Store(&v)
-		if due = time.Now().Add(surveyEvery); !v.Upgraded {
-			due, retry = time.Now().Add(retry), min(2*retry, time.Minute)
-		}
-	}
-}
-
-// upgraded reports whether audio may be written to files.
-func (a *ringAudio) upgraded() bool {
-	members, whole := a.survey(a.ctx)
-	older := slices.Contains(slices.Collect(maps.Values(members)), false)
-	if older || !whole {
-		a.allSince = time.Time{}
-	} else if a.allSince.IsZero() {
-		a.allSince = time.Now()
-	}
-	if older || a.marked {
-		return !older
-	}
-	records, _ := a.Get(a.ctx, formatKey) // it is asked for again
-	if _, a.marked = kv.Find(records, filesName); !a.marked && whole && (a.founder || time.Since(a.allSince) >= upgradeAfter) {
-		a.marked = a.Put(a.ctx, formatKey, kv.Record{Name: filesName, Value: []byte{1}}) == nil
-	}
-	a.reportMark()
-	return a.marked
-}
-
-func (a *ringAudio) reportMark() {
-	if a.marked && a.cfg.Upgraded != nil {
-		a.cfg.Upgraded()
+		})
 	}
 }
 

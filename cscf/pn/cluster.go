@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -170,7 +169,7 @@ func (p *PN) OfferCluster(ctx context.Context, current func() *state.State, gate
 	var due time.Time
 	for sleep(ctx, provisionInterval) {
 		st := current()
-		if st == nil || st.Schema() < nexthop.RingVersion || st == last && time.Now().Before(due) {
+		if st == nil || st == last && time.Now().Before(due) {
 			continue
 		}
 		last, due = st, time.Now().Add(auditRetry)
@@ -182,7 +181,7 @@ func (p *PN) OfferCluster(ctx context.Context, current func() *state.State, gate
 				delete(changes, key)
 			}
 		}
-		if len(changes) > 0 && p.CheckTrunkPN(ctx, string(p.self)) == nil { // else a PN would lose the cluster's route sets
+		if len(changes) > 0 {
 			_ = p.storePlan(ctx, changes) // it is repeated
 		}
 	}

@@ -37,10 +37,7 @@ func (p *PN) CopyServices(ctx context.Context, current func() *state.State) {
 		if len(changes) == 0 {
 			continue
 		}
-		err := p.CheckTrunkPN(ctx, string(p.self))
-		if err == nil {
-			err = p.storePlan(ctx, changes)
-		}
+		err := p.storePlan(ctx, changes)
 		if err != nil && !failing && ctx.Err() == nil {
 			p.cfg.Log.Warn("the cluster's services, groups, rooms and hours are not all copied to the ring yet", "err", err)
 		}

@@ -34,7 +34,7 @@ func (p *PN) localAccount(j *job, m *sipmsg.Message, s stage, aor string) (accou
 		return account{aor: aor}, true // whose challenge any PN can send
 	}
 	c := p.ring.Copy(aor)
-	if !c.Kept || c.Stale {
+	if !c.Kept {
 		return account{}, false
 	}
 	switch a := readAccount(aor, plain(c.Records)); s {
@@ -74,7 +74,7 @@ func (p *PN) updateOwner(j *job, resp *sipmsg.Message) bool {
 	}
 	aor := p.userOf(s, m)
 	c := p.ring.Copy(aor)
-	if _, answered := p.credentials(m, h); !answered || !c.Kept || c.Stale || p.contradicts(m, h, readAccount(aor, plain(c.Records))) {
+	if _, answered := p.credentials(m, h); !answered || !c.Kept || p.contradicts(m, h, readAccount(aor, plain(c.Records))) {
 		return false
 	}
 	p.ring.PutCopy(aor, nil, func(error) {}) // the next refusal repeats it

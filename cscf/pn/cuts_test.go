@@ -18,7 +18,7 @@ func TestCutsOfARing(t *testing.T) {
 		{"a PN that is down for all is no cut", map[chord.Peer]linkReport{"a": {Via: via{"b": ""}, Down: []chord.Peer{"c"}}, "b": {Down: []chord.Peer{"c"}}}, "[]"},
 		{"a forwarded pair is listed once", map[chord.Peer]linkReport{"c": {Via: via{"b": "d"}}, "b": {Via: via{"c": "a", "a": "d"}}}, "[{a b d} {b c a}]"},
 		{"a PN that only a third reaches is not forwarded", map[chord.Peer]linkReport{"a": {Down: []chord.Peer{"c"}}, "b": {Via: via{"c": ""}}}, "[{a c }]"},
-		{"a PN of version 0.1.0 reports nothing, and is up", map[chord.Peer]linkReport{"a": {}, "b": {Down: []chord.Peer{"a"}}}, "[{a b }]"},
+		{"a PN that reports no link is up", map[chord.Peer]linkReport{"a": {}, "b": {Down: []chord.Peer{"a"}}}, "[{a b }]"},
 	} {
 		if got := fmt.Sprint(cutsOf(c.reports)); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)

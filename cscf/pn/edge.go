@@ -140,7 +140,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 		p.setStage(m, inDialog)
 	default:
 		t := p.tokenOf(m, f)
-		t.Direct = false // else a PN of version 0.1.0 would leave the route set empty
+		t.Direct = false // only a Path needs it
 		m.Push(sipmsg.RecordRoute, p.recordRoute(scope, t, secure))
 		p.setStage(m, originating)
 	}

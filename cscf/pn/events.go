@@ -23,7 +23,7 @@ const (
 	scanDelay = 3 * time.Second
 )
 
-// notifierConfig has what the owner's notifier and the edge's have in common.
+// notifierConfig has what the owner's notifier and that of the lamps have in common.
 func (p *PN) notifierConfig(mailboxes notifier.Mailboxes) notifier.Config {
 	return notifier.Config{
 		Mailboxes: mailboxes, MessageAccount: service.MessageAccount(p.cfg.Home.Domain), MaxExpires: p.rules().Max,
@@ -39,14 +39,8 @@ func (p *PN) notifierConfig(mailboxes notifier.Mailboxes) notifier.Config {
 func (p *PN) startNotifier() {
 	cfg := p.notifierConfig(owned{p})
 	cfg.Users, cfg.Shared = owned{p}, notifierRecords{p}
-	p.notifier, p.edge, p.rescan = notifier.New(cfg), newEdgeNotifier(p), make(chan struct{}, 1)
+	p.notifier, p.rescan = notifier.New(cfg), make(chan struct{}, 1)
 	p.WatchShared(p.teamChanged)
-}
-
-// stopNotifier needs the sockets.
-func (p *PN) stopNotifier() {
-	p.edge.close()
-	p.notifier.Stop()
 }
 
 // subscribe answers an authenticated SUBSCRIBE or PUBLISH of an event that a PN serves, and reports whether m is one.
@@ -125,7 +119,6 @@ func isMailboxRecord(r kv.Record) bool { return strings.HasPrefix(r.Name, medias
 func (p *PN) mailboxChanged(key string, changed []kv.Record) {
 	if slices.ContainsFunc(changed, isMailboxRecord) {
 		p.scanUser(key)
-		p.announceMailbox(key)
 	}
 }
 

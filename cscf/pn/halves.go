@@ -190,7 +190,7 @@ func (p *PN) track(j *job, targets []transaction.Target) {
 		return
 	}
 	m := targets[i].Message
-	user := p.identity(cmp.Or(uriIn(m, sipmsg.PCalledPartyID), uriIn(m, sipmsg.To))) // an owner of version 0.1.0 names nobody
+	user := p.identity(cmp.Or(uriIn(m, sipmsg.PCalledPartyID), uriIn(m, sipmsg.To)))
 	asserted := uriIn(m, sipmsg.PAssertedIdentity)
 	h := &half{Side: calleeSide, User: user, From: clip(cmp.Or(asserted, uriIn(m, sipmsg.From))), To: user}
 	if !m.WithholdsIdentity() && !anonymous(uriIn(m, sipmsg.From)) {

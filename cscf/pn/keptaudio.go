@@ -17,6 +17,9 @@ import (
 // keepDelay lets the holders of a new recording store it, and gathers changes.
 const keepDelay = time.Second
 
+// keepInterval is how often the kept audio is checked while no record changes.
+const keepInterval = 10 * time.Minute
+
 // keepAudio keeps the messages, greetings and prompts of this PN's copies on its disk.
 func (a *ringAudio) keepAudio() {
 	changed := make(chan struct{}, 1)
@@ -32,7 +35,7 @@ func (a *ringAudio) keepAudio() {
 				blobs = append(blobs, ref.Blob)
 			}
 		}
-		pause := surveyEvery
+		pause := keepInterval
 		if a.store.Keep(a.ctx, blobs) > 0 {
 			pause, retry = retry, min(2*retry, auditInterval)
 		} else {

@@ -2,10 +2,8 @@ package pn
 
 import (
 	"context"
-	"maps"
 	"slices"
 
-	"bellwether/controller/api"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/kv"
 )
@@ -13,13 +11,8 @@ import (
 // Keys is that of kv.Store, for the whole ring.
 func (p *PN) Keys(ctx context.Context, after string, limit int) (keys []string, err error) {
 	<-p.entered
-	members, _ := p.survey(ctx)
-	for peer, upgraded := range members {
-		list := p.keysOf
-		if !upgraded {
-			list = p.keysOfRelease
-		}
-		more, err := list(ctx, peer, after, limit)
+	for _, peer := range p.survey(ctx) {
+		more, err := p.keysOf(ctx, peer, after, limit)
 		if err != nil {
 			return nil, err
 		}
@@ -38,18 +31,6 @@ func (p *PN) keysOf(ctx context.Context, peer chord.Peer, after string, limit in
 	}
 }
 
-// keysOfRelease is keysOf for a PN of version 0.1.0.
-func (p *PN) keysOfRelease(ctx context.Context, peer chord.Peer, _ string, _ int) (keys []string, err error) {
-	for _, name := range []string{"voicemail/settings", "attendant/menu"} {
-		found, err := p.checksumsOf(ctx, []api.PN{{Address: string(peer)}}, name)
-		if err != nil {
-			return nil, err
-		}
-		keys = slices.AppendSeq(keys, maps.Keys(found))
-	}
-	return keys, nil
-}
-
 func (p *PN) ownKeys(after string) (keys []string) {
 	for _, r := range p.ring.Select(func(key, name string) bool { return key > after && kv.Listed(name) }) {
 		keys = append(keys, r.Key)
@@ -57,22 +38,18 @@ func (p *PN) ownKeys(after string) (keys []string) {
 	return kv.Page(keys, after, auditPage)
 }
 
-// survey returns the PNs that answer, also those that only others know, each with whether it is
-// later than version 0.1.0. whole is false if one is down.
-func (p *PN) survey(ctx context.Context) (members map[chord.Peer]bool, whole bool) {
-	members, whole = map[chord.Peer]bool{}, true
+// survey returns the PNs that answer, also those that only others know.
+func (p *PN) survey(ctx context.Context) (members []chord.Peer) {
 	for peers, i := []chord.Peer{p.self}, 0; i < len(peers); i++ {
 		r, err := p.ask(ctx, peers[i], query{Op: membersOp})
-		if err == nil || r.Err != "" && !r.Retry {
-			members[peers[i]] = err == nil
+		if err == nil {
+			members = append(members, peers[i])
 		}
-		_, answered := members[peers[i]]
-		whole = whole && answered && len(r.Down) == 0
 		for _, peer := range slices.Concat(r.Up, r.Attached) {
 			if !slices.Contains(peers, peer) {
 				peers = append(peers, peer)
 			}
 		}
 	}
-	return members, whole
+	return members
 }

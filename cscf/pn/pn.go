@@ -67,14 +67,10 @@ type Config struct {
 	TLS    *tls.Config    // nil: phones cannot use TLS
 	Ring   overlay.Config // without its callbacks
 	// Trust, if nil, has a flow token count without a signature.
-	Trust Trust
-	// Stored, if not nil, returns the size of Ring.Store in bytes.
-	Stored   func() int64
+	Trust    Trust
 	AudioDir string
 	// WSPort and WSSPort are for SIP over WebSocket; 0: none. WSSPort needs TLS.
 	WSPort, WSSPort uint16
-	// Upgraded, if not nil, is called before the first audio file is written.
-	Upgraded func()
 	// Calls, if not nil, says that the ring is beside a cluster. It has been opened.
 	Calls *Calls
 	// Records is for a standalone ring.
@@ -138,7 +134,6 @@ type PN struct {
 	gateway   *transaction.Layer // see Attach; under sipMu
 
 	notifier *notifier.Notifier
-	edge     *edgeNotifier
 	rescan   chan struct{} // capacity 1; see scanUsers
 
 	mu     sync.Mutex
@@ -187,6 +182,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	}
 	p.startNotifier()
 	p.loadCalls()
+	p.Handle(usersService, p.answerUsers)
 	cfg.Ring.IsUser = func(_, name string) bool { return name == passwordName || name == clusterPasswordName }
 	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
 	cfg.Ring.Changed = p.copies.add
@@ -249,7 +245,7 @@ func (p *PN) Close() {
 	} else {
 		p.media.Close()
 	}
-	p.stopNotifier()
+	p.notifier.Stop() // needs the sockets
 	p.cancel()
 	p.sockets.close()
 	if p.ring != nil { // else Start has failed early

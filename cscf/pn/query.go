@@ -30,7 +30,7 @@ const (
 	promoteOp
 	getOp       // Key, at its owner
 	putOp       // Records of Key, at its owner
-	mailboxOp   // the mailbox of Key has changed
+	_           // version 0.2.0 sends it, and ignores the reply
 	totalOp     // of the checksums of the cluster's users
 	checksumsOp // of a page of the users with a record Name, after Key
 	chargeOp    // Calls, at a PN of the cluster
@@ -38,7 +38,7 @@ const (
 	keysOp      // a page of its keys with mailboxes or attendants, after Key
 	audioOp     // Audio is a request of package filestore
 	serviceOp   // Body is a request for the service Name; see Handle
-	sharedOp    // putOp at an owner that knows keepers
+	sharedOp    // the same as putOp
 	mergeOp     // sharedOp, and Body is a state.DialPlanChange of a record of Key
 )
 
@@ -53,9 +53,9 @@ type query struct {
 	Calls   [][]byte    `cbor:"7,keyasint,omitempty"` // as cdr.Record.Encode writes them
 	Name    string      `cbor:"8,keyasint,omitzero"`
 
-	Notifies bool   `cbor:"20,keyasint,omitzero"` // the owner that sends a mailboxOp serves the lamps itself
-	Audio    []byte `cbor:"23,keyasint,omitempty"`
-	Body     []byte `cbor:"24,keyasint,omitempty"`
+	// Version 0.2.0 sends a boolean with the key 20.
+	Audio []byte `cbor:"23,keyasint,omitempty"`
+	Body  []byte `cbor:"24,keyasint,omitempty"`
 
 	from chord.Peer
 }
@@ -226,8 +226,6 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 		err = p.put(ctx, q.Key, q.Records)
 	case mergeOp:
 		err = p.merge(ctx, q)
-	case mailboxOp:
-		p.edge.changed(ctx, q)
 	case totalOp:
 		r.Total = p.ownChecksums(clusterPasswordName, "", math.MaxInt).total()
 	case checksumsOp:

@@ -243,11 +243,14 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 
 // toFlow sends a request to one phone, and leaves its Request-URI as it is.
 func (p *PN) toFlow(j *job, m *sipmsg.Message, t flowToken) {
-	if m.Method() == "SUBSCRIBE" && t.PN == p.self && !t.Remote.IsValid() {
-		p.edge.subscribe(j, m, t)
-		return
+	switch {
+	case m.Method() != "SUBSCRIBE" || t.PN != p.self || t.Remote.IsValid():
+		p.toFlows(j, m, [][]hop{{{m.RequestURI(), t}}})
+	case m.ToTag() != "": // no notifier is behind an inner flow
+		p.refuse(j, 481)
+	default:
+		p.refuse(j, 403)
 	}
-	p.toFlows(j, m, [][]hop{{{m.RequestURI(), t}}})
 }
 
 func (p *PN) toFlows(j *job, m *sipmsg.Message, groups [][]hop) {

@@ -16,7 +16,7 @@ import (
 )
 
 // The PN that owns a key keeps the user's services in step with the mailbox and the attendant, as
-// the voicemail worker does in a cluster. A PN of version 0.1.0 copies these records, and ignores them.
+// the voicemail worker does in a cluster.
 const (
 	servicesName     = "services"      // a state.UserServices
 	clusterOwnerName = "cluster-owner" // a state.Owner: the cluster's subscriber who has the identity
@@ -82,7 +82,7 @@ func (p *PN) withServices(key string, changes []kv.Record) []kv.Record {
 	return slices.Concat(changes, serviceChanges(records))
 }
 
-// auditServices follows what older PNs, and the other side of a partition, have written.
+// auditServices follows what earlier versions, and the other side of a partition, have written.
 func (p *PN) auditServices() {
 	for pause := time.Second; sleep(p.ctx, pause); pause = auditInterval {
 		seen := map[string]bool{}

@@ -2,8 +2,6 @@ package pn
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -139,9 +137,6 @@ func (p *PN) askAsKeeper(ctx context.Context, q query) error {
 		q.Records = append(slices.Clip(q.Records), plain([]chord.Record{chord.Keeper(p.self, 0)})...)
 	}
 	_, _, err := p.askOwner(ctx, q)
-	if errors.Is(err, ErrUnsupported) {
-		return fmt.Errorf("%w; upgrade every PN first", err)
-	}
 	return err
 }
 
@@ -157,7 +152,7 @@ func (p *PN) keepShared() {
 		}
 		fetches.Go(func() error { return p.listSelf(p.ctx) })
 		pause := auditInterval
-		if err := fetches.Wait(); err != nil && !errors.Is(err, ErrUnsupported) {
+		if err := fetches.Wait(); err != nil {
 			pause = keepRetry
 		}
 		select {

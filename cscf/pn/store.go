@@ -3,17 +3,11 @@ package pn
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"bellwether/ha/chord"
-	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/kv"
 )
-
-// maxStoredWithAudio bounds the audio in records, until every PN knows files. It leaves room in a
-// journal for registrations, and for the records of two PNs that fail.
-const maxStoredWithAudio = 256 << 20
 
 // errAlone refuses a change of a password in a copy: the owner could not know of it, and would refuse the right one.
 var errAlone = errors.New("this PN does not reach the ring now; change the subscriber at another PN, or later")
@@ -72,9 +66,6 @@ func (p *PN) put(ctx context.Context, key string, records []kv.Record) error {
 	records = p.withServices(key, records)
 	changes := make([]chord.Record, len(records))
 	for i, r := range records {
-		if r.Value != nil && filestore.InMemory(key) && p.cfg.Stored != nil && p.cfg.Stored() > maxStoredWithAudio {
-			return fmt.Errorf("the PN has %d MB of records, and accepts no more audio until every PN is upgraded", maxStoredWithAudio>>20)
-		}
 		changes[i] = chord.Record{Name: r.Name, Value: r.Value, TTL: r.TTL}
 	}
 	stored := make(chan error, 1)

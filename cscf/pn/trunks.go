@@ -229,13 +229,7 @@ func (p *PN) RingTrunkReport(ctx context.Context, q trunkstatus.Query) (all trun
 
 // CheckTrunkPN returns an error unless a PN can be given a trunk.
 func (p *PN) CheckTrunkPN(ctx context.Context, pn string) error {
-	members, _ := p.survey(ctx)
-	for peer, upgraded := range members {
-		if !upgraded {
-			return fmt.Errorf("PN %s has version 0.1.0, which knows no trunks; upgrade every PN first", peer)
-		}
-	}
-	if !members[chord.Peer(pn)] {
+	if !slices.Contains(p.survey(ctx), chord.Peer(pn)) {
 		return errors.Join(ctx.Err(), fmt.Errorf("%.100q is not a PN that is up; see bellwether pn list", pn))
 	}
 	return nil

@@ -3,7 +3,6 @@ package pn
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
-	"golang.org/x/sync/errgroup"
 
 	"bellwether/controller/api"
 	"bellwether/cscf/hss/digest"
@@ -178,9 +176,6 @@ type usersPage struct {
 	Share float64 `cbor:"3,keyasint,omitzero"` // of the circle, for which the PN has all records
 }
 
-// ServeUsers has this PN answer Users. Until then it is asked like one of version 0.1.0.
-func (p *PN) ServeUsers() { p.Handle(usersService, p.answerUsers) }
-
 func (p *PN) answerUsers(_ context.Context, _ chord.Peer, request []byte) ([]byte, error) {
 	var q UserQuery
 	if err := decoding.Unmarshal(request, &q); err != nil {
@@ -234,9 +229,6 @@ func (p *PN) Users(ctx context.Context, q UserQuery) (users []User, whole bool) 
 		}
 		wg.Go(func() {
 			page, err := p.usersOf(ctx, chord.Peer(m.Address), q)
-			if errors.Is(err, ErrUnsupported) {
-				page, err = p.usersOfRelease(ctx, m, q)
-			}
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -262,30 +254,6 @@ func (p *PN) usersOf(ctx context.Context, pn chord.Peer, q UserQuery) (all users
 		}
 		q.After, q.Inclusive = q.Place(page.Users[len(page.Users)-1]), false
 	}
-}
-
-// usersOfRelease is usersOf for a PN of version 0.1.0, which lists only names.
-func (p *PN) usersOfRelease(ctx context.Context, m api.PN, q UserQuery) (usersPage, error) {
-	names := checksums{}
-	for _, name := range []string{passwordName, clusterPasswordName, mailboxName} {
-		found, err := p.checksumsOf(ctx, []api.PN{m}, name)
-		if err != nil {
-			return usersPage{}, err
-		}
-		maps.Copy(names, found)
-	}
-	maps.DeleteFunc(names, func(aor string, _ uint64) bool { return !q.matches(aor) || voicemail.IsSetAside(aor) })
-	page := usersPage{Users: make([]User, len(names)), Share: m.Share}
-	var gets errgroup.Group
-	gets.SetLimit(provisionWidth)
-	for i, aor := range slices.Collect(maps.Keys(names)) {
-		gets.Go(func() error {
-			r, err := p.ask(ctx, chord.Peer(m.Address), query{Op: getOp, Key: aor})
-			page.Users[i] = readUser(aor, chord.Peer(m.Address), r.Records, q.Secrets)
-			return err
-		})
-	}
-	return page, gets.Wait()
 }
 
 // Credentials returns the hashes of a digest user name.

@@ -32,17 +32,7 @@ type Copy struct {
 	Records []Record
 	Kept    bool // the peer is a keeper of the key
 	CutOff  bool // the owner has not answered the last comparison, or there is no way to it
-	Stale   bool // the owner is of a version that sends no changes
 }
-
-// contact is what the last comparison of a copy has shown of its owner.
-type contact uint8
-
-const (
-	ownerAnswers contact = iota
-	ownerIsSilent
-	ownerIsOlder
-)
 
 // copies is the state of the comparisons.
 type copies struct {
@@ -75,8 +65,8 @@ func (n *Node) Copy(now time.Time, key string) Copy {
 	n.now = now
 	c, e := Copy{CutOff: n.detached()}, n.store.get(Hash(key))
 	if e != nil {
-		c.Records, c.Kept, c.Stale = e.current(now), n.keeps(e), e.contact == ownerIsOlder
-		c.CutOff = c.CutOff || c.Kept && e.contact == ownerIsSilent
+		c.Records, c.Kept = e.current(now), n.keeps(e)
+		c.CutOff = c.CutOff || c.Kept && e.cutOff
 	}
 	return c
 }
@@ -156,7 +146,7 @@ func (n *Node) receiveCopy(m Message) {
 	}
 	n.accept(m.From, Message{Records: m.Records})
 	e = n.store.get(id)
-	e.claimed, e.contact = claimed, ownerAnswers
+	e.claimed, e.cutOff = claimed, false
 }
 
 // tickCopies begins a pass over the copies if one is due.
@@ -185,7 +175,7 @@ func (n *Node) compareCopies() {
 			continue
 		}
 		if n.serving(e.id) != nil {
-			e.contact = ownerAnswers
+			e.cutOff = false
 			continue
 		}
 		c.pending++
@@ -215,14 +205,7 @@ func (n *Node) compared(e *entry, r Result) {
 		}
 		n.compareCopies()
 	}
-	switch {
-	case r.Err != nil:
-		e.contact = ownerIsSilent
-	case r.digest == 0:
-		e.contact = ownerIsOlder
-	default:
-		e.contact = ownerAnswers
-	}
+	e.cutOff = r.Err != nil
 	if digest := e.digest(n.now); r.Err != nil || r.digest == digest {
 		end(r)
 	} else {

@@ -32,7 +32,7 @@ func (n *Node) Successors(key string) ([]Peer, error) {
 func (n *Node) Served(now time.Time, alone bool, match func(name string) bool) (keys []string) {
 	n.now, alone = now, alone || n.detached()
 	for e := range n.store.all() {
-		served := n.serving(e.id) != nil || (alone || e.contact == ownerIsSilent) && n.keeps(e)
+		served := n.serving(e.id) != nil || (alone || e.cutOff) && n.keeps(e)
 		if served && slices.ContainsFunc(e.items, func(it item) bool { return match(it.Name) && it.current(now) }) {
 			keys = append(keys, e.items[0].Key)
 		}

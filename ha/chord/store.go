@@ -69,7 +69,7 @@ type entry struct {
 	// claimed is the tick at which this peer last owned the key, or was asked by its
 	// owner to keep it.
 	claimed int
-	contact contact // at a keeper
+	cutOff  bool // at a keeper: the owner has not answered the last comparison
 }
 
 // current returns the records that are neither deleted nor expired. e may be nil.

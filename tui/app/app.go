@@ -30,7 +30,7 @@ import (
 type Config struct {
 	Client *api.Client
 	// Ring and Voicemail are given at a PN. The ring is then the first page, and Name is shown
-	// in the first line. A PN of version 0.1.0 has no Client, and no other page.
+	// in the first line.
 	Ring      api.RingSource
 	Voicemail api.MediaCatalog
 	Name      string
@@ -173,11 +173,7 @@ func tick(ctx context.Context) tea.Cmd {
 
 // Init begins to listen to the node.
 func (m Model) Init() tea.Cmd {
-	var news tea.Cmd
-	if m.feed.client != nil {
-		news = m.feed.start()
-	}
-	return tea.Batch(news, tick(m.feed.ctx), func() tea.Msg { return openedMsg{} })
+	return tea.Batch(m.feed.start(), tick(m.feed.ctx), func() tea.Msg { return openedMsg{} })
 }
 
 // openedMsg comes once, when the program runs.

@@ -26,13 +26,11 @@ func (m *Model) connect(cfg Config) {
 	pages := []tab{ringTab()}
 	pages[0].kind = ""
 	for _, t := range m.tabs {
-		if t.kind = ""; cfg.Client != nil && slices.Contains(pnPages, t.label) {
+		if t.kind = ""; slices.Contains(pnPages, t.label) {
 			pages = append(pages, t)
 		}
 	}
-	if m.tabs = pages; cfg.Client != nil {
-		m.tabs = append(m.tabs, tab{"V", "Voicemail", "Voicemail", "", voicemail.NewList()})
-	}
+	m.tabs = append(pages, tab{"V", "Voicemail", "Voicemail", "", voicemail.NewList()})
 	if ringtrust.Available(&m.c) {
 		m.tabs = append(m.tabs, tab{"c", "Certificates", "CA", "", ringtrust.New()})
 	}

@@ -7,12 +7,17 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"bellwether/controller/admin"
+	"bellwether/controller/admin/admintest"
 	"bellwether/tui/viewtest"
 )
 
 // atPN opens the UI of a PN without a cluster.
 func atPN(t *testing.T, r *viewtest.Ring, env ...string) *window {
-	cfg := Config{Ring: r, Voicemail: viewtest.NewVoicemail(), Name: "PN " + viewtest.PN(1), Env: env}
+	cfg := Config{
+		Client: inMemory(t, admin.Handler(new(admintest.Source))), Ring: r, Voicemail: viewtest.NewVoicemail(),
+		Name: "PN " + viewtest.PN(1), Env: env,
+	}
 	w := &window{t: t, at: viewtest.Now, m: New(t.Context(), cfg)}
 	w.tell(tea.WindowSizeMsg{Width: 80, Height: 24}, openedMsg{})
 	w.wait()
@@ -47,7 +52,7 @@ func TestTheRingAndAMailboxAreReached(t *testing.T) {
 	}
 }
 
-func TestAPNIsNeverStaleAndHasLettersWithoutColours(t *testing.T) {
+func TestAPNIsNotStaleBeforeItsFirstStatusAndHasLettersWithoutColours(t *testing.T) {
 	for env, letters := range map[string]bool{"NO_COLOR=": false, "NO_COLOR=1": true, "LC_ALL=C": true} {
 		w := atPN(t, viewtest.NewRing(1, 0), "LANG=C.UTF-8", env)
 		w.tell(tickMsg(w.at.Add(time.Minute)))

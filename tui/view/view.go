@@ -44,8 +44,7 @@ type Context struct {
 	// Ring and Voicemail are what those screens read and change; nil: there is none.
 	Ring      api.RingSource
 	Voicemail api.MediaCatalog
-	// NoCluster is true at a PN. At one of version 0.1.0 Status stays zero, and a Call gets
-	// no client.
+	// NoCluster is true at a PN.
 	NoCluster bool
 	// Detail is true where the detail of a Detailer can be visible.
 	Detail bool

@@ -190,7 +190,7 @@ func (t *trust) install(ctx context.Context, text string) error {
 	case t.node.worker != nil:
 		return errors.New("a pn worker gets the CA from its cluster, by itself")
 	case token == nil:
-		return errors.New("the token is of version 0.1.0, and names no CA; use the one that bellwether pn ca replace has printed")
+		return errors.New("the token names no CA; use the one that bellwether pn ca replace has printed")
 	case !bytes.Equal(token.ring, t.settings.Ring.id()):
 		return fmt.Errorf("the token is of another ring, which serves %.300q", ring.Domain)
 	case slices.IndexFunc(t.keyring.Load().Logs(), func(l *ringca.Log) bool { return l.CA == token.CA }) > 0:

@@ -2,7 +2,6 @@ package p2p
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"bellwether/controller/api"
@@ -46,11 +45,6 @@ func (r storeRequest) answer(ctx context.Context, p *pn.PN, op string) (any, err
 	return nil, p.Probe(ctx)
 }
 
-// older reports whether the running PN is of version 0.1.0, which has its audio in chunks.
-func older(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "does not support the operation")
-}
-
 // Keys is that of kv.Store.
 func (c Client) Keys(ctx context.Context, after string, limit int) ([]string, error) {
 	return call[[]string](ctx, c, storeRequest{After: after, Limit: limit}.of(keysOp))
@@ -61,24 +55,15 @@ func (c Client) Probe(ctx context.Context) error { return c.do(ctx, storeRequest
 
 // WriteBlob is that of kv.Store.
 func (c Client) WriteBlob(ctx context.Context, id string, data []byte, ttl time.Duration) error {
-	if older(c.do(ctx, storeRequest{}.of(readAudioOp))) { // which would not read a request of this size
-		return kv.Chunks{Records: c}.WriteBlob(ctx, id, data, ttl)
-	}
 	return c.do(ctx, storeRequest{Blob: kv.Blob{ID: id}, Audio: data, TTL: ttl}.of(writeAudioOp))
 }
 
 // ReadBlob is that of kv.Store.
 func (c Client) ReadBlob(ctx context.Context, b kv.Blob) ([]byte, error) {
-	if audio, err := call[[]byte](ctx, c, storeRequest{Blob: b}.of(readAudioOp)); !older(err) {
-		return audio, err
-	}
-	return kv.Chunks{Records: c}.ReadBlob(ctx, b)
+	return call[[]byte](ctx, c, storeRequest{Blob: b}.of(readAudioOp))
 }
 
 // DeleteBlob is that of kv.Store.
 func (c Client) DeleteBlob(ctx context.Context, b kv.Blob) error {
-	if err := c.do(ctx, storeRequest{Blob: b}.of(dropAudioOp)); !older(err) {
-		return err
-	}
-	return kv.Chunks{Records: c}.DeleteBlob(ctx, b)
+	return c.do(ctx, storeRequest{Blob: b}.of(dropAudioOp))
 }

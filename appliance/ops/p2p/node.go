@@ -296,6 +296,7 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	if err != nil {
 		return err
 	}
+	n.markUpgraded()
 	served, stopAdmin := n.attachAdmin(ctx, socket, s, &cfg)
 	defer stopAdmin()
 	defer t.attach(&cfg)()
@@ -324,8 +325,8 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 	cfg := pn.Config{
 		Home: home.Network{Domain: s.Ring.Domain, Aliases: s.Ring.Aliases}, Secret: s.Ring.key("sip"),
-		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log, Stored: func() int64 { return store.Stats().Bytes },
-		AudioDir: filepath.Join(n.Dir, filestore.Folder), Upgraded: n.markUpgraded, WSPort: s.WSPort, WSSPort: s.WSSPort,
+		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log,
+		AudioDir: filepath.Join(n.Dir, filestore.Folder), WSPort: s.WSPort, WSSPort: s.WSSPort,
 		Ring: overlay.Config{
 			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Ordinary: s.Ordinary, PromoteAbove: s.PromoteAbove, Store: store, Log: n.Log,
 			Dial: s.dial(),

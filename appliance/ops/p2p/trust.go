@@ -254,7 +254,7 @@ func (t *trust) compareLinked(ctx context.Context) {
 			delete(t.linked, peer)
 			wg.Go(func() {
 				for range compareTries {
-					if _, err := t.compare(ctx, peer); err == nil || errors.Is(err, pn.ErrUnsupported) || !pause(ctx) || t.isGone(peer) {
+					if _, err := t.compare(ctx, peer); err == nil || !pause(ctx) || t.isGone(peer) {
 						break
 					}
 				}

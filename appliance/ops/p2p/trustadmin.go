@@ -241,7 +241,7 @@ func (s survey) decide(k *ringca.Keyring, c api.RingTrustChange) (*ringca.Keyrin
 	case api.AddHolderOp:
 		standing, up := s.standings[c.PN]
 		if !up {
-			return k, fmt.Errorf("%.100q is not a PN of this version that is up; see bellwether pn ca show", c.PN)
+			return k, fmt.Errorf("%.100q is not a PN that is up; see bellwether pn ca show", c.PN)
 		}
 		return k.AddHolder(peer, standing.Key)
 	case api.RemoveHolderOp:

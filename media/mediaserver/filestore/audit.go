@@ -134,6 +134,9 @@ func (a *audit) adopt(ctx context.Context, key string, ref kv.Ref) error {
 	if _, _, err := a.host.Holders(keyOf(ref.Blob)); err != nil {
 		return nil
 	}
+	if a.host.View().Partial && !a.node.dir.has(ref.Blob) { // a node that is down may have it in chunks
+		return nil
+	}
 	// Each is read before what a migration or a deletion changes earlier.
 	if chunked, err := a.chunks.Has(ctx, ref.Blob); err != nil || chunked {
 		return err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -19,7 +18,6 @@ import (
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
-	"bellwether/cscf/pn"
 	"bellwether/cscf/report/cdr/emergencycall"
 	"bellwether/ha/chord"
 )
@@ -27,8 +25,6 @@ import (
 const (
 	reportService = "report"
 	reportTimeout = 3 * time.Second
-	// releaseVersion is that of a PN which does not know reportService.
-	releaseVersion = "0.1.0"
 )
 
 // report is what a PN says of itself. Its JSON is on the wire.
@@ -91,9 +87,9 @@ func (s *Source) reports(ctx context.Context, pns []api.PN) map[string]report {
 			continue
 		}
 		wg.Go(func() {
-			r := report{Version: releaseVersion, Subscribers: m.Users, Complete: true}
 			reply, err := s.pn.Ask(ctx, chord.Peer(m.Address), reportService, nil)
-			if r.received = time.Now(); errors.Is(err, pn.ErrUnsupported) || err == nil && json.Unmarshal(reply, &r) == nil {
+			r := report{received: time.Now()}
+			if err == nil && json.Unmarshal(reply, &r) == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				all[m.Address] = r

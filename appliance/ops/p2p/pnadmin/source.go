@@ -59,7 +59,6 @@ func New(p *pn.PN, cfg Config) *Source {
 		alarms: alarms{own: monitor.NewAlarmList(), ring: monitor.NewAlarmList(), acks: map[string]string{}},
 	}
 	s.backups = s.newKeeper()
-	p.ServeUsers()
 	p.Handle(reportService, s.answerReport)
 	return s
 }

@@ -144,7 +144,7 @@ func (b *branch) start() {
 	roots.AddCert(b.ca.Leaf)
 	cfg := pn.Config{
 		Home: home.Network{Domain: domain}, Secret: make([]byte, 32), SIP: netip.AddrPortFrom(b.address(), 5060), Machine: m, Log: log, Trust: b.trust,
-		AudioDir: "/pn/voicemail", Stored: func() int64 { return store.Stats().Bytes }, Serving: func(p *pn.PN) { serving <- p },
+		AudioDir: "/pn/voicemail", Serving: func(p *pn.PN) { serving <- p },
 		Ring: overlay.Config{
 			Self: chord.Peer(b.peer()), Listener: listener, Ordinary: b.ordinary, Store: store, Log: log, Roots: roots,
 			Certificate: b.certify(&x509.Certificate{IPAddresses: []net.IP{b.address().AsSlice()}}),

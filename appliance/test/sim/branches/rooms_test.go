@@ -14,7 +14,6 @@ import (
 
 func TestCallersOfTwoBranchesMeetInARoom(t *testing.T) {
 	tiers(t, 1, func(f *firm, hq, b *branch) {
-		time.Sleep(12 * time.Second) // until every PN knows the others' versions
 		_, sites := hq.DialPlan()
 		f.must(hq.ChangeDialPlan(f.Context(), []state.Command{state.Extension{Number: "70", Room: &state.Room{}}.Put()}, sites))
 		time.Sleep(5 * time.Second)
