@@ -137,6 +137,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		o.Close()
 		return nil, err
 	}
+	stored := make(chan error, 1)
 	o.step(func(time.Time) {
 		o.joined = true
 		for _, p := range last.peers { // it may be on the other side of a partition
@@ -148,7 +149,13 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 			o.journal.setSuper(true)
 		}
 		o.rememberPeers()
+		o.journal.afterWrite(func(err error) { stored <- err })
 	})
+	select {
+	case <-stored: // so that it is a member after a crash, too; the journal logs a failure, and retries
+	case <-ctx.Done():
+	case <-o.ctx.Done():
+	}
 	return o, nil
 }
 

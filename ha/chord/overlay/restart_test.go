@@ -87,3 +87,14 @@ func TestOnlyAMemberStartsWithoutItsBootstrapPeer(t *testing.T) {
 		})
 	}
 }
+
+func TestAPeerIsAMemberOnDiskWhenStartReturns(t *testing.T) {
+	inNetwork(t, func(t *testing.T, w *network) {
+		founder, h := w.ring(1)[0], w.hosts[1]
+		h.disk.delay.Store(int64(100 * time.Millisecond))
+		w.start(h, string(founder.name), ordinary)
+		if last, err := newJournal(h.disk, nil).load(nil); !last.member {
+			t.Errorf("the disk has %+v, %v", last, err)
+		}
+	})
+}
