@@ -34,6 +34,9 @@ func (a *app) clusterUpgrade() *cobra.Command {
 				return err
 			}
 			steps := upgrade.Plan(s)
+			if err := upgrade.CheckVersions(s); err != nil && len(steps) > 0 {
+				return err
+			}
 			if !a.json {
 				for _, n := range s.Nodes {
 					fmt.Fprintf(a.out, "%s runs %s\n", clean(n.Name), clean(n.Versions()))
@@ -51,7 +54,7 @@ func (a *app) clusterUpgrade() *cobra.Command {
 			case len(s.Nodes) == 1 && !force:
 				return errors.New("restarting the only node interrupts service; give --force to do it anyway")
 			case voters == 1 && !upgrade.HandsOverVote(s) && !force:
-				return errors.New("restarting the only voter interrupts service, because its release cannot hand over the vote; add nodes until three vote, or give --force")
+				return errors.New("restarting the only voter interrupts service; add nodes until three vote, or give --force")
 			default:
 				if err = a.agree(ctx, f); err == nil {
 					err = upgrade.Run(ctx, c, steps, patience, a.progress)

@@ -78,13 +78,11 @@ func (c *Controller) serveAPI() {
 	c.mux.HandleFunc("POST "+foundingPath, c.answerFounding)
 	c.mux.HandleFunc("POST "+rejoinPath, c.onlyMembers(c.answerRejoin))
 	c.mux.HandleFunc("POST "+votePath, c.onlyMembers(c.answerVote))
-	if !c.cfg.firstRelease {
-		c.mux.HandleFunc("POST "+handOverPath, c.onlyMembers(c.answerHandOver))
-		c.mux.HandleFunc("POST "+versionPath, c.onlyMembers(c.serveVersion))
-		c.mux.HandleFunc("POST "+spacePath, c.onlyMembers(c.answerSpace))
-		calls := c.cfg.Mesh.Handle(unaryProtocol)
-		c.run(func() { c.serveUnary(calls) })
-	}
+	c.mux.HandleFunc("POST "+handOverPath, c.onlyMembers(c.answerHandOver))
+	c.mux.HandleFunc("POST "+versionPath, c.onlyMembers(c.serveVersion))
+	c.mux.HandleFunc("POST "+spacePath, c.onlyMembers(c.answerSpace))
+	calls := c.cfg.Mesh.Handle(unaryProtocol)
+	c.run(func() { c.serveUnary(calls) })
 	c.server = &http.Server{
 		Handler: c.mux, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
 		ErrorLog: slog.NewLogLogger(c.log.Handler(), slog.LevelDebug),

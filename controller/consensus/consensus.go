@@ -57,7 +57,7 @@ import (
 // The protocols on the mesh.
 const (
 	RaftProtocol = "bw-raft/1"
-	APIProtocol  = "bw-api/1"
+	APIProtocol  = mesh.APIProtocol
 )
 
 // Timings. Elections end within 0.44 s (p99) with these.
@@ -131,7 +131,6 @@ type Config struct {
 	snapshotCheck          time.Duration                           // 0: the constant
 	cut                    func(to string) bool                    // nothing gets to that member; nil: everything does
 	version                int                                     // that this member reports; 0: state.Version
-	firstRelease           bool                                    // like 87528a0, it reports no version and lacks unaryProtocol
 	versionTimeout         time.Duration                           // for the other members' reports
 	since                  func(state.Command) int                 // nil: Command.Since
 }
@@ -270,6 +269,7 @@ func start(cfg Config) (*Controller, error) {
 	c.run(c.keepStanding)
 	c.run(c.followMembership)
 	c.run(c.keepFence)
+	c.run(c.refuseOldPeers)
 	if c.elections.asking.Load() {
 		c.run(c.askPeer)
 	}

@@ -18,7 +18,9 @@ var subscriberWithShortHA1 = state.Command{PutSubscribers: &state.PutSubscribers
 }}}}
 
 func TestTheSchemaIsRaisedAfterTheLastUpgrade(t *testing.T) {
-	c := newMixedCluster(t, map[string]int{"n1": state.Version, "n2": state.Version, "n3": unreportedVersion})
+	c := newMixedCluster(t, map[string]int{})
+	c.lead("n1")
+	c.restart("n3", unreportedVersion)
 	n1 := c.running["n1"]
 	ctx, cancel := context.WithCancel(t.Context())
 	finished := make(chan struct{})
@@ -49,6 +51,10 @@ func TestTheSchemaIsRaisedAfterTheLastUpgrade(t *testing.T) {
 func TestAnOlderControllerWithAnEmptyLogStaysOut(t *testing.T) {
 	c := newMixedCluster(t, map[string]int{"n1": state.Version, "n2": state.Version, "n3": state.Version})
 	c.propose(c.lead("n1"), subscriberWithShortHA1)
+	c.propose(c.leader(), state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+	for _, m := range c.running {
+		c.await(m, func(s *state.State) bool { return s.Schema() == state.Version })
+	}
 	reinstall := func(version int) *member {
 		c.kill("n3")
 		if err := os.RemoveAll(filepath.Join(c.dir, "n3")); err != nil {
@@ -64,7 +70,10 @@ func TestAnOlderControllerWithAnEmptyLogStaysOut(t *testing.T) {
 		if err == nil {
 			t.Fatal("the older controller was let in")
 		}
-		return strings.Contains(err.Error(), "n3 has schema 2, the cluster has schema 3; install the version of the other nodes on n3")
+		if c.leader().cfg.Mesh.Refused()["n3"] != "" { // a last poll has met it
+			err = c.leader().checkRejoin(c.ctx(), "n3")
+		}
+		return err != nil && strings.Contains(err.Error(), "n3 has schema 2, the cluster has schema 4; install the version of the other nodes on n3")
 	})
 
 	c.await(reinstall(state.Version), func(s *state.State) bool { return s.SubscriberCount() == 1 })

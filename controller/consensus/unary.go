@@ -2,13 +2,10 @@ package consensus
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"bellwether/controller/consensus/unary"
 	"bellwether/controller/mesh"
@@ -17,34 +14,25 @@ import (
 // unaryProtocol carries the frequent requests to Mux: leases, reservations and proposals.
 const unaryProtocol = "bw-unary/1"
 
-// offerAgain is how long a member that lacks unaryProtocol, as release 87528a0 does, is
-// asked by HTTP without another handshake.
-const offerAgain = 10 * time.Second
-
 // client holds the connections for one class of requests.
 type client struct {
 	*http.Client
 	unaryConns int      // at most, to one member
-	unary      sync.Map // *unaryPeer by member
-}
-
-type unaryPeer struct {
-	*unary.Client
-	refused atomic.Pointer[time.Time]
+	unary      sync.Map // *unary.Client by member
 }
 
 // unaryPeer returns the connections of cl to a member, or nil for any other node.
-func (c *Controller) unaryPeer(cl *client, node string) *unaryPeer {
+func (c *Controller) unaryPeer(cl *client, node string) *unary.Client {
 	if !c.known.Has(node) {
 		return nil
 	}
 	peer, ok := cl.unary.Load(node)
 	if !ok {
-		peer, _ = cl.unary.LoadOrStore(node, &unaryPeer{Client: unary.NewClient(c.ctx, cl.unaryConns, func(ctx context.Context) (net.Conn, error) {
+		peer, _ = cl.unary.LoadOrStore(node, unary.NewClient(c.ctx, cl.unaryConns, func(ctx context.Context) (net.Conn, error) {
 			return c.dial(ctx, node, unaryProtocol)
-		})})
+		}))
 	}
-	return peer.(*unaryPeer)
+	return peer.(*unary.Client)
 }
 
 // serveUnary accepts connections until the controller closes.
@@ -65,14 +53,8 @@ func (c *Controller) call(ctx context.Context, cl *client, node, path string, bo
 	if peer == nil || c.cfg.cut != nil && c.cfg.cut(node) {
 		return c.askBy(ctx, cl, node, path, body, into) // which has the error
 	}
-	if at := peer.refused.Load(); at != nil && time.Since(*at) < offerAgain {
-		return c.askBy(ctx, cl, node, path, body, into)
-	}
 	status, reply, err := peer.Post(ctx, path, body)
 	switch {
-	case errors.Is(err, mesh.ErrNotServed):
-		peer.refused.Store(new(time.Now()))
-		return c.askBy(ctx, cl, node, path, body, into)
 	case err == nil && status != http.StatusOK:
 		return refusal(node, path, status, reply)
 	case err == nil:

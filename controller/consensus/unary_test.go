@@ -12,10 +12,10 @@ import (
 	"bellwether/controller/state"
 )
 
-func TestCallsUseHTTPOnlyWithAnEarlierRelease(t *testing.T) {
-	c := newCluster(t, 3, func(cfg *Config) { cfg.firstRelease = cfg.Node == "n3" })
+func TestCallsDoNotUseHTTP(t *testing.T) {
+	c := newCluster(t, 3, nil)
 	from := c.running["n1"]
-	for node, want := range map[string]string{"n2": "n1 ", "n3": "n1 HTTP/1.1"} {
+	for node, want := range map[string]string{"n2": "n1 ", "n3": "n1 "} {
 		c.running[node].Mux().HandleFunc("POST /proto", func(w http.ResponseWriter, r *http.Request) {
 			answer(w, PeerNode(r)+" "+r.Proto, nil)
 		})

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,7 +35,11 @@ const (
 // can succeed later: a caller that needs it waits and tries again.
 var ErrUpgradePending = errors.New("upgrade pending")
 
-func (c *Controller) serveVersion(w http.ResponseWriter, _ *http.Request) {
+func (c *Controller) serveVersion(w http.ResponseWriter, r *http.Request) {
+	if c.cfg.version == unreportedVersion { // in tests
+		http.NotFound(w, r)
+		return
+	}
 	answer(w, c.cfg.version, nil)
 }
 
@@ -49,7 +55,7 @@ func (c *Controller) checkVersion(ctx context.Context, cmd *state.Command) (*sta
 	}
 	ctx, cancel := c.bound(ctx)
 	defer cancel()
-	versions := c.queryVersions(ctx)
+	versions := c.queryVersions(ctx, slices.Collect(maps.Keys(c.Members()))) // with or without a vote
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("query the controllers' versions: %w", c.reason(err))
 	}
@@ -59,9 +65,8 @@ func (c *Controller) checkVersion(ctx context.Context, cmd *state.Command) (*sta
 	return nil, nil
 }
 
-// queryVersions returns the state.Version of each member of the Raft
-// configuration, with or without a vote, and 0 for one that does not answer.
-func (c *Controller) queryVersions(ctx context.Context) map[string]int {
+// queryVersions returns the state.Version of this member and of some others, and 0 for one that does not answer.
+func (c *Controller) queryVersions(ctx context.Context, nodes []string) map[string]int {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.versionTimeout)
 	defer cancel()
 	var (
@@ -69,7 +74,7 @@ func (c *Controller) queryVersions(ctx context.Context) map[string]int {
 		mu sync.Mutex
 	)
 	versions := map[string]int{c.cfg.Node: c.cfg.version}
-	for name := range c.Members() {
+	for _, name := range nodes {
 		if name == c.cfg.Node {
 			continue
 		}

@@ -11,10 +11,10 @@ import (
 )
 
 // mixedCluster is three members whose versions a test sets. The setting "new"
-// stands for a command of version 3.
+// stands for a command of version 5.
 type mixedCluster struct {
 	*cluster
-	versions map[string]int // unreportedVersion: the member is like release 87528a0
+	versions map[string]int
 }
 
 var newCommand = state.Command{Set: &state.Set{Name: "new", Value: "1"}}
@@ -23,10 +23,9 @@ func newMixedCluster(t *testing.T, versions map[string]int) *mixedCluster {
 	t.Helper()
 	return &mixedCluster{versions: versions, cluster: newCluster(t, 3, func(cfg *Config) {
 		cfg.version, cfg.versionTimeout = versions[cfg.Node], soak.HangTimeout
-		cfg.firstRelease = cfg.version == unreportedVersion
 		cfg.since = func(cmd state.Command) int {
 			if cmd.Set != nil && cmd.Set.Name == newCommand.Set.Name {
-				return 3
+				return 5
 			}
 			return cmd.Since()
 		}
@@ -75,14 +74,14 @@ func (c *mixedCluster) wantRefused(proposer, reason string) {
 }
 
 func TestNewCommandWaitsForTheLastUpgrade(t *testing.T) {
-	c := newMixedCluster(t, map[string]int{"n1": 3, "n2": unreportedVersion, "n3": unreportedVersion})
+	c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 4, "n3": 4})
 	c.lead("n3")
-	c.wantRefused("n1", "but n2 has schema 2 and n3 has schema 2;") // the leader has no gate
+	c.wantRefused("n1", "but n2 has schema 4 and n3 has schema 4;")
 
-	c.restart("n2", 3)
+	c.restart("n2", 5)
 	leader := c.lead("n1")
-	c.wantRefused("n1", "but n3 has schema 2;")
-	c.wantRefused("n2", "but n3 has schema 2;")
+	c.wantRefused("n1", "but n3 has schema 4;")
+	c.wantRefused("n2", "but n3 has schema 4;")
 	beside := state.Command{Set: &state.Set{Name: "beside", Value: "1"}}
 	if _, err := leader.CommitHere(c.ctx(), []state.Command{beside, newCommand}); !errors.Is(err, ErrUpgradePending) {
 		t.Errorf("CommitHere: got %v, want ErrUpgradePending", err)
@@ -91,7 +90,7 @@ func TestNewCommandWaitsForTheLastUpgrade(t *testing.T) {
 		t.Error("CommitHere committed a part of a refused entry")
 	}
 
-	c.restart("n3", 4)
+	c.restart("n3", 6)
 	c.propose(c.running["n3"], newCommand)
 	for _, m := range c.running {
 		c.await(m, func(s *state.State) bool { _, ok := s.Setting(newCommand.Set.Name); return ok })
@@ -99,14 +98,14 @@ func TestNewCommandWaitsForTheLastUpgrade(t *testing.T) {
 }
 
 func TestNewCommandIsRefusedAfterADowngrade(t *testing.T) {
-	c := newMixedCluster(t, map[string]int{"n1": 3, "n2": 3, "n3": 3})
+	c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 5, "n3": 5})
 	c.propose(c.running["n1"], state.Command{Set: &state.Set{Name: newCommand.Set.Name}}) // passes, and sets nothing
-	c.restart("n3", unreportedVersion)
-	c.wantRefused("n1", "but n3 has schema 2;")
+	c.restart("n3", 4)
+	c.wantRefused("n1", "but n3 has schema 4;")
 }
 
 func TestNewCommandWaitsForAControllerThatIsDownUntilItIsRemoved(t *testing.T) {
-	c := newMixedCluster(t, map[string]int{"n1": 3, "n2": 3, "n3": 3})
+	c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 5, "n3": 5})
 	c.kill("n3")
 	c.wantRefused("n1", "but n3 is down;")
 

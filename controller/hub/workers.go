@@ -366,7 +366,7 @@ func (w *Hub) turned(ctx context.Context) {
 		}
 		if c := w.Process(w.cfg.Node); c != nil {
 			// Where the link is broken, another hello follows.
-			_ = c.Notify(rpc.Ways, rpc.Encode(rpc.WaysMsg{Ways: w.cfg.Mesh.Ways(), Silent: w.cfg.Mesh.Silent()}))
+			_ = c.Notify(rpc.Ways, rpc.Encode(rpc.WaysMsg{Ways: w.cfg.Mesh.Ways(), Silent: w.cfg.Mesh.Silent(), Refused: w.cfg.Mesh.Refused()}))
 		}
 	}
 }

@@ -96,6 +96,10 @@ func (m *Mesh) shake(ctx context.Context, tc *tracked, node, alpn string) (net.C
 		_ = tc.Close()
 		return nil, fmt.Errorf("%w: the certificate of node %s is revoked", ErrRefused, node)
 	}
+	if err := m.checkRefused(node); err != nil && alpn != APIProtocol {
+		_ = tc.Close()
+		return nil, err
+	}
 	if err := admitted(ctx, conn, alpn); err != nil {
 		_ = tc.Close()
 		return nil, describe(err)

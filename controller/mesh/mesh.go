@@ -120,7 +120,8 @@ type Mesh struct {
 	shaking   []*handshake // inbound, under way; the oldest first
 	closed    bool
 	revoked   map[string]int64
-	ports     []*Mesh // of ListenAt
+	refused   map[string]string // see Refuse
+	ports     []*Mesh           // of ListenAt
 }
 
 // Listen opens the node's port. The certificate must load and belong to
@@ -314,6 +315,10 @@ func (m *Mesh) serve(h *handshake) {
 	answer := byte(queueFull)
 	if !tc.authenticate(state) {
 		answer = certRevoked
+	} else if err := m.checkRefused(NodeOf(&state)); err != nil {
+		_ = tc.Close()
+		m.refuse.log(m.log, remote, err, time.Now())
+		return
 	} else if l != nil && len(l.queue) < cap(l.queue) {
 		answer = accepted
 	}

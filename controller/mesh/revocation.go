@@ -51,10 +51,11 @@ func (m *Mesh) revoke(revoked map[string]int64) {
 	}
 }
 
-// share makes another port follow the revocations of m.
+// share makes another port follow the revocations and refusals of m.
 func (m *Mesh) share(port *Mesh) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.ports = append(m.ports, port)
 	port.revoke(m.revoked)
+	port.Refuse(m.refused)
 }

@@ -89,7 +89,7 @@ func (m *Mesh) Ways() map[string]string {
 	return all
 }
 
-// Turned has a value when Ways has changed, or Silent has grown, since it was last received from. It
+// Turned has a value when Ways or Refused has changed, or Silent has grown, since it was last received from. It
 // is for one receiver.
 func (m *Mesh) Turned() <-chan struct{} { return m.turned }
 

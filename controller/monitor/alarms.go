@@ -184,7 +184,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	for _, n := range mon.members() {
 		if !up[n] {
 			down[n] = true
-			say(alarm.NodeDown, n, n, "node %s is down", n)
+			say(alarm.NodeDown, n, n, "%s", cmp.Or(mon.cfg.Mesh.Refused()[n], "node "+n+" is down"))
 		}
 	}
 	for w := range mon.cfg.Controller.State().Workers() {

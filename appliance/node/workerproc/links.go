@@ -44,10 +44,11 @@ var errNoFront = errors.New("no front process is reachable")
 
 // links holds the connections to the front processes of the cluster.
 type links struct {
-	p    *Process
-	dial func(ctx context.Context, node string) (net.Conn, error)
-	cut  func(node string) bool // the direct way to a node is known to be cut
-	ways ways
+	p      *Process
+	dial   func(ctx context.Context, node string) (net.Conn, error)
+	cut    func(node string) bool          // the direct way to a node is known to be cut
+	refuse func(reasons map[string]string) // see mesh.Mesh.Refuse
+	ways   ways
 
 	fenced func(node string) bool // see Options
 
@@ -428,6 +429,7 @@ func (p *Process) Notify(c *link.Conn, method string, payload []byte) {
 	case rpc.Ways:
 		var m rpc.WaysMsg
 		if err = rpc.Decode(payload, &m); err == nil && p.links.nodeOf(c) == p.cfg.Node.Name {
+			p.links.refuse(m.Refused)
 			p.links.ways.tell(m.Ways)
 			for _, node := range m.Silent {
 				p.links.ways.avoid(node)

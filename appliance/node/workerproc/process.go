@@ -260,7 +260,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		o.Membership = cfg.InitialMembership()
 	}
 	p.members = membership.NewWatcher(o.Membership)
-	p.links = &links{p: p, dial: dialer(o.Machine, cfg, o.Dialer, p.members), cut: o.Dialer.IsCut, ways: ways{steer: o.Dialer.Steer, leave: o.Dialer.LeaveRelay}, up: map[string]*front{}}
+	p.links = &links{p: p, dial: dialer(o.Machine, cfg, o.Dialer, p.members), cut: o.Dialer.IsCut, refuse: o.Dialer.Refuse, ways: ways{steer: o.Dialer.Steer, leave: o.Dialer.LeaveRelay}, up: map[string]*front{}}
 	p.setMembers(o.Membership)
 	disk, _ := o.Machine.Virtual.(ha.FileSystem)
 	tail, unmap := p.mapTail()

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/controller/failover/membership"
+	"bellwether/controller/consensus"
 	"bellwether/controller/state"
 )
 
@@ -59,6 +59,16 @@ func Plan(s api.Status) []Step {
 	return steps
 }
 
+// CheckVersions refuses a cluster in which a restarted node would refuse the others. Such a release
+// reports no schema, and beside it a later one does not raise the schema although all nodes are up.
+func CheckVersions(s api.Status) error {
+	if len(s.Nodes) == 1 || s.Schema >= consensus.MinPeerVersion || s.Schema > 0 && Unwell(s) != nil {
+		return nil
+	}
+	return api.Errorf(api.Conflict, "no node was restarted: a node %s", consensus.TooOld).
+		Advise("install that version on every node, and run 'bellwether cluster upgrade' before you install this one")
+}
+
 // Unwell says why a cluster could not do without a node now; nil if it could, or has only one voter.
 func Unwell(s api.Status) error {
 	if !s.Quorum {
@@ -71,7 +81,7 @@ func Unwell(s api.Status) error {
 			return fmt.Errorf("node %s is %s", n.Name, s.NodeState(n))
 		case !n.Connected:
 			return fmt.Errorf("node %s is down", n.Name)
-		case n.Controller && !n.Votes && !HandsOverVote(s) && (s.DesiredVoters == 0 || voters < s.DesiredVoters):
+		case n.Controller && !n.Votes && !HandsOverVote(s) && voters < s.DesiredVoters:
 			return fmt.Errorf("node %s is not a voter yet", n.Name)
 		}
 	}
@@ -94,7 +104,7 @@ func Unwell(s api.Status) error {
 
 // HandsOverVote reports whether a voter that the quorum needs hands its vote over when it stops.
 func HandsOverVote(s api.Status) bool {
-	return s.Schema >= membership.PairSchema && (len(s.Nodes) == 2 || len(s.Nodes) > 2 && s.DesiredVoters == 1)
+	return len(s.Nodes) == 2 || len(s.Nodes) > 2 && s.DesiredVoters == 1
 }
 
 // mayHaveRecords reports whether a worker of a kind without users has something to

@@ -121,10 +121,32 @@ func TestNoNodeRestartsWhileAnotherOneIsAway(t *testing.T) {
 
 func TestANonVoterHoldsUpAnUpgradeOnlyIfItShouldVote(t *testing.T) {
 	voter := api.Node{Controller: true, Connected: true, Votes: true}
-	for desired, want := range map[int]string{3: "<nil>", 5: "node n4 is not a voter yet", 0: "node n4 is not a voter yet"} {
+	for desired, want := range map[int]string{3: "<nil>", 5: "node n4 is not a voter yet"} {
 		s := api.Status{Quorum: true, DesiredVoters: desired, Nodes: []api.Node{voter, voter, voter, {Name: "n4", Controller: true, Connected: true}}}
 		if got := fmt.Sprint(Unwell(s)); got != want {
 			t.Errorf("with %d desired voters: %s, want %s", desired, got, want)
+		}
+	}
+}
+
+func TestAClusterWithAnOldNodeIsRefused(t *testing.T) {
+	up, down := api.Node{Connected: true}, api.Node{}
+	for _, tt := range []struct {
+		name    string
+		schema  int
+		nodes   []api.Node
+		refused bool
+	}{
+		{"an old node answers", 0, []api.Node{up, up, up}, true},
+		{"an old node answers while another is down", 0, []api.Node{up, up, down}, true},
+		{"a node answers beside an old one", 3, []api.Node{up, up, up}, true},
+		{"the schema may wait for a node that is down", 3, []api.Node{up, up, down}, false},
+		{"a single node has no peer", 0, []api.Node{up}, false},
+		{"all nodes run the last release", 4, []api.Node{up, up, up}, false},
+	} {
+		err := CheckVersions(api.Status{Quorum: true, Schema: tt.schema, Nodes: tt.nodes})
+		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "by way of 0.2.0") {
+			t.Errorf("%s: got %v, want a refusal: %t", tt.name, err, tt.refused)
 		}
 	}
 }

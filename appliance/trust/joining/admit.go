@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"bellwether/appliance/trust/pki"
+	"bellwether/controller/consensus"
 	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
 )
@@ -87,7 +88,10 @@ func (a Applicant) checkAddress(m state.Membership, name string) error {
 
 // checkCluster refuses now what the cluster state would refuse when the node registers.
 func (a Applicant) checkCluster(st *state.State, name string) error {
-	if a.Version < max(st.Schema(), state.MembershipVersion) {
+	if a.Version < consensus.MinPeerVersion {
+		return refusef(olderVersion, "this machine has an older release than the cluster: it %s, or install the cluster's release; then join again", consensus.TooOld)
+	}
+	if a.Version < st.Schema() {
 		return refusef(olderVersion, "this machine runs an older release than the cluster; install the cluster's release, then join again")
 	}
 	if a.Witness && st.Schema() < state.WitnessVersion {

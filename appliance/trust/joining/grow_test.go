@@ -98,6 +98,8 @@ func TestARefusedNewcomerKeepsItsToken(t *testing.T) {
 		_, err = Join(t.Context(), parsed, Machine{Node: "n4", Role: pki.Controller, Applicant: older})
 		refused(t, err, olderVersion, "older release")
 	}
+	_, err = Join(t.Context(), parsed, Machine{Node: "n4", Role: pki.Controller, Applicant: &Applicant{Version: consensus.MinPeerVersion - 1}})
+	refused(t, err, olderVersion, "by way of 0.2.0")
 	cfg := configOf(t, 4)
 	must(t, joinNode(t, cfg, token))
 	if m, err := identity.Members(cfg); err != nil || m.Revision != 1 || len(m.Members) != 4 || !identity.Begun(cfg.Node.DataDir) {

@@ -165,6 +165,8 @@ type PromiseMsg struct {
 type WaysMsg struct {
 	Ways   map[string]string `cbor:"1,keyasint"`
 	Silent []string          `cbor:"2,keyasint,omitempty"` // nodes that answer by no way
+
+	Refused map[string]string `cbor:"3,keyasint,omitempty"` // nodes that the front refuses, with the reasons
 }
 
 // OverloadMsg says what a worker process refuses for the moment.
