@@ -191,10 +191,7 @@ func (r *Replicated) overruled(group uint32, head pair.Position) bool {
 
 // acknowledged reports whether the sender may have an acknowledgement, with which a stream begins.
 func (r *Replicated) acknowledged(m *member, a *pair.Ack) bool {
-	m.uncounted = a.Checkpoints && (!a.Counting || a.Stream != m.send.Probe(m.Group).Stream)
-	if m.comparing && !a.Checkpoints && a.Epoch == m.Epoch {
-		r.compared(m, m.Peer)
-	}
+	m.uncounted = !a.Counting || a.Stream != m.send.Probe(m.Group).Stream
 	return !m.comparing
 }
 

@@ -223,36 +223,6 @@ func TestEveryCutOfALoneJournalIsNoticed(t *testing.T) {
 	}
 }
 
-// Release 8ff2034 neither sends nor reads checkpoints and their flags.
-func TestAPartnerWithoutCheckpointsGetsInSync(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w, _, want := stoppedPair(t, 0)
-		w.rewrite = func(msg []byte) []byte {
-			m, err := pair.Decode(msg, pair.Tag("cluster"))
-			if err != nil {
-				t.Error(err)
-				return msg
-			}
-			b := pair.AppendHeader(nil, pair.Tag("cluster"), m.Instance)
-			for _, d := range m.Data {
-				b = pair.AppendData(b, &d)
-			}
-			for _, a := range m.Acks {
-				a.Checkpoints, a.Counting = false, false
-				b = pair.AppendAck(b, &a)
-			}
-			return b
-		}
-		w.start("a")
-		w.start("b")
-		for range 2 {
-			w.awaitSync(1)
-			wantContent(t, w.serve(), want, 1)
-			w.takeover(1, false)
-		}
-	})
-}
-
 func TestCopiesThatAreSetAsideAreBounded(t *testing.T) {
 	d := newFakeDisk()
 	j := mustOpen(t, "d", Options{fs: d})

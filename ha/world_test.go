@@ -24,7 +24,6 @@ type world struct {
 
 	watermark string
 	overruled func(uint32, pair.Position) bool
-	rewrite   func([]byte) []byte // each message
 
 	compactAt   int64 // of the journals; 0: the default
 	loss, twice float64
@@ -144,9 +143,6 @@ func (w *world) kill(name string, power bool) {
 func (w *world) send(from, to string, msg []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.rewrite != nil {
-		msg = w.rewrite(msg)
-	}
 	w.bytes += len(msg)
 	w.messages++
 	if w.nodes[from].r == nil || w.nodes[from].off || w.nodes[to].off || w.cut[[2]string{from, to}] || w.chance(w.loss) {

@@ -69,15 +69,6 @@ func TestANewPasswordEnablesTheShortName(t *testing.T) {
 	wantSuffix(t, do("", "show 1001"), "1001 or 1001@example.test\n")
 }
 
-func TestAnOlderNodeGetsNoShortHashes(t *testing.T) {
-	do, last := nodeOfSchema(t, 0)
-	do("secret", "add 1001 --password-stdin").is(t, "1001@example.test is stored with sip:1001@example.test\n",
-		"the phone has to authenticate as 1001@example.test: to enable the user name 1001, set the password again when every node is upgraded and up\n", OK)
-	if last.HA1.MD5 != extensionMD5 || last.ShortHA1 != (api.Credentials{}) {
-		t.Error("the node did not get the hashes of the IMPI alone")
-	}
-}
-
 func TestTheIdentityOfAUSIM(t *testing.T) {
 	const imsi, temporary = "001010123456789", "sip:001010123456789@example.test"
 	keys := "K=" + strings.Repeat("1a", 16) + " OPc=" + strings.Repeat("2b", 16)

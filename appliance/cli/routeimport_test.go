@@ -1,16 +1,10 @@
 package cli
 
 import (
-	"net"
-	"net/http"
-	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/xuri/excelize/v2"
-
-	"bellwether/controller/api"
 )
 
 func TestADryRunListsTheChangesOfRoutes(t *testing.T) {
@@ -50,23 +44,4 @@ func TestTheNodeNamesTheWorksheetOfAFault(t *testing.T) {
 	s := newDialShell(t)
 	s.stdin = data.String()
 	s.expect(Failed, "route import - --trunk acme", `line 2 of the worksheet "Mobile": the route for +33 repeats line 2 of the worksheet "Fixed"`)
-}
-
-func TestRoutesAreImportedAtANodeOfAnEarlierRelease(t *testing.T) {
-	s := &ifcShell{T: t, socket: filepath.Join(t.TempDir(), "s"), stdin: "prefix\n33\n"}
-	listener, err := net.Listen("unix", s.socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	earlier := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer := `{"text":"dry run: 1 route added"}`
-		if r.URL.Path != api.PathRoutes {
-			w.WriteHeader(http.StatusNotFound)
-			answer = `{"code":"` + string(api.Unsupported) + `"}`
-		}
-		_, _ = w.Write([]byte(answer))
-	})}}
-	earlier.Start()
-	defer earlier.Close()
-	s.expect(OK, "route import - --trunk acme -n", "1 route added", "only counts the changes")
 }

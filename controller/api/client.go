@@ -106,10 +106,6 @@ func (c *Client) Subscriber(ctx context.Context, name string) (Subscriber, error
 
 // AddSubscriber stores a subscriber. Without replace, one of the same IMPI is a Conflict.
 func (c *Client) AddSubscriber(ctx context.Context, s NewSubscriber, replace bool) error {
-	reveal, err := c.revealer(ctx, s)
-	if err != nil {
-		return err
-	}
 	body, err := json.Marshal(reveal(s))
 	if err != nil {
 		return fmt.Errorf("encode subscriber: %w", err)
@@ -166,10 +162,6 @@ func (c *Client) RemoveSubscribers(ctx context.Context, impis []string) error {
 // ImportSubscribers stores all of them or, if one is refused, none.
 // Those whose IMPI exists are replaced.
 func (c *Client) ImportSubscribers(ctx context.Context, all []NewSubscriber) (ImportResult, error) {
-	reveal, err := c.revealer(ctx, all...)
-	if err != nil {
-		return ImportResult{}, err
-	}
 	body, w := io.Pipe()
 	go func() {
 		enc := json.NewEncoder(w)

@@ -16,15 +16,10 @@ type EndedCall struct {
 	Legs       []CallRecord `json:"legs"`
 }
 
-// EndedCalls is CallRecords with ByCall. From a node of an earlier release, each record is a call.
+// EndedCalls is CallRecords with ByCall.
 func (c *Client) EndedCalls(ctx context.Context, q CallRecordQuery) (CallRecordPage, error) {
 	q.ByCall = true
-	page, err := c.CallRecords(ctx, q)
-	for _, r := range page.Records {
-		page.Calls = append(page.Calls, EndedCall{CallRecord: r, Legs: []CallRecord{r}})
-	}
-	page.Records = nil
-	return page, err
+	return c.CallRecords(ctx, q)
 }
 
 // Called returns the number or the URI that the caller has dialled.

@@ -65,22 +65,8 @@ type RouteImportLine struct {
 	Failed   *Error             `json:"failed,omitempty"`
 }
 
-// ImportRoutes is PutRoutes with progress, and with the changes of a dry run. A node of
-// an earlier release imports without either.
-func (c *Client) ImportRoutes(ctx context.Context, in RouteImport, progress func(RouteProgress)) (RouteImportResult, error) {
-	// A node without the path hangs up on a long request, which could hide its answer.
-	probe := RouteImport{RouteChange: RouteChange{DryRun: true}}
-	if _, err := c.importRoutes(ctx, probe, progress); !isUnsupported(err) {
-		return c.importRoutes(ctx, in, progress)
-	}
-	result, err := c.PutRoutes(ctx, in.RouteChange)
-	if in.DryRun {
-		result.Warnings = append(result.Warnings, "the node runs an earlier version, which only counts the changes")
-	}
-	return RouteImportResult{DialPlanResult: result}, err
-}
-
-func (c *Client) importRoutes(ctx context.Context, in RouteImport, progress func(RouteProgress)) (none RouteImportResult, _ error) {
+// ImportRoutes is PutRoutes with progress, and with the changes of a dry run.
+func (c *Client) ImportRoutes(ctx context.Context, in RouteImport, progress func(RouteProgress)) (none RouteImportResult, _ error) {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return none, fmt.Errorf("encode the request: %w", err)

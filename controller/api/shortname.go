@@ -1,8 +1,6 @@
 package api
 
 import (
-	"context"
-	"slices"
 	"strings"
 )
 
@@ -46,20 +44,4 @@ func (s NewSubscriber) WithoutShortHA1() NewSubscriber {
 	}
 	s.ShortHA1 = Credentials{}
 	return s
-}
-
-// revealer returns the function that gives subscribers their wire form. A node of
-// an earlier schema refuses a request with the field short_ha1, so it gets none.
-func (c *Client) revealer(ctx context.Context, all ...NewSubscriber) (func(NewSubscriber) revealed, error) {
-	if !slices.ContainsFunc(all, func(s NewSubscriber) bool { return s.ShortHA1 != (Credentials{}) }) {
-		return reveal, nil
-	}
-	v, err := c.Version(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if v.Schema >= ShortNameSchema {
-		return reveal, nil
-	}
-	return func(s NewSubscriber) revealed { return reveal(s.WithoutShortHA1()) }, nil
 }

@@ -23,7 +23,7 @@ type Status struct {
 	TLS bool `json:"tls,omitempty"`
 	// Trunks is the number of trunks.
 	Trunks int `json:"trunks,omitempty"`
-	// DesiredVoters is how many nodes should vote; 0 from release 87528a0, where all do.
+	// DesiredVoters is how many nodes should vote.
 	DesiredVoters int `json:"desired_voters,omitempty"`
 	// Schema is that of the cluster state, which all nodes know.
 	Schema int `json:"schema,omitempty"`

@@ -56,7 +56,7 @@ type WebProxy struct {
 	MOS         float64 `json:"mos"`
 
 	Outage      string `json:"outage,omitempty"`       // why no call would reach the SIP server
-	MessagesOff bool   `json:"messages_off,omitempty"` // by the configuration, or until an upgrade has ended
+	MessagesOff bool   `json:"messages_off,omitempty"` // by the configuration
 
 	Webhook WebhookStatus `json:"webhook,omitzero"` // zero without webcall.webhook
 }

@@ -23,7 +23,7 @@ const audioTimeout = 500 * time.Millisecond
 // leaves out what a P-CSCF does not report in time.
 func (s *Backend) liveAudio(ctx context.Context, callIDs ...string) map[string]alg.Live {
 	st := s.cfg.Controller.State()
-	if len(callIDs) == 0 || st.Schema() < state.MediaRelayVersion {
+	if len(callIDs) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, audioTimeout)

@@ -16,8 +16,8 @@ func (s *Backend) noteAudioCopies(v *plan.View) {
 	g, _ := v.State.VoicemailGroup()
 	v.AudioSharded = len(service.MediaGroups(v.State)) > service.AudioCopies
 	storage := s.cfg.Hub.Picture().Loads[g.ID].Storage
-	if storage == nil { // it has not reported yet, or its release keeps the audio in records
-		v.AudioUncopied = v.State.Schema() >= state.RehomeVersion && v.Workers[v.State.ActiveNode(g.ID)]
+	if storage == nil { // it has not reported yet
+		v.AudioUncopied = v.Workers[v.State.ActiveNode(g.ID)]
 		return
 	}
 	v.AudioStored, v.AudioMissing = storage.Bytes > 0 || storage.Uncopied > 0, storage.Missing > 0
@@ -29,7 +29,7 @@ func (s *Backend) noteAudioCopies(v *plan.View) {
 // verifyAudioCopies has the nodes read their files before one leaves that may have the only intact ones.
 func (s *Backend) verifyAudioCopies(ctx context.Context, v *plan.View, r api.PlanRequest) {
 	leaves := (r.Kind == api.NodeRemove || r.Kind == api.NodeReplace) && v.Workers[r.Target]
-	if !leaves || !v.AudioStored || v.AudioUncopied || v.State.Schema() < state.RehomeVersion {
+	if !leaves || !v.AudioStored || v.AudioUncopied {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)

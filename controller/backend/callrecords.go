@@ -14,9 +14,6 @@ import (
 // CallRecords asks every node for a page and makes one of them.
 func (s *Backend) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.CallRecordPage, error) {
 	list := s.copiedRecords()
-	if s.cfg.Controller.State().Schema() < state.CallRecordsVersion {
-		list = s.listOwnRecords
-	}
 	return callreport.Records{Calls: s.Calls, List: func(ctx context.Context, q cdr.Query) ([]cdr.Record, bool, int, error) {
 		records, more, answered, missing := list(ctx, q)
 		if missing > 0 && answered == 0 {
@@ -50,20 +47,6 @@ func (s *Backend) copiedRecords() func(context.Context, cdr.Query) ([]cdr.Record
 		page, more = files.List(ctx, q)
 		return page, more, len(files.Answered), len(files.Missing)
 	}
-}
-
-// listOwnRecords is for a cluster with nodes of a release that keeps no copies.
-func (s *Backend) listOwnRecords(ctx context.Context, q cdr.Query) (page []cdr.Record, more bool, answered, missing int) {
-	missing = s.cfg.Hub.AskAll(ctx, rpc.CDRs, rpc.Encode(q), func(b []byte) error {
-		var m rpc.CDRsReply
-		if err := rpc.Decode(b, &m); err != nil {
-			return err
-		}
-		page, more, answered = append(page, m.Records...), more || m.More, answered+1
-		return nil
-	})
-	page, cut := cdr.Merge(q, page)
-	return page, more || cut, answered, missing + s.unlinked(func(state.Worker) bool { return true })
 }
 
 // unlinked counts the nodes whose worker process is not linked and that have a

@@ -17,9 +17,6 @@ func (s *Backend) askCalls(ctx context.Context, m rpc.CallsMsg, got func(rpc.Cal
 		if err := rpc.Decode(b, &r); err != nil {
 			return err
 		}
-		if r.Orig+r.Term == 0 && len(r.Calls) > 0 { // of an older version, which sends all
-			r = m.Pick(r.Calls)
-		}
 		got(r)
 		return nil
 	})

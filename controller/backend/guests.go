@@ -14,7 +14,7 @@ import (
 // countGuests asks each P-CSCF, before a removal, for the calls that it relays at other nodes.
 // A group without service cannot reply, but its calls keep their audio.
 func countGuests(ctx context.Context, query func(context.Context, state.GroupID, []byte) ([]byte, error), v *plan.View, r api.PlanRequest) {
-	if r.Kind != api.NodeRemove && r.Kind != api.WorkerRemove || v.State.Schema() < alg.GuestVersion {
+	if r.Kind != api.NodeRemove && r.Kind != api.WorkerRemove {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, countWithin)

@@ -101,17 +101,7 @@ func (s *Backend) RunPlan(ctx context.Context, r api.PlanRun, tell func(api.Plan
 	if err == nil && res.Result == api.Done && res.Plan.Effects.Reconnect > 0 {
 		res.Reconnects = s.awaitReconnects(ctx, res.Plan.Effects)
 	}
-	return res, olderLeader(r.Request, err)
-}
-
-// olderLeader explains a leader's refusal of a kind of plan that this node knows.
-func olderLeader(r api.PlanRequest, err error) error {
-	var e *api.Error
-	if errors.As(err, &e) && e.Code == api.Invalid && strings.HasPrefix(e.Message, "there is no plan ") && slices.Contains(api.PlanKinds, r.Kind) {
-		return api.Errorf(api.Unsupported, "the leader runs an older version, which has no %s; nothing was changed", r.Kind).
-			Advise("upgrade the leader, or make an upgraded node the leader with 'bellwether controller transfer NAME'")
-	}
-	return err
+	return res, err
 }
 
 // runPlan carries a plan out on the leader, one at a time, and writes it down.
@@ -140,11 +130,31 @@ func (s *Backend) beginPlan(ctx context.Context, who string, r api.PlanRun) (mad
 	if made, err = s.makePlan(ctx, who, r.Request); err == nil {
 		err = plan.Stale(r.Basis, made)
 	}
+	if err == nil {
+		err = s.checkSteps(ctx, made)
+	}
 	if err != nil {
 		done()
 		return nil, nil, err
 	}
 	return made, done, nil
+}
+
+// checkSteps refuses a plan that would stop at a step which needs a later schema.
+func (s *Backend) checkSteps(ctx context.Context, made *plan.Plan) error {
+	for _, step := range made.Actions {
+		cmd := step.Command
+		if step.Change != nil {
+			cmd = &state.Command{PutMembership: new(state.Membership)}
+		}
+		if cmd == nil {
+			continue
+		}
+		if err := s.cfg.Controller.CheckVersion(ctx, *cmd); err != nil {
+			return api.Errorf(api.Conflict, "nothing was changed: %v", err)
+		}
+	}
+	return nil
 }
 
 // endPlan writes a result to the audit log.

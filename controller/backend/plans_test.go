@@ -37,14 +37,3 @@ func TestAnyTextCanBeWrittenToTheAuditLog(t *testing.T) {
 		t.Error(err)
 	}
 }
-
-func TestALeaderThatLacksAPlanIsReportedAsOlder(t *testing.T) {
-	// The answer of release 87528a0.
-	refusal := api.Errorf(api.Invalid, `there is no plan "node failover"`).Advise("it is one of: worker failover")
-	if err := olderLeader(api.PlanRequest{Kind: api.NodeFailover}, refusal); !strings.HasPrefix(err.Error(), "the leader runs an older version") {
-		t.Errorf("got %v, want the leader's version named as the cause", err)
-	}
-	if err := olderLeader(api.PlanRequest{Kind: "explode"}, refusal); err.Error() != refusal.Error() {
-		t.Errorf("got %v for a kind that no version has, want the refusal unchanged", err)
-	}
-}

@@ -3,7 +3,6 @@ package backend
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -112,13 +111,6 @@ func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, err
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*hub.ProposeTimeout)
 	defer cancel()
 	_, err = changes.ask(ctx, s, c, func(api.PlanProgress) {})
-	var e *api.Error
-	if errors.As(err, &e) && e.Code == api.Unsupported && c.Within == 0 && !c.Confirm && !c.RollBack {
-		// A leader of an earlier version takes what stays from any node.
-		if err = s.commit(ctx, state.Command{Set: &state.Set{Name: c.Name, Value: c.Value}}); err == nil {
-			s.Record(ctx, "settings set", c.Name, c.Name+" is "+valueText(c.Value))
-		}
-	}
 	if err != nil {
 		return api.Setting{}, err
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 // fitSchema changes subscribers in place so that the cluster's schema can store them:
-// during an upgrade they lose their short hashes. It returns how many did.
+// they lose their short hashes while it cannot be raised, as in a new cluster with a controller
+// that has never started. It returns how many did.
 func (s *Backend) fitSchema(ctx context.Context, all []api.NewSubscriber) (int, error) {
 	hasShort := func(n api.NewSubscriber) bool { return n.ShortHA1 != (api.Credentials{}) }
 	if !slices.ContainsFunc(all, hasShort) {

@@ -136,7 +136,7 @@ func (s *Backend) workers(seen hub.Picture) []api.Worker {
 		_, aw.Alone = alone[w.ID]
 		aw.Sync, aw.Lag = hub.Synced(st, g, seen.Processes, seen.Pairs[w.Group])
 		aw.Synced = aw.Sync == hub.InSync
-		if w.Kind.Is(state.ReportsCalls) || showsMediaCalls(st, w) {
+		if w.Kind.Is(state.ReportsCalls) || w.Kind == state.Voicemail {
 			aw.Calls = &l.Calls
 		}
 		out = append(out, aw)

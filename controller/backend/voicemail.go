@@ -26,9 +26,6 @@ var mediaReads = []api.MediaOp{
 // recording, are audited.
 func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (_ any, err error) {
 	lists := q.Op == api.ListMailboxes || q.Op == api.ListAttendants || q.Op == api.ShowVoicemailSettings
-	if err := checkMediaSchema(s.cfg.Controller.State(), q); err != nil {
-		return nil, err
-	}
 	if !lists && q.Op != api.SetVoicemailSettings && q.Op != api.SendTestEmail {
 		if q.User, err = mediaUser(s.cfg.Controller.State(), s.home(), q); err != nil {
 			return nil, err
@@ -104,16 +101,13 @@ func mailboxesOf(st *state.State, sub state.Subscriber) (identities []string) {
 	return identities
 }
 
-// inheritsMailbox refuses to give away an identity with a mailbox during an upgrade: a voicemail
-// worker of version 0.1.0 sets none aside.
+// inheritsMailbox refuses to give away an identity whose mailbox has no recorded owner, as in
+// a state that is not migrated yet. The next subscriber would count as its owner.
 func inheritsMailbox(st *state.State, sub state.Subscriber) *api.Error {
-	if st.Schema() >= state.ServicesVersion {
-		return nil
-	}
 	for _, identity := range mailboxesOf(st, sub) {
-		if st.OwnerOf(identity).IMPI != sub.IMPI {
+		if u := st.UserServices(identity); u.Owner == (state.Owner{}) && !u.Vacated && st.OwnerOf(identity).IMPI != sub.IMPI {
 			return api.Errorf(api.Conflict, "%s still has the mailbox of another subscriber", identity).
-				Advise("finish the upgrade first, which sets a former subscriber's mailbox aside")
+				Advise("start the nodes that are down, which finishes the upgrade and sets that mailbox aside")
 		}
 	}
 	return nil

@@ -6,17 +6,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
-	"bellwether/controller/state"
 )
-
-// checkMediaSchema refuses what a voicemail worker of version 0.1.0 would ignore.
-func checkMediaSchema(st *state.State, q api.MediaQuery) error {
-	c := q.Mailbox
-	if st.Schema() < state.ServicesVersion && (q.Op == api.SetVoicemailSettings || c.Email != nil || c.EmailOnly != nil || c.Members != nil) {
-		return api.Errorf(api.Unsupported, "not every node knows e-mail, members and voicemail settings").Advise("finish the upgrade first")
-	}
-	return nil
-}
 
 // settingsDetail describes a change for the audit log, without the password.
 func settingsDetail(c api.VoicemailSettingsChange) string {

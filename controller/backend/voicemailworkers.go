@@ -9,7 +9,6 @@ import (
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
-	"bellwether/cscf/service"
 )
 
 const (
@@ -114,10 +113,4 @@ func (s *Backend) addVoicemailStandby(ctx context.Context, _ consensus.Leadershi
 			s.cfg.Log.Debug("add a voicemail worker; retrying", "err", err)
 		}
 	}
-}
-
-// showsMediaCalls reports whether a worker is listed with the calls of its media server. The upgrade
-// command of version 0.1.0 would take one without calls for one without records.
-func showsMediaCalls(st *state.State, w state.Worker) bool {
-	return w.Kind == state.Voicemail && st.Schema() >= service.SpreadVersion
 }

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -126,8 +125,7 @@ func (c *Controller) quorumHasSpace(own Space) bool {
 		}
 		wg.Go(func() {
 			var full bool
-			// A member of an earlier release ends when its disk is full.
-			if err := c.askBy(ctx, c.urgent, name, spacePath, body, &full); votes && (err == nil && !full || errors.Is(err, ErrNoSuchPath)) {
+			if err := c.askBy(ctx, c.urgent, name, spacePath, body, &full); votes && err == nil && !full {
 				free.Add(1)
 			}
 		})

@@ -52,7 +52,7 @@ func (r *replica) placeTogether(node string, aors []string, nodes int) []state.P
 // P-CSCF, and is the zero value if nothing could be reserved.
 func (c *Controller) Place(ctx context.Context, aors []string) []state.Placement {
 	placed := make([]state.Placement, 0, len(aors))
-	for len(placed) < len(aors) { // a leader of release 87528a0 answers for the first one only
+	for len(placed) < len(aors) { // a reply without a leader is for the first one only
 		rest := aors[len(placed):]
 		reply, _ := c.reserveOrStay(ctx, reserveRequest{Kind: state.PCSCF, User: rest[0], More: rest[1:]})
 		placed = append(append(placed, state.Placement{PCSCF: reply.Group, SCSCF: reply.SCSCF}), reply.More...)

@@ -62,3 +62,6 @@ func (c *Controller) checkRejoin(ctx context.Context, node string) error {
 	}
 	return nil
 }
+
+// CanJoin reports whether a program of a state.Version knows all that a cluster's state may hold.
+func CanJoin(st *state.State, version int) bool { return version >= st.Schema() }

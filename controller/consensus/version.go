@@ -43,6 +43,13 @@ func (c *Controller) serveVersion(w http.ResponseWriter, r *http.Request) {
 	answer(w, c.cfg.version, nil)
 }
 
+// CheckVersion returns the refusal that Propose would have for cmd because a member is older or
+// down, or nil. It is for a change of several steps, which should not begin if a later one is refused.
+func (c *Controller) CheckVersion(ctx context.Context, cmd state.Command) error {
+	_, err := c.checkVersion(ctx, &cmd)
+	return err
+}
+
 // checkVersion returns an error unless every member knows cmd. With
 // ErrUpgradePending it also returns the refusal for the command's result.
 func (c *Controller) checkVersion(ctx context.Context, cmd *state.Command) (*state.Error, error) {

@@ -29,7 +29,7 @@ type renewRequest struct {
 	// Followed is the front's controller's word on the leaders before.
 	Followed consensus.Followed `cbor:"3,keyasint"`
 	// WithFront, in the request of a worker process, is the instance of its node's front,
-	// which asks for its own lease, too. A leader of release 87528a0 ignores it.
+	// which asks for its own lease, too.
 	WithFront uint64 `cbor:"4,keyasint,omitempty"`
 	// ChecksTerm says that the sender honours renewReply.Term.
 	ChecksTerm bool `cbor:"5,keyasint,omitempty"`

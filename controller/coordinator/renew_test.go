@@ -55,16 +55,3 @@ func TestAFrontTakesALeaseOnlyWithTheLeadersState(t *testing.T) {
 		t.Errorf("its lease ends at %v", o.LeaseEnds())
 	}
 }
-
-// Release 87528a0 sends and expects a plain rpc.RenewReply.
-func TestRepliesAreUnderstoodAcrossReleases(t *testing.T) {
-	plain := rpc.RenewReply{Granted: true, ValidMS: 800, Index: 5}
-	var fromOld renewReply
-	if err := rpc.Decode(rpc.Encode(plain), &fromOld); err != nil || fromOld != (renewReply{RenewReply: plain}) {
-		t.Errorf("of an old leader: %+v, %v", fromOld, err)
-	}
-	var fromNew rpc.RenewReply
-	if err := rpc.Decode(rpc.Encode(renewReply{RenewReply: plain}), &fromNew); err != nil || fromNew != plain {
-		t.Errorf("of a new leader: %+v, %v", fromNew, err)
-	}
-}

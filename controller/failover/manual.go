@@ -3,7 +3,7 @@ package failover
 import "bellwether/controller/state"
 
 // ManualSetting, followed by the name of a node, is the setting that records who failed
-// that node over. Every release stores such a setting; release 87528a0 does not obey it.
+// that node over.
 const ManualSetting = "failover."
 
 // Manual reports whether an operator failed a node over. Its groups and service

@@ -46,7 +46,7 @@ func (m *meter) add(before, now rpc.LoadMsg, traffic api.Traffic) {
 		m.pending.shed += n - min(n, before.Shed[class])
 	}
 	elapsed := now.Uptime - before.Uptime
-	if elapsed <= 0 { // release 87528a0 reports no uptime
+	if elapsed <= 0 { // a rate is divided by it
 		elapsed = time.Second
 	}
 	m.pending.elapsed += elapsed

@@ -7,7 +7,7 @@ import (
 )
 
 // SmallCluster is the number of nodes up to which every path is checked at the full rate, even
-// without traffic. A larger cluster has no node of release 87528a0.
+// without traffic.
 const SmallCluster = 5
 
 const (

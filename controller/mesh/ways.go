@@ -18,7 +18,6 @@ const (
 	pathProtocol = "bw-path/1"
 	pingLen      = 8
 	// gotEcho, in a ping, says that the ping before it was answered. The rest is the time.
-	// Release 87528a0 echoes the flag and never sets it.
 	gotEcho = 1 << 63
 	// For one attempt; it doubles with each that takes longer. A busy machine
 	// that gives up and begins again and again gets nowhere.

@@ -80,7 +80,7 @@ func collectTraffic(s sink, seen hub.Picture) {
 	s.counter(descRegistrations, seen.Traffic.Registrations)
 	s.counter(descFailures, seen.Traffic.Failures)
 	for node, r := range seen.Reports {
-		if r.Uptime == 0 { // no report yet, or release 87528a0: zeros would look like a counter reset
+		if r.Uptime == 0 { // no report yet: zeros would look like a counter reset
 			continue
 		}
 		for i, n := range r.Responses {

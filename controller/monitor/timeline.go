@@ -50,9 +50,7 @@ func (mon *Monitor) followEvents() {
 	t, h := &mon.timeline, mon.cfg.Hub
 	t.nodes, t.switched = map[string]*nodeEvents{}, map[state.GroupID]time.Time{}
 	tell := func(m rpc.PlannedMsg) {
-		if mon.cfg.Controller.State().Schema() >= state.IncidentVersion {
-			h.TellFronts(rpc.Planned, rpc.Encode(m))
-		}
+		h.TellFronts(rpc.Planned, rpc.Encode(m))
 	}
 	h.OnYield(func(g state.GroupID) {
 		t.noteSwitch(g)
@@ -98,9 +96,6 @@ func (mon *Monitor) noteStop(node string) string {
 
 // observe brings the timeline up to date with who is linked.
 func (mon *Monitor) observe(st *state.State, now time.Time) {
-	if node := mon.cfg.Upgrading(); node != "" && st.Schema() < state.IncidentVersion { // it announces no stop
-		mon.noteStop(node)
-	}
 	t, seen := &mon.timeline, mon.cfg.Hub.Picture()
 	_, led := mon.cfg.Controller.Leader()
 	if led {

@@ -14,7 +14,7 @@ import (
 var (
 	descAudioBytes  = desc("voicemail_storage_bytes", "Audio of messages, greetings and prompts, without its copies.")
 	descAudioLimit  = desc("voicemail_storage_limit_bytes", "Audio from which callers are refused: voicemail.storage_mb, or the room on the disk.")
-	descAudioMemory = desc("voicemail_unmigrated_bytes", "Audio that is still in memory, in the form of version 0.1.0.")
+	descAudioMemory = desc("voicemail_unmigrated_bytes", "Audio that is still in memory, and not yet migrated to files.")
 	descAudioCopies = desc("voicemail_copies", "Nodes that have the audio file with the fewest copies.")
 	descAudioFiles  = desc("voicemail_files", "Audio files: stored, uncopied, missing while a node is down, or lost.", "state")
 )

@@ -6,9 +6,6 @@ import (
 	"strings"
 )
 
-// CallRecordsVersion is the first Version whose nodes keep copies of each other's call records.
-const CallRecordsVersion = 4
-
 // CallRecordsSetting, followed by a node's name, has that node's CallRecordStatus.
 const CallRecordsSetting = "cdr.node."
 

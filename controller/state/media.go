@@ -33,9 +33,6 @@ const (
 // DefaultMediaPorts is the value of MediaPortsSetting where it is not set.
 const DefaultMediaPorts = "10000-19999"
 
-// MediaRelayVersion is the first Version whose nodes relay media.
-const MediaRelayVersion = 3
-
 // CheckMediaSetting validates a value of MediaPortsSetting or MediaPublicSetting. It
 // accepts any other setting.
 func CheckMediaSetting(name, value string) (err error) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// MinVersion is the oldest Version that a controller in a cluster with this
-// program can have. Commands up to it need no check of the controllers.
+// MinVersion is the oldest Version of a cluster whose data this program
+// opens. Commands up to it need no check of the controllers.
 const MinVersion = 2
 
 // Since returns the first Version that applies c as this one does: the latest

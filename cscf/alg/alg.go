@@ -260,9 +260,6 @@ func tagsOf(m *sipmsg.Message, from Direction) (tags [2]string) {
 
 // begin makes the session of an initial INVITE.
 func (a *ALG) begin(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
-	if a.cfg.State().Schema() < state.MediaRelayVersion {
-		return 503
-	}
 	g := a.newLeg(m, from, e)
 	a.place(g, m, e)
 	refusal = 503

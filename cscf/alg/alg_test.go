@@ -145,7 +145,6 @@ func TestPorts(t *testing.T) {
 
 func BenchmarkCallThatIsNotRelayed(b *testing.B) {
 	w := newWorld(b)
-	w.upgrade()
 	w.edge.NAT = false
 	invite, ok, bye := w.message(access, 0, "1 INVITE", far(audio)), w.message(core, 200, "1 INVITE", far(audio)), w.message(access, 0, "2 BYE", "")
 	b.ReportAllocs()

@@ -23,7 +23,7 @@ var (
 )
 
 // HasAMR reports whether new sessions can convert AMR.
-func (a *ALG) HasAMR() bool { return a.gatewayHasAMR.Load() && a.cfg.State().Schema() >= playVersion }
+func (a *ALG) HasAMR() bool { return a.gatewayHasAMR.Load() }
 
 // converts returns what the session can add to an offer.
 func (g *leg) converts() (audio, events []session.Format) {

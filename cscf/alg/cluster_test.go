@@ -76,15 +76,10 @@ func (s *leasedStore) Put(g uint32, key string, value []byte, expires time.Time,
 }
 
 func runCluster(t *testing.T, name string, size int, test func(c *cluster)) {
-	runClusterOf(t, name, size, state.Version, test)
-}
-
-func runClusterOf(t *testing.T, name string, size, schema int, test func(c *cluster)) {
 	t.Run(name, func(t *testing.T) {
 		virtualtime.Test(t, func(t *testing.T) {
 			c := &cluster{Cluster: cscftest.New(t), t: t}
 			c.changed.Store(new(make(chan struct{})))
-			c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: schema}})
 			for i := range byte(size) {
 				n := &node{cluster: c, name: string('a' + i), addr: netip.AddrFrom4([4]byte{198, 51, 100, 1 + i}), budget: &codec.Budget{Limit: codec.Core}}
 				c.Apply(state.Command{PutNode: &state.Node{Name: n.name, Service: n.addr, P: 5060, I: 4060, S: 6060, Controller: true}})

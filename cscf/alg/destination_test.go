@@ -84,7 +84,6 @@ func TestATrunkNamesAPortOfTheRelay(t *testing.T) {
 func TestPhonesHearEachOtherThroughAPBXWithDirectMedia(t *testing.T) {
 	const service, pbx, phones = "127.77.22.1", "127.77.22.2", "127.77.22.3"
 	w := newWorld(t)
-	w.upgrade()
 	node, _ := w.State().Node("a")
 	node.Service = netip.MustParseAddr(service)
 	w.Apply(state.Command{PutNode: &node})

@@ -95,7 +95,7 @@ func (a *ALG) wantsMusic(m *sipmsg.Message, from Direction, e Edge) bool {
 		return false
 	}
 	st := a.cfg.State()
-	if policy, _ := st.Setting(state.MediaRelaySetting); policy == state.RelayNever || st.Schema() < playVersion {
+	if policy, _ := st.Setting(state.MediaRelaySetting); policy == state.RelayNever {
 		return false
 	}
 	audio, ok := plainAudio(m)

@@ -9,7 +9,7 @@ import (
 func TestTheHoldOfADirectCall(t *testing.T) {
 	offer, answer := far(audio, "a=sendonly"), sdpAt("203.0.113.7", audio, "a=recvonly")
 	hold := func(w *world) string { return w.passWith(core, 0, "7 INVITE", offer, holdHeader, "music") }
-	runPlaying(t, "has music until the resume, whatever comes late", func(w *world) {
+	run(t, "has music until the resume, whatever comes late", func(w *world) {
 		w.has(hold(w), "c=IN IP4 198.51.100.1")
 		w.pass(access, 200, "7 INVITE", answer)
 		w.failOver()
@@ -21,17 +21,16 @@ func TestTheHoldOfADirectCall(t *testing.T) {
 		w.pass(access, 200, "7 INVITE", answer)
 		w.installed(0)
 	})
-	runPlaying(t, "ends when an early dialog fails", func(w *world) {
+	run(t, "ends when an early dialog fails", func(w *world) {
 		w.passWith(core, 0, "7 UPDATE", offer, holdHeader, "music")
 		w.pass(access, 200, "7 UPDATE", answer)
 		w.installed(1)
 		w.pass(core, 486, "1 INVITE", "")
 		w.installed(0)
 	})
-	run(t, "is unchanged beside nodes of an earlier release", func(w *world) { w.equal(hold(w), offer) })
-	runPlaying(t, "is unchanged towards a trunk", func(w *world) { w.edge.Trunk = "acme"; w.equal(hold(w), offer) })
-	runPlaying(t, "is unchanged unless a phone holds", func(w *world) { w.equal(w.pass(core, 0, "7 INVITE", offer), offer) })
-	runPlaying(t, "is unchanged without a free port", func(w *world) {
+	run(t, "is unchanged towards a trunk", func(w *world) { w.edge.Trunk = "acme"; w.equal(hold(w), offer) })
+	run(t, "is unchanged unless a phone holds", func(w *world) { w.equal(w.pass(core, 0, "7 INVITE", offer), offer) })
+	run(t, "is unchanged without a free port", func(w *world) {
 		w.alg.mu.Lock()
 		for port, high := w.State().MediaPorts(); port <= high; port += 2 {
 			w.alg.ports.used[uint16(port)] = true

@@ -11,9 +11,6 @@ import (
 // a JSON object with their number for each such group.
 const GuestQuery = control.QueryPrefix + "guests"
 
-// GuestVersion is the first state.Version that knows GuestQuery.
-const GuestVersion = control.GuestVersion
-
 func (a *ALG) countGuests() ([]byte, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

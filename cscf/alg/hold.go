@@ -16,9 +16,6 @@ import (
 // A party holds by no longer receiving (RFC 3264 §8.4), and the other one hears music
 // (TS 24.610). If two sessions of a call play it, the later one yields as to a PBX.
 
-// playVersion is the schema from which every relay plays sounds and converts keys.
-const playVersion = 4
-
 // mediaServerHost ends the Contact of the media server.
 const mediaServerHost = "@media.invalid"
 

@@ -5,16 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/state"
 	"bellwether/media/relay/session"
 )
-
-func runPlaying(t *testing.T, name string, test func(w *world)) {
-	run(t, name, func(w *world) {
-		w.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: playVersion}})
-		test(w)
-	})
-}
 
 func (w *world) plays(toAccess, toCore session.Sound) {
 	w.t.Helper()
@@ -36,7 +28,7 @@ func TestAHeldPartyGetsMusic(t *testing.T) {
 		"by inactive of the session": {far("a=inactive", audio), "a=inactive"},
 		"by 0.0.0.0":                 {sdpAt("0.0.0.0", audio), "a=recvonly"},
 	} {
-		runPlaying(t, name, func(w *world) {
+		run(t, name, func(w *world) {
 			w.establish()
 			w.has(w.pass(core, 0, "7 INVITE", tt.offer), "a=sendonly", "!inactive", "!0.0.0.0")
 			w.plays("", "")
@@ -54,7 +46,7 @@ func TestAHeldPartyGetsMusic(t *testing.T) {
 			w.equal(w.stream(0).Core.Splice, true)
 		})
 	}
-	runPlaying(t, "from the holder's relay, in its own payload type, and without video", func(w *world) {
+	run(t, "from the holder's relay, in its own payload type, and without video", func(w *world) {
 		w.establish()
 		offer := w.pass(access, 0, "2 INVITE", near("a=inactive", "m=audio 4000 RTP/AVP 0 96", "a=rtpmap:96 opus/48000/2", video))
 		w.has(offer, "a=sendonly\r\nm=video", "96\r\na=inactive")
@@ -71,22 +63,21 @@ func TestWhoGetsNoMusic(t *testing.T) {
 		w.pass(core, 200, "3 INVITE", far(stream, "a=recvonly"))
 		w.plays("", "")
 	}
-	run(t, "a cluster with nodes of an earlier release", func(w *world) { w.establish(); holds(w, audio) })
-	runPlaying(t, "an emergency call", func(w *world) { w.edge.Emergency = true; w.establish(); holds(w, audio) })
-	runPlaying(t, "whoever a trunk holds", func(w *world) { w.edge.Trunk = "acme"; w.establish(); holds(w, audio) })
-	runPlaying(t, "SRTP from end to end", func(w *world) { w.establish(); holds(w, srtp) })
-	runPlaying(t, "G.729", func(w *world) { w.establish(); holds(w, "m=audio 4000 RTP/AVP 18") })
-	runPlaying(t, "the media server", func(w *world) {
+	run(t, "an emergency call", func(w *world) { w.edge.Emergency = true; w.establish(); holds(w, audio) })
+	run(t, "whoever a trunk holds", func(w *world) { w.edge.Trunk = "acme"; w.establish(); holds(w, audio) })
+	run(t, "SRTP from end to end", func(w *world) { w.establish(); holds(w, srtp) })
+	run(t, "G.729", func(w *world) { w.establish(); holds(w, "m=audio 4000 RTP/AVP 18") })
+	run(t, "the media server", func(w *world) {
 		w.pass(access, 0, "1 INVITE", near(audio))
 		w.passWith(core, 200, "1 INVITE", far(audio), "Contact", "<sip:media@media.invalid>")
 		holds(w, audio)
 	})
-	runPlaying(t, "a call that began one-way", func(w *world) {
+	run(t, "a call that began one-way", func(w *world) {
 		w.pass(access, 0, "1 INVITE", near(audio, "a=sendonly"))
 		w.pass(core, 200, "1 INVITE", far(audio, "a=recvonly"))
 		holds(w, audio)
 	})
-	runPlaying(t, "a party that holds too", func(w *world) {
+	run(t, "a party that holds too", func(w *world) {
 		w.establish()
 		w.pass(access, 0, "2 INVITE", near(audio, "a=inactive"))
 		w.has(w.pass(core, 200, "2 INVITE", far(audio, "a=inactive")), "a=inactive")
@@ -102,7 +93,7 @@ func TestKeysAtATrunk(t *testing.T) {
 		return w.alg.SendKey(nil, m, id, from, w.edge)
 	}
 	scenario := func(name string, rest func(w *world)) {
-		runPlaying(t, name, func(w *world) {
+		run(t, name, func(w *world) {
 			w.edge.Trunk = "acme"
 			w.pass(access, 0, "1 INVITE", near(withEvents))
 			w.has(w.passWith(core, 200, "1 INVITE", far(audio), "Allow", "BYE, INFO"), "RTP/AVP 0 96\r", "a=rtpmap:96 telephone-event/8000")

@@ -132,7 +132,7 @@ func (a *ALG) newLeg(m *sipmsg.Message, from Direction, e Edge) *leg {
 	if e.Transit {
 		return g
 	}
-	g.Plays, g.AMR = st.Schema() >= playVersion, a.HasAMR()
+	g.Plays, g.AMR = true, a.HasAMR()
 	srtp := srtpSetting(st)
 	g.Terminates = e.webRTC() || e.SDES || e.Trunk != "" || srtp != state.SRTPEndToEnd
 	switch {

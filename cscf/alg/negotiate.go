@@ -130,9 +130,6 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 	}
 	cseq, method := m.CSeq()
 	to, described := from.other(), a.describeFrom(g, d, parsed, m, from)
-	if a.cfg.State().Schema() < mkiVersion {
-		withoutMKI(described)
-	}
 	if !g.AMR {
 		withoutAMR(described)
 	}

@@ -39,10 +39,6 @@ func TestWhichCallsAreRelayed(t *testing.T) {
 			w.installed(c.sessions)
 		})
 	}
-	t.Run("none is while a node runs the previous release", func(t *testing.T) {
-		w := newWorld(t)
-		w.equal(w.pass(access, 0, "1 INVITE", near(audio)), near(audio))
-	})
 }
 
 func TestOfferAndAnswer(t *testing.T) {
@@ -101,7 +97,8 @@ func TestOfferAndAnswer(t *testing.T) {
 		w.equal(w.stream(0).Kind, session.Opaque)
 		w.equal(w.stream(1), session.Stream{})
 	})
-	run(t, "a hold by the zero address stays one", func(w *world) {
+	run(t, "a hold by the zero address stays one without music", func(w *world) {
+		w.edge.Emergency = true
 		w.establish()
 		w.has(w.pass(access, 0, "2 INVITE", sdpAt("0.0.0.0", audio)), "c=IN IP4 0.0.0.0")
 		w.pass(core, 200, "2 INVITE", far(audio))
@@ -207,7 +204,6 @@ func FuzzPass(f *testing.F) {
 	f.Add(near(browser), far(fax, srtp), []byte{2, 0x47, 0x11, 0x56}, false)
 	f.Add("--x\r\nContent-Type: application/sdp\r\n\r\n"+near(audio)+"\r\n--x--", "", []byte{0, 0x47}, true)
 	w := newWorld(f)
-	w.upgrade()
 	f.Fuzz(func(t *testing.T, first, second string, script []byte, multipart bool) {
 		w.t = t
 		w.failOver()

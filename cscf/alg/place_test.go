@@ -57,9 +57,6 @@ func TestACallIsRelayedOnce(t *testing.T) {
 		b.dials(phoneEdge).reaches(a, spreadEdge).wantAt(b)
 		b.dials(phoneEdge).reaches(a, pinnedEdge).wantAt(a)
 	})
-	runClusterOf(t, "not beside a node of the last release", 2, GuestVersion-1, func(c *cluster) {
-		c.nodes[0].dials(phoneEdge).reaches(c.nodes[1], phoneEdge).wantAt(c.nodes[1])
-	})
 }
 
 func TestANodeThatDoesNotFitGetsNoGuest(t *testing.T) {

@@ -19,7 +19,7 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 	switch {
 	case e.webRTC() || e.SDES:
 		return true
-	case policy == state.RelayNever || st.Schema() < state.MediaRelayVersion:
+	case policy == state.RelayNever:
 		return false
 	case policy == state.RelayAlways:
 		return true

@@ -41,7 +41,7 @@ func (a *ALG) Retry(r *transaction.Request, sent, refusal *sipmsg.Message, o Off
 	switch number, _ := sent.CSeq(); {
 	case a.ExplainRefusal(sent, refusal):
 		return nil
-	case !RefusesMedia(refusal.Status()), number == 0, len(o.body) == 0, e.webRTC(), a.cfg.State().Schema() < playVersion:
+	case !RefusesMedia(refusal.Status()), number == 0, len(o.body) == 0, e.webRTC():
 		return nil
 	case o.trunk && o.relayed && !e.Emergency: // the IBCF tries again, and may find a common codec
 		return nil

@@ -6,9 +6,6 @@ import (
 	sdes "bellwether/media/offer"
 )
 
-// mkiVersion is the first state.Version whose relays read packets with an MKI.
-const mkiVersion = 4
-
 // readCrypto reads a=crypto (RFC 4568 §9.1). The first that the gateway supports counts,
 // and one without an MKI before any with one.
 func (m *media) readCrypto(value string) {
@@ -22,15 +19,6 @@ func (m *media) readCrypto(value string) {
 	m.CryptoTag, m.Suite, m.Key, m.Keys = c.Tag, c.Suite, c.Keys[0].Master, nil
 	if c.HasMKI() {
 		m.Keys = c.Keys
-	}
-}
-
-// withoutMKI removes the keys that have an MKI.
-func withoutMKI(described []media) {
-	for i := range described {
-		if m := &described[i]; m.Keys != nil {
-			m.CryptoTag, m.Suite, m.Key, m.Keys = 0, "", nil, nil
-		}
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"bellwether/controller/state"
 	"bellwether/media/relay/session"
 )
 
@@ -22,7 +21,6 @@ func TestCryptoAttributes(t *testing.T) {
 		"two keys without an MKI":    {";inline:" + key, "488"},
 	} {
 		run(t, name, func(w *world) {
-			w.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: mkiVersion}})
 			w.edge.Trunk, w.edge.SDES = "provider", true
 			got := fmt.Sprint(w.invite("call", near(srtp+c[0])))
 			if got == "0" {
@@ -35,10 +33,6 @@ func TestCryptoAttributes(t *testing.T) {
 			w.equal(got, c[1])
 		})
 	}
-	run(t, "an MKI is refused while a relay may not know it", func(w *world) {
-		w.edge.Trunk, w.edge.SDES = "provider", true
-		w.equal(w.invite("call", near(srtp+"|1:1")), 488)
-	})
 }
 
 func FuzzReadCrypto(f *testing.F) {

@@ -20,9 +20,6 @@ const (
 // hear notes which sides have sent a packet of any kind since the last report.
 func (g *leg) hear(r session.Report, now time.Time) {
 	fresh := g.confirmed() == nil || now.Sub(g.reported) > reportInterval // nothing is known of the time before
-	if r.LastFrom[access].IsZero() && r.LastFrom[core].IsZero() {         // an earlier version does not tell the side
-		fresh = fresh || !r.LastPacket.Equal(g.report.LastPacket)
-	}
 	for side, last := range r.LastFrom {
 		if fresh || !last.Equal(g.report.LastFrom[side]) {
 			g.heard[side] = now

@@ -36,7 +36,7 @@ func (w *world) hasRefused(want session.Refusals) {
 }
 
 func TestASessionTranscodesOnlyWithoutACommonCodec(t *testing.T) {
-	runPlaying(t, "through failovers, hold and offers of both sides, until there is one", func(w *world) {
+	run(t, "through failovers, hold and offers of both sides, until there is one", func(w *world) {
 		w.equal(w.transcodes("call", onlyOpus), true)
 		w.failOver()
 		w.has(w.pass(core, 0, "1 INVITE", far(onlyOpus)), "AVP 96 101 8 0 9 97\r", "97 telephone-event/8000", "!b=AS")
@@ -58,19 +58,18 @@ func TestASessionTranscodesOnlyWithoutACommonCodec(t *testing.T) {
 		w.converts(",")
 	})
 	for name, common := range map[string]string{"not if the second answer has one": "9", "nor if the relay does not know that": "18"} {
-		runPlaying(t, name, func(w *world) {
+		run(t, name, func(w *world) {
 			w.transcodes("call", "m=audio 4000 RTP/AVP 9 18")
 			w.has(w.pass(core, 0, "1 INVITE", far("m=audio 4000 RTP/AVP 9 18")), "AVP 9 18 8 0 111\r")
 			w.has(w.pass(access, 200, "1 INVITE", near("m=audio 4000 RTP/AVP "+common+" 8")), "AVP "+common+"\r")
 			w.converts(",")
 		})
 	}
-	runPlaying(t, "not without a codec to convert or to add", func(w *world) {
+	run(t, "not without a codec to convert or to add", func(w *world) {
 		w.equal(w.transcodes("G.729", "m=audio 4000 RTP/AVP 18"), false)
 		w.equal(w.transcodes("all", "m=audio 4000 RTP/AVP 0 8 9 96\r\na=rtpmap:96 OPUS/48000/2"), false)
 	})
-	run(t, "not beside an older node", func(w *world) { w.equal(w.transcodes("call", onlyOpus), false) })
-	runPlaying(t, "within the budget, but for an emergency call", func(w *world) {
+	run(t, "within the budget, but for an emergency call", func(w *world) {
 		w.alg.own.codecs = &codec.Budget{Limit: codec.Cost("opus")}
 		w.equal(w.transcodes("first", onlyOpus), true)
 		w.equal(w.transcodes("second", onlyOpus), false)
@@ -80,7 +79,7 @@ func TestASessionTranscodesOnlyWithoutACommonCodec(t *testing.T) {
 		w.equal(w.transcodes("emergency", onlyOpus), true)
 		w.hasRefused(session.Refusals{CPU: 1})
 	})
-	runPlaying(t, "not while the codec process is down", func(w *world) {
+	run(t, "not while the codec process is down", func(w *world) {
 		w.locked(func() { w.totals.CodecsDown = true })
 		w.hasRefused(session.Refusals{})
 		w.equal(w.transcodes("first", onlyOpus), false)

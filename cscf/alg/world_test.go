@@ -61,15 +61,10 @@ func newWorld(t testing.TB) *world {
 	return w
 }
 
-func (w *world) upgrade() {
-	w.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.MediaRelayVersion}})
-}
-
 func run(t *testing.T, name string, test func(w *world)) {
 	t.Run(name, func(t *testing.T) {
 		virtualtime.Test(t, func(t *testing.T) {
 			w := newWorld(t)
-			w.upgrade()
 			w.startFront()
 			defer func() { w.stopFront() }()
 			test(w)

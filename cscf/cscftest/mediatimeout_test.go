@@ -156,7 +156,6 @@ func TestMediaTimeout(t *testing.T) {
 func TestTheMediaTimeoutSparesAHealthyCall(t *testing.T) {
 	for name, fill := range map[string]func(*session.Report){
 		"its parties send only a fax, video or RTCP": func(r *session.Report) { r.LastPacket, r.LastFrom = time.Now(), [2]time.Time{time.Now(), time.Now()} },
-		"the relay is of version 0.1.0":              func(r *session.Report) { r.LastPacket = time.Now() },
 	} {
 		runRelayed(t, name, func(t *testing.T, c *ims, alice, provider *cscftest.Phone) {
 			k := answers(alice, provider, offers(alice, outside))

@@ -32,7 +32,7 @@ type bobsMessages struct {
 func withMessages(t *testing.T, name string, story func(t *testing.T, c *ims, box *bobsMessages)) {
 	t.Helper()
 	run(t, name, func(t *testing.T, c *ims) {
-		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: mwi.Schema}})
+		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 		c.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "bob", Hint: 3}})
 		box := &bobsMessages{c: c, t: t, group: c.AddGroup(state.Voicemail, "a")}
 		box.list(20)
@@ -54,7 +54,7 @@ func (b *bobsMessages) start() {
 	host := b.c.at(5)
 	b.publisher = mwi.NewPublisher(mwi.Config{
 		Group: b.group, State: host.State, After: host.After, Query: host.Query,
-		Serving: func() bool { return true }, Changed: func(string) {},
+		Serving: func() bool { return true },
 		Members: func(string) []string {
 			b.mu.Lock()
 			defer b.mu.Unlock()

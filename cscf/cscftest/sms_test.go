@@ -414,6 +414,7 @@ func TestSMSRefusals(t *testing.T) {
 	})
 	run(t, "a cluster that is not upgraded stores nothing", func(t *testing.T, c *ims) {
 		alice := c.texter(t, c.alice())
+		c.FailProposals(&state.Error{Code: state.Unsupported})
 		alice.refusedWith(38, "sms_not_upgraded", alice.submission(bobsMSISDN, shortText("hi"), 0))
 	})
 }

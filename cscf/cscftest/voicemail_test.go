@@ -50,10 +50,10 @@ func withMediaServer(t *testing.T, name string, story func(t *testing.T, c *ims,
 	})
 }
 
-// inEachSchema is withMediaServer beside nodes of version 0.1.0, and without them.
+// inEachSchema is withMediaServer before the services are migrated to records, and after.
 func inEachSchema(t *testing.T, name string, story func(t *testing.T, c *ims, alice, bob, server *Phone)) {
 	t.Helper()
-	withMediaServer(t, name+", during an upgrade", story)
+	withMediaServer(t, name+", before the migration", story)
 	withMediaServer(t, name, func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 		story(t, c, alice, bob, server)
@@ -241,19 +241,6 @@ func TestRequestsForTheMediaServer(t *testing.T) {
 		alice.AckRefusal(invite, alice.Expect(480, "INVITE"))
 		c.wantRecords(t, "480 sip:100@ims.test 0")
 	})
-	withMediaServer(t, "the message lamp, until every node is upgraded", func(t *testing.T, _ *ims, alice, bob, server *Phone) {
-		alice.Call("SUBSCRIBE", bobsNumber, "Event: message-summary")
-		alice.Expect(489, "SUBSCRIBE")
-		bob.Call("SUBSCRIBE", "sip:alice@ims.test", "Event: message-summary")
-		bob.Expect(489, "SUBSCRIBE")
-		bob.Call("SUBSCRIBE", bobsNumber, "Event: message-summary")
-		got := expectAt(t, server, "SUBSCRIBE", "sip:voicemail@ims.test;target=sip%3Abob%40ims.test")
-		ok := server.Answer(got, 200)
-		bob.Expect(200, "SUBSCRIBE")
-		server.Send(server.InDialog("NOTIFY", got, ok, "Event: message-summary", "Subscription-State: active;expires=600"))
-		bob.Answer(bob.Expect(0, "NOTIFY"), 200)
-		server.Expect(200, "NOTIFY")
-	})
 	run(t, "without a voicemail worker *97 is no number", func(t *testing.T, c *ims) {
 		alice := c.alice()
 		registered(alice)
@@ -269,15 +256,12 @@ func TestAServerDiesOnTheWayToTheMailbox(t *testing.T) {
 		name   string
 		scscf  state.GroupID // of the callee
 		callee func(*agent)
-		schema int
 	}{
-		{"declined", 6, declines, state.Version},
-		{"no answer, with both halves at one S-CSCF", 3, rings, state.Version},
-		{"declined, during an upgrade", 6, declines, 3},
-		{"no answer, during an upgrade", 3, rings, 3},
+		{"declined", 6, declines},
+		{"no answer, with both halves at one S-CSCF", 3, rings},
 	} {
 		run(t, tt.name, func(t *testing.T, c *ims) {
-			c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: tt.schema}})
+			c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 			c.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "alice", Hint: 3}})
 			c.Apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "bob", Hint: tt.scscf}})
 			node := victim{groups: []state.GroupID{tt.scscf - 2, tt.scscf - 1, tt.scscf}}

@@ -65,11 +65,8 @@ func callersLeg(r *transaction.Request) leg {
 // outgoing takes a call from an S-CSCF.
 func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 	m, caller := r.Message, servedUser(r.Message)
-	if _, replaces := ua.ReplacesOf(m); replaces && b.upgraded() {
+	if _, replaces := ua.ReplacesOf(m); replaces {
 		r.Reply(481, reasonNotReplaced, nil)
-		return
-	} else if replaces {
-		r.Reply(501, "Replaces Not Supported on Trunks", nil)
 		return
 	}
 	d, more := b.decide(m, caller)

@@ -105,7 +105,7 @@ func (b *IBCF) Joined(m *sipmsg.Message, from transaction.Peer) func(func(*trans
 // expectJoin notes the dialog of an initial INVITE whose Replaces may name one of our calls.
 func (b *IBCF) expectJoin(m *sipmsg.Message) {
 	replaces, ok := ua.ReplacesOf(m)
-	if !ok || m.Method() != "INVITE" || m.ToTag() != "" || m.FromTag() == "" || oversized(m) || !b.upgraded() {
+	if !ok || m.Method() != "INVITE" || m.ToTag() != "" || m.FromTag() == "" || oversized(m) {
 		return
 	}
 	for _, c := range b.calls.withCallID(m.CallID()) {

@@ -56,9 +56,6 @@ func (b *IBCF) relax(c *call, in *leg, m *sipmsg.Message) {
 		unrequire(m, "replaces")
 		return
 	}
-	if !b.upgraded() {
-		return
-	}
 	if unrequire(m, "timer") {
 		c.Required.Timer = true
 		support(m, "timer")
@@ -71,7 +68,7 @@ func (b *IBCF) relax(c *call, in *leg, m *sipmsg.Message) {
 
 // learn takes a trunk's refusal of a request, and reports whether another one with more options can succeed.
 func (b *IBCF) learn(c *call, out *leg, request, refusal *sipmsg.Message) bool {
-	if out.Trunk == "" || !b.upgraded() {
+	if out.Trunk == "" {
 		return false
 	}
 	added := out.last(request.Method()).Added

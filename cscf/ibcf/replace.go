@@ -3,7 +3,6 @@ package ibcf
 import (
 	"slices"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
 )
@@ -14,11 +13,6 @@ import (
 
 // replacement is such an INVITE without its final response.
 type replacement struct{ Old, New, Outside int } // indexes of legs
-
-// upgraded reports whether each successor knows joined legs and what a trunk requires.
-func (b *IBCF) upgraded() bool {
-	return b.cfg.Site != nil || b.env.State().Schema() >= state.MMTelVersion
-}
 
 // replace takes the initial INVITE of a joined dialog, in the shard of the Call-ID home.
 func (b *IBCF) replace(r *transaction.Request, home string) {

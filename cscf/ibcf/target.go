@@ -37,7 +37,7 @@ func (b *IBCF) targetOf(c *call, in *leg, refer *sipmsg.Message, r ua.Referral) 
 	_, joins := b.homeOf(ua.ParseReplaces(r.Replaces))
 	served := b.transferor(in, refer)
 	switch pbx, ok := st.Trunk(in.Party.Trunk); {
-	case joins && served != "" && b.upgraded(): // no new call is made, and the party may have no number
+	case joins && served != "": // no new call is made, and the party may have no number
 		to.URI, to.Served = sipURI(cmp.Or(userOf(r.Target), "anonymous"), domain), served
 		to.Transit = b.route(transitParams(dialplan.Decision{Steps: []dialplan.Step{{Trunk: c.Channel.Trunk}}}, false))
 	case isLocal:
@@ -51,7 +51,7 @@ func (b *IBCF) targetOf(c *call, in *leg, refer *sipmsg.Message, r ua.Referral) 
 			return to, cmp.Or(d.Reason, dialplan.ReasonNoRoute)
 		}
 		to.Transit = b.route(transitParams(d, false))
-	case served == "" || !b.upgraded():
+	case served == "":
 		return to, "Transfer to a Trunk Not Allowed"
 	default:
 		if d := dialplan.Outgoing(st, domain, served, to.URI, c.CallID); d.Status == 403 && r.Replaces == "" {
@@ -74,9 +74,8 @@ func (b *IBCF) callTarget(l *transaction.Layer, c *call, t *transfer, tag string
 		if to.Served != "" {
 			m.Add(sipmsg.PServedUser, nameAddr("", to.Served))
 		}
-		if setAllow(m); b.env.State().Schema() >= prackVersion {
-			m.Add(sipmsg.Supported, "100rel")
-		}
+		setAllow(m)
+		m.Add(sipmsg.Supported, "100rel")
 		setOffer(m, outside.offerFor(to), outside.SDPSource)
 	})
 }

@@ -16,9 +16,6 @@ import (
 // outside party. It calls the target with the trunk's last SDP, and offers the answer to the trunk
 // in a re-INVITE. If the trunk refuses that, the call stays with the transferor.
 
-// prackVersion is the schema from which a successor, too, sends the PRACKs for a target.
-const prackVersion = 4
-
 // transfer is a REFER that is being carried out.
 type transfer struct {
 	Transferor, Transferee, Target int    // indexes of legs

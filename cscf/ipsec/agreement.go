@@ -12,9 +12,6 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// Schema is the first schema whose nodes all know security associations.
-const Schema = 4
-
 // ModeSetting is the cluster setting that switches IPsec on. A SIM then needs it.
 const ModeSetting = "ipsec.mode"
 

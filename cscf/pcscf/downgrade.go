@@ -29,7 +29,7 @@ const (
 func (c *CSCF) ipsecOn() bool {
 	st := c.core.State()
 	mode, _ := st.Setting(ipsec.ModeSetting)
-	return ipsec.Enabled(mode) && st.Schema() >= handsetSchema
+	return ipsec.Enabled(mode)
 }
 
 func isAKAChallenge(value string) bool {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -23,9 +22,7 @@ func (b *bench) checkSessions(want int) {
 }
 
 func TestMediaSessions(t *testing.T) {
-	upgrade := state.Command{RaiseSchema: &state.RaiseSchema{To: state.MediaRelayVersion}}
 	run(t, "a NAT that only the Via of REGISTER showed is known after a restart", func(_ *testing.T, b *bench) {
-		b.Apply(upgrade)
 		p := b.phone()
 		p.Send(p.RegisterRequest("Via: SIP/2.0/UDP 192.168.1.2;rport;branch=z9hG4bKnat"))
 		register := b.i.Next()
@@ -39,7 +36,6 @@ func TestMediaSessions(t *testing.T) {
 		b.checkSessions(0)
 	})
 	run(t, "the answer to a recovered INVITE is rewritten", func(t *testing.T, b *bench) {
-		b.Apply(upgrade)
 		p := b.phone()
 		b.s.Send(b.e, withPrivateSDP(b.toPhone("INVITE", b.path(p))))
 		invite := p.Expect(0, "INVITE")
@@ -54,7 +50,6 @@ func TestMediaSessions(t *testing.T) {
 		}
 	})
 	run(t, "the P-CSCF's own refusals end the session", func(_ *testing.T, b *bench) {
-		b.Apply(upgrade)
 		p := b.phone()
 		b.register(p)
 		p.Send(withPrivateSDP(p.Request("INVITE", otherURI, "Max-Forwards: 0")))

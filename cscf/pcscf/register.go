@@ -29,7 +29,7 @@ func (c *CSCF) register(r *transaction.Request) {
 	c.noteForeignDomain(m, aor)
 	reg := registration{aor: strings.Clone(aor), flow: r.From.Flow, order: order{request: c.table.arrivals.Add(1)}}
 	via, _ := m.TopVia()
-	reg.nat = via.BehindNAT(reg.flow.Remote.Addr()) && c.core.State().Schema() >= state.MediaRelayVersion
+	reg.nat = via.BehindNAT(reg.flow.Remote.Addr())
 	outbound := supports(m, "outbound") && firstHop(m)
 	stays := false // the contact that names the binding is not being removed
 	for v := range m.Elements(sipmsg.Contact) {
@@ -59,7 +59,7 @@ func (c *CSCF) register(r *transaction.Request) {
 	if !c.agree(r, m, &reg, stays) {
 		return
 	}
-	reg.sim = reg.flow.Protected() || bySIM(m) && c.core.State().Schema() >= handsetSchema
+	reg.sim = reg.flow.Protected() || bySIM(m)
 	if stays {
 		c.registering.add(reg.id)
 	}

@@ -17,9 +17,6 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// handsetSchema is the first schema whose nodes all know security associations and binding.SIM.
-const handsetSchema = ipsec.Schema
-
 // A protected refresh is challenged two days after the last authentication, or sooner if the
 // next refresh would come so late that the SIM asks for resynchronisation (TS 33.102 §C.2.1).
 const (
@@ -64,7 +61,7 @@ func (c *CSCF) ipsecMode(flow sipmsg.Flow) string {
 	st := c.core.State()
 	mode, _ := st.Setting(ipsec.ModeSetting)
 	switch {
-	case ipsec.Enabled(mode) && st.Schema() >= handsetSchema && (flow.Transport == sipmsg.UDP || flow.Transport == sipmsg.TCP):
+	case ipsec.Enabled(mode) && (flow.Transport == sipmsg.UDP || flow.Transport == sipmsg.TCP):
 		return mode
 	case flow.Protected():
 		return ipsec.On

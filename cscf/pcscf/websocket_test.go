@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
 )
@@ -15,7 +14,6 @@ import (
 func TestAPhoneOverWebSocket(t *testing.T) {
 	const contact = "x@k3v9.invalid;transport=ws"
 	page := func(b *bench, transport sipmsg.Transport) *cscftest.Phone {
-		b.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.MediaRelayVersion}})
 		p := b.phone()
 		p.Reconnect("192.0.2.1:40000")
 		p.Flow.Transport, p.Flow.Local, p.Contact = transport, netip.AddrPortFrom(p.Flow.Local.Addr(), 8089), "<sip:"+contact+">"

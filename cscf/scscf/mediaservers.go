@@ -39,7 +39,7 @@ func (c *CSCF) toRoom(call *serviceCall, number string) {
 // send forwards the request to the target of the first decision.
 func (s *serviceCall) send(follow responseFunc, done func(int)) {
 	s.follow, s.done = follow, done
-	if replaced, ok := ua.ReplacesOf(s.Invite); ok && s.c.core.State().Schema() >= service.SpreadVersion {
+	if replaced, ok := ua.ReplacesOf(s.Invite); ok {
 		s.forwardAfterSearch(service.CallQuery + replaced.CallID)
 	} else {
 		s.forward()

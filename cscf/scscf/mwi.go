@@ -8,8 +8,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/ifc"
-	"bellwether/cscf/routing/nexthop"
-	"bellwether/cscf/service"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/service/registration"
@@ -51,28 +49,16 @@ func (c *CSCF) summaryTopic(m *sipmsg.Message, sender string) (notifier.Topic, b
 }
 
 // subscribesToMailbox serves a subscription to the sender's mailbox, and reports whether m is one.
-// A mailbox takes precedence over terminating criteria. half and impi are those of follow.
-func (c *CSCF) subscribesToMailbox(r *transaction.Request, m *sipmsg.Message, sender, half, impi string) bool {
+// A mailbox takes precedence over terminating criteria.
+func (c *CSCF) subscribesToMailbox(r *transaction.Request, m *sipmsg.Message, sender string) bool {
 	if notifier.EventOf(m) != notifier.SummaryEvent {
 		return false
 	}
 	topic, own := c.summaryTopic(m, sender)
-	mailbox := c.mailboxOf(topic.Identity)
-	if !own || mailbox == "" {
+	if !own || c.mailboxOf(topic.Identity) == "" {
 		return false
 	}
-	if c.core.State().Schema() >= mwi.Schema {
-		c.serveSummary(r, m, sender)
-	} else if follow, done, ok := c.follow(r, m, half, impi); ok {
-		g, _ := c.core.State().VoicemailGroup()
-		m.SetRequestURI(service.MailboxURI(c.cfg.Domain, mailbox))
-		m.Set(sipmsg.PAssertedIdentity, "<"+mailbox+">")
-		nexthop.Send(r, nexthop.Hop{
-			Message: m, Response: follow, Lost: func(error) { r.Reply(504, "", nil); done(504) },
-			Route: func(*sipmsg.Message) (transaction.Peer, error) { return transaction.Peer{Group: g.ID}, nil },
-		})
-		done(483)
-	}
+	c.serveSummary(r, m, sender)
 	return true
 }
 
@@ -81,8 +67,6 @@ func (c *CSCF) serveSummary(r *transaction.Request, m *sipmsg.Message, sender st
 	users := watched{c}
 	w := notifier.Watcher{IMPI: users.IMPI(sender), Identity: sender}
 	switch topic, own := c.summaryTopic(m, sender); {
-	case c.core.State().Schema() < mwi.Schema: // the standby may not know the package
-		answerLocally(r)
 	case !own || !users.MayWatch(w, topic):
 		c.counters.Inc("watcher_forbidden")
 		r.Reply(403, "", nil)

@@ -27,8 +27,8 @@ type odi struct {
 	Terminate   bool // the criterion's default handling
 	Last        bool // the mailbox has had the request, and only the phones are left
 
-	// set is the dialog set of an originating INVITE. It has its own parameter, since version 0.1.0
-	// reads no longer array.
+	// set is the dialog set of an originating INVITE. It has its own parameter, since the
+	// length of the array is fixed.
 	set hash
 }
 

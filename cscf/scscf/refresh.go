@@ -7,7 +7,6 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/ipsec"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
@@ -37,10 +36,9 @@ func (c *CSCF) refreshWithoutHSS(r *transaction.Request, impu string, list []wis
 
 // refreshProtected serves a REGISTER without a challenge if IPsec has authenticated it at the
 // P-CSCF of a registered contact (TS 24.229 §5.4.1.2.2). It reports whether the REGISTER is served.
-// An I-CSCF of an older schema lets a peer write the mark and the Path.
 func (c *CSCF) refreshProtected(r *transaction.Request, impu string, list []wish, all bool) bool {
 	m, st := r.Message, c.core.State()
-	if v, _ := m.Value(sipmsg.Authorization); !strings.HasSuffix(v, `integrity-protected="yes"`) || st.Schema() < ipsec.Schema {
+	if v, _ := m.Value(sipmsg.Authorization); !strings.HasSuffix(v, `integrity-protected="yes"`) {
 		return false
 	}
 	creds, _ := credentials(m)

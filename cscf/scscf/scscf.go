@@ -364,7 +364,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 		m = m.Response(480, "", "")
 	}
 	shard := c.dialogs.shard(m.CallID())
-	if shard.decided(m) || method == "INVITE" && reach.Redirects(st, m) { // a predecessor has followed that
+	if shard.decided(m) || method == "INVITE" && reach.Redirects(m) { // a predecessor has followed that
 		return
 	}
 	shard.checkRecordRoute(m, from)

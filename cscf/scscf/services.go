@@ -115,8 +115,7 @@ func (c *CSCF) applyServices(r *transaction.Request, m *sipmsg.Message, at odi, 
 }
 
 // hasOwnPass reports whether the services get the request as an application server does. That
-// costs a second pass, so a call that rings phones has it only while a successor may be of
-// version 0.1.0, which diverts no other call.
+// costs a second pass, so a call that rings phones does not have it.
 func (c *CSCF) hasOwnPass(r *transaction.Request, call *serviceCall, s served) bool {
 	st := c.core.State()
 	if r.Recovered() { // the services may have changed since
@@ -124,7 +123,7 @@ func (c *CSCF) hasOwnPass(r *transaction.Request, call *serviceCall, s served) b
 		_, rang := c.dialogs.shard(r.Message.CallID()).terminatingSince(r.Message, c.legOf(r, Terminating))
 		return to.ID == c.cfg.Group && !c.forPicker(r.RecoveredBranch().Message) || to.Kind == state.Voicemail && !rang
 	}
-	return call != nil && (call.decision.Target != "" || len(s.contacts) == 0 || st.Schema() < state.ServicesVersion)
+	return call != nil && (call.decision.Target != "" || len(s.contacts) == 0)
 }
 
 // ring returns what sees the responses of the phones, whose dialogs have a leg. s may be nil.

@@ -94,7 +94,7 @@ func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, 
 		r.Reply(404, "", nil)
 		return
 	}
-	if c.subscribesToMailbox(r, m, caller, half, impi) || caller == user && c.pickUp(r, m, caller) {
+	if c.subscribesToMailbox(r, m, caller) || caller == user && c.pickUp(r, m, caller) {
 		return
 	}
 	if addressedToNetwork(m) && !c.targetHasServer(m) {

@@ -8,8 +8,6 @@ import (
 )
 
 const (
-	// SpreadVersion is the first schema whose voicemail workers all reach the mailboxes.
-	SpreadVersion = 4
 	// AudioCopies is one more than a record has: with two, any two nodes would be the only holders of some file.
 	AudioCopies = 3
 	// maxDraws leaves fewer than one call in 10,000 to the fallback while half of the groups take calls.
@@ -42,9 +40,6 @@ func Reporting(host any) func(state.GroupID) bool {
 // So a failover doubles no worker's share, and a group that a removal would delete runs empty.
 func PlaceMedia(st *state.State, key string, up func(state.GroupID) bool) state.GroupID {
 	mailboxes, _ := st.VoicemailGroup()
-	if st.Schema() < SpreadVersion {
-		return mailboxes.ID
-	}
 	for draw, drawn := 0, key; draw < maxDraws; draw, drawn = draw+1, strconv.Itoa(draw)+" "+key {
 		g, _ := st.RoomGroup(drawn)
 		if g.ID == mailboxes.ID || g.Serving == g.Home && g.Home != mailboxes.Serving && !st.Draining(g.ID) && (up == nil || up(g.ID)) {
@@ -60,7 +55,7 @@ func PlaceMedia(st *state.State, key string, up func(state.GroupID) bool) state.
 func AudioNodes(st *state.State, up func(state.GroupID) bool) (nodes []string) {
 	mailboxes, _ := st.VoicemailGroup()
 	for g := range st.Groups() {
-		if g.Kind != state.Voicemail || g.ID != mailboxes.ID && (st.Schema() < SpreadVersion || !up(g.ID)) {
+		if g.Kind != state.Voicemail || g.ID != mailboxes.ID && !up(g.ID) {
 			continue
 		}
 		workers := []string{g.Serving}

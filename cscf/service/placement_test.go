@@ -24,7 +24,6 @@ func TestMediaCallsAreSpreadEvenly(t *testing.T) {
 		silent state.GroupID
 		want   string // the groups with calls
 	}{
-		{"during an upgrade the group with the mailboxes has all", 3, nil, 0, "[1]"},
 		{"three nodes", 3, []state.Command{upgraded}, 0, "[1 2 3]"},
 		{"nine nodes", 9, []state.Command{upgraded}, 0, "[1 2 3 4 5 6 7 8 9]"},
 		{"a drained worker gets none", 3, []state.Command{upgraded, {SetMode: &state.SetMode{Worker: "v2", Mode: state.Drained}}}, 0, "[1 3]"},

@@ -3379,7 +3379,7 @@ components:
             $ref: '#/components/schemas/EndedCall'
           type: array
         filtered:
-          description: The node has applied trunk or missed. Version 0.1.0 ignores both.
+          description: The node has applied trunk or missed.
           type: boolean
         next:
           description: The value of after for the next page. Absent on the last page.

@@ -11,7 +11,7 @@ const IdleHeartbeat = 200 * time.Millisecond
 // Pace thins out the heartbeats to one peer. A side is idle when it hears its peer and
 // has only repeated its positions for IdleHeartbeat; it says so with each message.
 // Heartbeats are left out only while both sides are idle, so either one restores the full
-// rate, and a peer of release 87528a0 always gets it. To the protocol, a heartbeat that is
+// rate. To the protocol, a heartbeat that is
 // left out is a lost one. The zero value is ready.
 type Pace struct {
 	positions      uint64 // hash of the last message

@@ -212,7 +212,7 @@ type Ack struct {
 	Gap     bool   // something before what arrived is missing
 	Refused bool   // its store takes no more
 
-	Checkpoints bool // it sends and takes them, which release 8ff2034 does not
+	Checkpoints bool // a standby always sets it; without it, a partner of 0.2.0 compares no copies
 	Counting    bool // it has taken one of this stream
 	Fetch       bool // it is the server, and asks for the other copy
 }

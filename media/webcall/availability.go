@@ -20,7 +20,7 @@ const (
 )
 
 // readiness is what a proxy can do for a new visitor. It goes with each report to the
-// dispatcher; an older proxy sends the zero value.
+// dispatcher.
 type readiness struct {
 	Outage   string `json:"outage,omitempty"` // why no call would reach the SIP system
 	Messages bool   `json:"messages,omitempty"`

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -26,8 +25,6 @@ const (
 	maxChats    = 1024 // MESSAGEs that are being routed
 	maxChatsOf  = 256  // from one host
 )
-
-var errOldProxy = errors.New("the call may be at a proxy of version 0.1.0")
 
 // sender is who has sent a MESSAGE outside a dialog.
 type sender struct {
@@ -89,9 +86,7 @@ func (c *chatRouter) route(r dialog.Request) {
 	c.refusals.Do(func() {
 		c.Log.Warn("a chat message reaches no visitor", "from", dialog.Text(from.URI, 100), "source", from.Source, "err", err)
 	})
-	if !errors.Is(err, errOldProxy) { // which may have had a copy
-		c.bounce(r, bounce{from, err.Error()})
-	}
+	c.bounce(r, bounce{from, err.Error()})
 }
 
 // deliver returns the response of the sender's call. While a proxy that may have the call is
@@ -160,17 +155,10 @@ func (c *chatRouter) find(ctx context.Context, from sender) (recipient, call.Dou
 	to, doubt, err := choose(slices.Concat(parts...))
 	switch {
 	case errors.Join(errs...) == nil, errors.Is(err, errSeveralCalls), err == nil && c.onlyCall(ctx, to.Agent):
-	case slices.ContainsFunc(errs, mayAnswerLater):
-		err = errMoving
 	default:
-		err = errOldProxy
+		err = errMoving
 	}
 	return to, doubt, err
-}
-
-// mayAnswerLater is false for a proxy of version 0.1.0, which knows no such query.
-func mayAnswerLater(err error) bool {
-	return err != nil && !strings.Contains(err.Error(), "the query is unknown")
 }
 
 // onlyCall reports whether the dispatcher knows of no second call of an agent.

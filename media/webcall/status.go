@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"bellwether/controller/api"
-	"bellwether/controller/state"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/webhook"
@@ -142,7 +141,7 @@ func (g *group) status(brief bool) api.WebCallStatus {
 		p.Webhook = g.webhook.Status()
 	}
 	if err := g.takesMessages(); err != nil {
-		p.NoMessages, p.MessagesOff = err.Error(), g.env.Charge == nil || g.env.State().Schema() < state.CallRecordsVersion
+		p.NoMessages, p.MessagesOff = err.Error(), g.env.Charge == nil
 	}
 	var status api.WebCallStatus
 	heard := 0.0

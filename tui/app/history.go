@@ -23,7 +23,7 @@ func (f *feed) followHistory(ctx context.Context) {
 		h, err := f.client.History(timeout, since)
 		cancel()
 		if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Code == api.Unsupported {
-			return // a node of release 87528a0
+			return // it keeps no history
 		}
 		if err == nil && len(h.Samples) > 0 {
 			samples = slices.Concat(samples, h.Samples)

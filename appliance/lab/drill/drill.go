@@ -186,16 +186,12 @@ func (d *drill) open(ctx context.Context) (*crowd.Crowd, error) {
 		name := fmt.Sprintf("%s%04d", d.prefix, i)
 		cfg.Users, d.impis = append(cfg.Users, name), append(d.impis, name+"@"+d.domain)
 	}
-	ordinary, err := servesOrdinaryPhones(ctx, d.Admin)
-	if err != nil {
-		return nil, err
-	}
 	d.tell(wordSubscriber, d.impis...)
 	stored, err := d.Admin.ImportSubscribers(ctx, cfg.Subscribers())
 	if err != nil {
 		return nil, err
 	}
-	cfg.Ordinary = ordinary && stored.WithoutShortName == 0
+	cfg.Ordinary = stored.WithoutShortName == 0
 	phones, err := crowd.Open(cfg)
 	if err != nil {
 		return nil, err
@@ -210,9 +206,7 @@ func (d *drill) open(ctx context.Context) (*crowd.Crowd, error) {
 		phones.Close()
 		return nil, err
 	}
-	if ordinary {
-		d.addStreams(ctx, phones)
-	}
+	d.addStreams(ctx, phones)
 	return phones, nil
 }
 

@@ -72,8 +72,5 @@ func (p *Process) queryVoicemail(ctx context.Context, query []byte) ([]byte, err
 	if err == nil {
 		return reply, nil
 	}
-	if voicemailworker.PredatesRemoteStore(err) {
-		return nil, fmt.Errorf("voicemail worker %s is not upgraded yet", g.Serving)
-	}
 	return nil, fmt.Errorf("voicemail worker %s did not answer: %w", cmp.Or(g.Serving, g.Home), err)
 }

@@ -79,8 +79,6 @@ func TestCallRecordsOfANodeThatIsNotLinkedAreMissed(t *testing.T) {
 	w, _ := n.serving()
 	w.answers(func(_ context.Context, method string, _ []byte) ([]byte, error) {
 		switch records := []cdr.Record{{CallID: "c1"}}; method {
-		case rpc.CDRs: // until the schema is raised
-			return rpc.Encode(rpc.CDRsReply{Records: records}), nil
 		case rpc.Node:
 			return rpc.Encode(replica.Reply{Records: records}), nil
 		}

@@ -1,18 +1,14 @@
 package workerproc
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
-	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
@@ -118,9 +114,7 @@ func (p *Process) proposeBatch(ctx context.Context, cmds []state.Command) (resul
 	}
 	err = p.tryFronts(ctx, rpc.ProposeBatch, func(ctx context.Context, f *front) error {
 		out, err := f.Call(ctx, rpc.ProposeBatch, batch)
-		if remote, ok := errors.AsType[link.RemoteError](err); ok && strings.HasPrefix(string(remote), "unknown method") {
-			results, err = proposeSingly(ctx, f, cmds)
-		} else if err == nil {
+		if err == nil {
 			err = rpc.Decode(out, &results)
 		}
 		return err
@@ -136,24 +130,4 @@ func (p *Process) proposeBatch(ctx context.Context, cmds []state.Command) (resul
 		last = max(last, r.Index)
 	}
 	return results, p.state.await(ctx, last)
-}
-
-// proposeSingly commits commands through a front of release 87528a0, which has no rpc.ProposeBatch.
-func proposeSingly(ctx context.Context, f *front, cmds []state.Command) ([]state.Result, error) {
-	results, errs := make([]state.Result, len(cmds)), make([]error, len(cmds))
-	var wg sync.WaitGroup
-	for i := range cmds {
-		wg.Go(func() {
-			b, err := cmds[i].Encode()
-			if err == nil {
-				b, err = f.Call(ctx, rpc.Propose, b)
-			}
-			if err == nil {
-				err = rpc.Decode(b, &results[i])
-			}
-			errs[i] = err
-		})
-	}
-	wg.Wait()
-	return results, cmp.Or(errs...)
 }

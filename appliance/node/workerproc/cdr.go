@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine/size"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/cdr/replica"
@@ -183,16 +182,3 @@ func (p *Process) writeCharges(ctx context.Context, appended func(at time.Time, 
 
 // cdrDir is where the files of call records are.
 func (p *Process) cdrDir() string { return filepath.Join(p.cfg.Node.DataDir, replica.OwnDir) }
-
-// callRecords answers a question for call records from the files of this node.
-func (p *Process) callRecords(payload []byte) ([]byte, error) {
-	var q cdr.Query
-	if err := rpc.Decode(payload, &q); err != nil {
-		return nil, err
-	}
-	page, more, err := cdr.List(p.cdrDir(), q)
-	if err != nil {
-		return nil, err
-	}
-	return rpc.Encode(rpc.CDRsReply{Records: page, More: more}), nil
-}

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
 )
 
@@ -34,8 +33,6 @@ func (l *missedLog) Accepts(kind cdr.MissedKind) error {
 		return fmt.Errorf("the node has reached its daily limit with %d MB of missed calls and messages", used>>20)
 	case kind == cdr.MissedCall: // it waits in its group's store, and nobody waits for it
 		return nil
-	case p.replicator.State().Schema() < state.CallRecordsVersion:
-		return errors.New("not all nodes are upgraded")
 	case trouble != "":
 		return errors.New("the node cannot write call records")
 	case kind == cdr.MissedMessage && p.replicator.DiskLow():

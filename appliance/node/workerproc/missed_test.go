@@ -33,8 +33,6 @@ func TestANodeTakesOnlyMessagesThatItCanKeep(t *testing.T) {
 				t.Errorf("%s it takes %v, want %s", when, got, want)
 			}
 		}
-		takes("during an upgrade", "call")
-		st, _ = st.Apply(1, []state.Command{{RaiseSchema: &state.RaiseSchema{To: state.CallRecordsVersion}}})
 		p.space.Store(&spaceReport{low: "1 MB"})
 		takes("with little space", "call done")
 		p.space.Store(nil)

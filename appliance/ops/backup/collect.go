@@ -204,7 +204,7 @@ func (c *collector) deleted(ctx context.Context, r recording) bool {
 func (c *collector) saveCallRecords(ctx context.Context) error {
 	calls, lacking := c.CallRecords, 0
 	if len(calls.Missing) > 0 {
-		c.lack("call records of %s: down, or not upgraded yet", strings.Join(calls.Missing, ", "))
+		c.lack("call records of %s: down", strings.Join(calls.Missing, ", "))
 	}
 	var cause error
 	for _, f := range calls.Files {

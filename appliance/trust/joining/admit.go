@@ -91,11 +91,8 @@ func (a Applicant) checkCluster(st *state.State, name string) error {
 	if a.Version < consensus.MinPeerVersion {
 		return refusef(olderVersion, "this machine has an older release than the cluster: it %s, or install the cluster's release; then join again", consensus.TooOld)
 	}
-	if a.Version < st.Schema() {
+	if !consensus.CanJoin(st, a.Version) {
 		return refusef(olderVersion, "this machine runs an older release than the cluster; install the cluster's release, then join again")
-	}
-	if a.Witness && st.Schema() < state.WitnessVersion {
-		return refusef(olderVersion, "a witness needs this release on every node; start the nodes that are down, or run 'bellwether cluster upgrade', then join again")
 	}
 	if domain, ok := st.Setting(state.DomainSetting); ok && domain != a.Domain {
 		return refusef(otherDomain, "the cluster's SIP domain is %s, not %s; change sip.domain, then join again", domain, a.Domain)

@@ -78,7 +78,7 @@ func (k KeyCopy) fetch(ctx context.Context, m state.Membership) bool {
 	for _, other := range Others(m, k.Node) {
 		rep, err := askMember(ctx, k.Dial, other, request{Ask: askKey})
 		if err != nil {
-			continue // the node is down, lacks the key, or runs release 87528a0
+			continue // the node is down, or lacks the key
 		}
 		if err := pki.ImportCA(identity.CADir(k.DataDir), identity.Dir(k.DataDir), rep.Key, rep.Lifetime); err != nil {
 			k.Log.Error("save the CA key", "from", other.Name, "err", err)

@@ -73,3 +73,5 @@ func (c *cluster) dial(_ context.Context, _, node, _ string) (net.Conn, error) {
 func (f *founder) members() state.Membership {
 	return membership.Initial([]state.Member{{Name: "n1", Addr: f.addr.String()}})
 }
+
+func (c *cluster) CheckVersion(context.Context, state.Command) error { return nil }

@@ -25,6 +25,7 @@ type Cluster interface {
 	Membership() *membership.Watcher
 	Voters() []string
 	CatchUp(context.Context) error
+	CheckVersion(context.Context, state.Command) error
 	ChangeMembership(context.Context, membership.Change) (state.Membership, error)
 }
 
@@ -90,7 +91,7 @@ func (s *Server) up(ctx context.Context, member state.Member) bool {
 	return err == nil
 }
 
-// checkList admits a node of cluster.controllers, with the request of release 87528a0.
+// checkList admits a node of cluster.controllers, whose request has no Applicant.
 func (s *Server) checkList(req request, m state.Membership) error {
 	if _, listed := m.Member(req.Node); !listed || m.Revision > 0 {
 		return refusef(olderVersion, "this machine runs an older release than the cluster, or its token predates a change of the nodes; install the cluster's release, and join with a new token")
@@ -112,6 +113,11 @@ func (s *Server) commit(ctx context.Context, req request, m state.Membership) (s
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTime)
 	defer cancel()
+	if a.Witness { // it could not register afterwards
+		if err := s.Cluster.CheckVersion(ctx, state.Command{PutNode: &state.Node{Name: req.Node, Controller: true, ClusterAddr: a.Addr.String()}}); err != nil {
+			return m, refusef(olderVersion, "a witness cannot join yet: %v", err)
+		}
+	}
 	next, err := s.Cluster.ChangeMembership(ctx, func(m *state.Membership) error {
 		change, err := a.admit(s.Cluster.State(), *m, req.Node, req.Role) // another join may have come first
 		if change == nil {

@@ -77,8 +77,7 @@ type request struct {
 	Role        string   `cbor:"role,omitempty"`
 	Controllers []Member `cbor:"controllers,omitempty"`
 	CSR         []byte   `cbor:"csr,omitempty"`
-	// Applicant is JSON. Release 87528a0 rejects unknown fields, so a token with a list of
-	// controllers is used without it.
+	// Applicant is JSON. A token with a list of controllers is used without it.
 	Applicant []byte `cbor:"applicant,omitempty"`
 }
 

@@ -9,7 +9,7 @@ import (
 // CallRecords returns those of Records that are of a user, in one page.
 func (s *Source) CallRecords(_ context.Context, q api.CallRecordQuery) (api.CallRecordPage, error) {
 	if s.Recorded != nil {
-		return s.Recorded(q), s.Err
+		return asQueried(q, s.Recorded(q)), s.Err
 	}
 	out := api.CallRecordPage{Silent: s.SilentWorkers}
 	for _, r := range s.Records {
@@ -17,5 +17,16 @@ func (s *Source) CallRecords(_ context.Context, q api.CallRecordQuery) (api.Call
 			out.Records = append(out.Records, r)
 		}
 	}
-	return out, s.Err
+	return asQueried(q, out), s.Err
+}
+
+// asQueried makes a call of each record, if the query is by call.
+func asQueried(q api.CallRecordQuery, page api.CallRecordPage) api.CallRecordPage {
+	if q.ByCall {
+		for _, r := range page.Records {
+			page.Calls = append(page.Calls, api.EndedCall{CallRecord: r, Legs: []api.CallRecord{r}})
+		}
+		page.Records = nil
+	}
+	return page
 }

@@ -110,7 +110,7 @@ func fieldDescriptions() map[string]string {
 		"CallRecord.answered_by":  "mailbox or attendant.",
 		"CallRecord.member":       "The leg from a ring group, its caller, to a member who did not answer.",
 		"EndedCall.taken_by":      "The user who answered for another number.",
-		"CallRecordPage.filtered": "The node has applied trunk or missed. Version 0.1.0 ignores both.",
+		"CallRecordPage.filtered": "The node has applied trunk or missed.",
 		"CallRecord.half":         "orig or term: the side whose S-CSCF wrote the record.",
 		"CallRecord.duration":     "Seconds from answer to end.",
 		"CallRecord.outcome":      "answered, refused, cancelled or expired.",

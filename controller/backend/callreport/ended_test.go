@@ -16,7 +16,7 @@ import (
 	"bellwether/cscf/report/cdr"
 )
 
-// twoNodes has records in the files of two nodes, of which the second runs version 0.1.0.
+// twoNodes has records in the files of two nodes.
 func twoNodes(t *testing.T, records []cdr.Record) Records {
 	dirs := []string{t.TempDir(), t.TempDir()}
 	for n, dir := range dirs {
@@ -36,7 +36,6 @@ func twoNodes(t *testing.T, records []cdr.Record) Records {
 		},
 		List: func(_ context.Context, q cdr.Query) ([]cdr.Record, bool, int, error) {
 			a, moreA, errA := cdr.List(dirs[0], q)
-			q.Trunk, q.Unanswered, q.CallIDs = "", false, nil
 			b, moreB, errB := cdr.List(dirs[1], q)
 			page, cut := cdr.Merge(q, a, b)
 			return page, moreA || moreB || cut, 0, cmp.Or(errA, errB)

@@ -35,7 +35,7 @@ func newDesk(t testing.TB) *desk {
 	d, st := &desk{t: t, dir: t.TempDir()}, state.New()
 	for _, name := range []string{"n1", "n2"} {
 		st, _ = st.Apply(st.Index()+1, []state.Command{
-			{RaiseSchema: &state.RaiseSchema{To: state.CallRecordsVersion}},
+			{RaiseSchema: &state.RaiseSchema{To: state.Version}},
 			{PutNode: &state.Node{Name: name, ClusterAddr: "127.0.0.1:7400", Service: netip.MustParseAddr("127.0.0.1"), P: 1, I: 2, S: 3}},
 			{Set: state.CallRecordStatus{KeepDays: 30}.Set(name)},
 		})

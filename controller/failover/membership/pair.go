@@ -9,9 +9,6 @@ import (
 // WaitSetting is "on" if the only voter of two nodes waits at its start until the other answers.
 const WaitSetting = "ha.wait_for_all"
 
-// PairSchema is the first schema whose nodes hand over a vote, and stop after a takeover.
-const PairSchema = 4
-
 // Waits reports whether WaitSetting is on.
 func Waits(st *state.State) bool {
 	v, _ := st.Setting(WaitSetting)
@@ -27,11 +24,11 @@ func Peer(m state.Membership, self string) (state.Member, bool) {
 	return others[0], true
 }
 
-// MustHandOver reports whether a node has to hand over its vote before it stops, and the
-// cluster can do that. votes is the Raft configuration.
+// MustHandOver reports whether a node has to hand over its vote before it stops.
+// votes is the Raft configuration.
 func MustHandOver(st *state.State, votes map[string]bool, node string) bool {
 	m := st.Membership()
-	return votes[node] && len(votes) > 1 && st.Schema() >= PairSchema && (m.Voters == 1 || len(m.Members) == 2)
+	return votes[node] && len(votes) > 1 && (m.Voters == 1 || len(m.Members) == 2)
 }
 
 // Successor returns the node that can vote in the place of another; "" if none can.

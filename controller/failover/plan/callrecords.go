@@ -16,9 +16,7 @@ const lossOf = "the loss of "
 func (m *maker) lose(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	m.p.Effects.Data = append(m.p.Effects.Data, text)
-	if m.v.State.Schema() >= state.CallRecordsVersion { // Basis is compared between versions
-		m.p.Basis[lossOf+text] = "possible"
-	}
+	m.p.Basis[lossOf+text] = "possible"
 }
 
 // callRecordsKept reports whether the nodes that stay have all call records of a node.

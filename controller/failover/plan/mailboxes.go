@@ -83,8 +83,6 @@ func (m *maker) evacuateMailboxes(n state.Node, force, forced bool) error {
 	switch {
 	case here:
 		m.wait("the mailboxes must move to another node's voicemail worker, which must be up, in service and in sync")
-	case b.home.Node == n.Name && m.v.State.Schema() < state.RehomeVersion:
-		m.wait("%s", mustUpgrade)
 	case !m.v.Workers[b.active.Node] && !force:
 		m.wait("the mailboxes have no service; start node %s, or repeat the command with --force", b.active.Node)
 	case up && m.v.AudioMissing: // it may have just returned with that audio
@@ -100,8 +98,6 @@ func (m *maker) evacuateMailboxes(n state.Node, force, forced bool) error {
 	}
 	return nil
 }
-
-const mustUpgrade = "the mailboxes get a new home only when every node runs this version; finish the upgrade, after 'bellwether controller remove' for a lost node"
 
 // salvageMailboxes is for the removal of a node that is down with the only current copy.
 func (m *maker) salvageMailboxes(b mailboxes, n state.Node, force bool) error {
@@ -194,8 +190,6 @@ func (m *maker) checkMailboxHome(w state.Worker, force bool) error {
 	up, kept := m.v.Workers[w.Node], m.newHome(w) != ""
 	elsewhere := slices.ContainsFunc(slices.Collect(m.v.State.Nodes()), func(n state.Node) bool { return n.Name != w.Node && !n.Witness() })
 	switch {
-	case kept && m.v.State.Schema() < state.RehomeVersion:
-		return api.Errorf(api.Conflict, "%s", mustUpgrade)
 	case kept && (up || b.active.ID != w.ID):
 		return nil
 	case up && elsewhere:
@@ -236,7 +230,7 @@ func (m *maker) newHome(w state.Worker) string {
 func (m *maker) rehome(w state.Worker) bool {
 	b, has := m.mailboxes()
 	to := m.newHome(w)
-	if to == "" || !has && (b.active.ID != to || m.v.State.Schema() < state.RehomeVersion) {
+	if to == "" || !has && b.active.ID != to {
 		return false
 	}
 	m.step(Step{Command: &state.Command{RemoveWorker: &state.RemoveWorker{ID: w.ID, NewHome: to}}},

@@ -47,7 +47,6 @@ func (m *maker) failoverNode(n state.Node, r api.PlanRequest) error {
 	if slices.ContainsFunc(m.on(n.Name), func(w state.Worker) bool { return w.Kind == state.PN }) {
 		m.warn("the PN of node %s stays in its ring", n.Name)
 	}
-	m.warnOfVersions(n)
 	return nil
 }
 
@@ -78,16 +77,6 @@ func (m *maker) checkFailover(n state.Node, groups []state.Group, force bool) er
 			Advise("start it, or wait for the automatic failover").OrForce()
 	}
 	return nil
-}
-
-// warnOfVersions warns during an upgrade: an older leader ignores failover.ManualSetting.
-func (m *maker) warnOfVersions(n state.Node) {
-	self, _ := m.v.State.Node(m.v.Self)
-	for o := range m.v.State.Nodes() {
-		if o.Controller && o.Version != self.Version && len(m.p.Steps) > 0 {
-			m.warn("the controllers run different versions: an older leader may give %s back automatically", n.Name)
-		}
-	}
 }
 
 // givebackNode returns a node's own groups and service addresses, after a planned

@@ -144,15 +144,3 @@ func TestALoneNodeIsNotFailedOver(t *testing.T) {
 		t.Errorf("got %q, want a refusal", got)
 	}
 }
-
-func TestNodeFailoverWarnsDuringAnUpgrade(t *testing.T) {
-	n, _ := three(t).Node("n3")
-	n.Version = "87528a0"
-	const warning = "the controllers run different versions: an older leader may give n2 back automatically"
-	for s, want := range map[*state.State]bool{three(t): false, three(t, state.Command{PutNode: &n}): true} {
-		p, err := Make(view(s), api.PlanRequest{Kind: api.NodeFailover, Target: "n2"})
-		if err != nil || slices.Contains(p.Warnings, warning) != want {
-			t.Errorf("got %+v, %v; want the warning: %v", p, err, want)
-		}
-	}
-}

@@ -28,7 +28,7 @@ func (m *maker) removeMember(name string, force bool) error {
 	if _, revoked := m.v.Membership.Revoked[name]; revoked && !ok && !registered {
 		return nil
 	}
-	if !ok || st.Schema() < state.MembershipVersion {
+	if !ok {
 		return m.node(name, func(n state.Node) error { return m.removeNode(n, force) })
 	}
 	m.p.Removal = &api.Removal{Begun: st.Leaving(name), Waiting: []string{}}

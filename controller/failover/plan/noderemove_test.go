@@ -150,8 +150,6 @@ func TestPlansThatChangeTheMembership(t *testing.T) {
 		{"no replacement begins during a join", api.NodeReplace, "n1", (*members).joining, "refused: node n4 is still joining"},
 		{"a node does not replace itself", api.NodeReplace, "n2", func(*members) {}, "refused: node n2 cannot revoke its own"},
 		{"a replacement loses no records", api.NodeReplace, "n3", down("n3"), "refused: the group of p3 has not failed over"},
-		{"a replacement needs the upgrade", api.NodeReplace, "n3", func(c *members) { c.State = three(t) }, "refused: no certificate can be revoked"},
-		{"before the upgrade a removal is as released", api.NodeRemove, "n3", func(c *members) { c.State = three(t) }, "refused: controller n3 is up"},
 		{"a worker of a leaving node stays drained", api.WorkerResume, "p1", (*members).begun, "refused: node n1 is leaving"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

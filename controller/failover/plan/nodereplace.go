@@ -52,9 +52,6 @@ func (m *maker) checkReplace(n state.Node, revoke membership.Change) error {
 	m.p.Effects.Quorum = m.quorum(n.Name)
 	_, err := revoke.Apply(m.v.Membership)
 	switch q := m.p.Effects.Quorum; {
-	case m.v.State.Schema() < state.MembershipVersion:
-		return api.Errorf(api.Conflict, "no certificate can be revoked until every node has run this version").
-			Advise("finish the upgrade; a lost node must first leave the quorum, with 'bellwether controller remove " + n.Name + "'")
 	case len(m.v.Membership.Members) == 1:
 		return api.Errorf(api.Conflict, "%s is the only node", n.Name).Advise("add the new machine under another name, then remove " + n.Name)
 	case m.v.State.Leaving(n.Name):

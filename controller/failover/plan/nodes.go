@@ -175,7 +175,7 @@ func (m *maker) resumeNode(n state.Node) error {
 	return nil
 }
 
-// removeNode is the removal of release 87528a0, for a cluster that cannot change its membership yet.
+// removeNode removes a node that is registered, but is not in the membership.
 func (m *maker) removeNode(n state.Node, force bool) error {
 	workers := m.on(n.Name)
 	_, member := m.v.Controllers[n.Name]

@@ -47,10 +47,7 @@ func (m *maker) takeover(target string) error {
 	if m.v.Leader != "" {
 		return nil
 	}
-	switch {
-	case st.Schema() < membership.PairSchema:
-		m.warn("%s may run an older release, which serves its old state when it starts: upgrade it before that", peer)
-	case !membership.Waits(st):
+	if !membership.Waits(st) {
 		m.warn("%s is off: if %s starts and cannot reach %s, it serves its old state; set that to on for the next time", membership.WaitSetting, peer, self)
 	}
 	if m.v.NeverLed && !m.v.Controllers[self] {

@@ -1,7 +1,7 @@
 package rpc
 
 // Node is a call from a worker process to a front, which passes it on to the worker process of
-// a node, whatever groups that serves: NodeMsg, the service's reply. It needs schema 4. It never
+// a node, whatever groups that serves: NodeMsg, the service's reply. It never
 // takes the control link, so it delays neither leases nor replication.
 const Node = "node"
 

@@ -1,7 +1,6 @@
 package rpc
 
-// Planned tells the other fronts of a planned interruption as it begins: a PlannedMsg. A front
-// before schema 4 would close the link.
+// Planned tells the other fronts of a planned interruption as it begins: a PlannedMsg.
 const Planned = "planned"
 
 // PlannedMsg says that the sender is about to stop, or that it switches a group over.

@@ -277,7 +277,7 @@ type GroupLoad struct {
 	ServersDown map[string]string `cbor:"16,keyasint,omitempty"` // of an S-CSCF: causes, by application server
 	NoMediaPort bool              `cbor:"20,keyasint,omitempty"` // of a P-CSCF: see role.Stats
 
-	Storage *storage.Usage `cbor:"25,keyasint,omitempty"` // of the group that has the mailboxes; nil in version 0.1.0
+	Storage *storage.Usage `cbor:"25,keyasint,omitempty"` // of the group that has the mailboxes
 }
 
 // Defect is the cause, in LoadMsg.Dropped, of what a defect of the program broke.

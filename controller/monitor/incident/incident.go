@@ -63,7 +63,7 @@ type Tracker struct {
 // changed. If they are not committed, the next steps return them again.
 func (t *Tracker) Step(v View) []state.Incident {
 	t.measure(v)
-	if v.Lead == nil || v.State.Schema() < state.IncidentVersion {
+	if v.Lead == nil {
 		return nil
 	}
 	return t.record(v)

@@ -9,7 +9,7 @@ import (
 
 func TestAMachineForWebCallsIsNotAllNodes(t *testing.T) {
 	st, results := state.New().Apply(1, []state.Command{
-		{RaiseSchema: &state.RaiseSchema{To: state.CallRecordsVersion}},
+		{RaiseSchema: &state.RaiseSchema{To: state.Version}},
 		{PutNode: &state.Node{Name: "n1", ClusterAddr: "127.0.0.1:7400", Service: netip.MustParseAddr("127.0.0.1"), P: 1, I: 2, S: 3}},
 		{PutWorker: &state.Worker{ID: "w1", Node: "n1", Kind: state.WebCall}},
 	})

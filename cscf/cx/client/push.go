@@ -75,8 +75,14 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 	if reason == cx.PermanentTermination {
 		c.endCalls(ctx, impi)
 	}
-	permanent := reason == cx.PermanentTermination && st.Schema() >= state.ServicesVersion
-	return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi), Permanent: permanent}})
+	remove := func(permanent bool) error {
+		return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi), Permanent: permanent}})
+	}
+	err := remove(reason == cx.PermanentTermination)
+	if refusal, ok := errors.AsType[*state.Error](err); ok && refusal.Code == state.Unsupported {
+		return remove(false) // the profile must go, also while a controller that is down holds up the schema
+	}
+	return err
 }
 
 // endCalls ends the calls of a removed user (TS 24.229 §5.4.1.5), but for emergency calls.
@@ -89,7 +95,7 @@ func (c *Client) endCalls(ctx context.Context, impi string) {
 		if len(failed) == 0 {
 			return
 		}
-		if ctx.Err() != nil || st.Schema() < state.CallLimitsVersion { // an earlier version never confirms
+		if ctx.Err() != nil {
 			c.cfg.Log.Warn("end the calls of a removed user: no confirmation", "user", impi, "groups", failed)
 			return
 		}

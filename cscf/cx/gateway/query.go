@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/cx/client"
 	"bellwether/cscf/diameter"
@@ -38,9 +37,6 @@ func (g *Gateway) newClient(env role.Env) *client.Client {
 	return client.New(client.Config{
 		Route: g.route, ServerName: g.cfg.ServerName, Domain: g.cfg.Embedded.Realm, Env: env, Local: g.embedded(env), Log: env.Log,
 		Exchange: func(ctx context.Context, callID string, m *diameter.Message) (*diameter.Message, error) {
-			if env.State().Schema() < state.ServicesVersion { // a node of 0.1.0 would send the empty realm
-				m.AVPs = diameter.WithDefaultRealm(m.AVPs, g.route.From.Realm)
-			}
 			traceAnswer := traceRequest(env.Trace, env.State(), env.Group.Serving, callID, m)
 			answer, err := g.query(ctx, env, m.Encode())
 			traceAnswer(answer)

@@ -15,8 +15,7 @@ const (
 	maxHeld = 128 * maxLegs // records in memory for one page
 )
 
-// Lister returns a page of the records of all nodes. Nodes of an earlier release do not know every
-// filter, so the page may have records that q does not want.
+// Lister returns a page of the records of all nodes.
 type Lister func(q Query) (page []Record, more bool, err error)
 
 // Leg is a record that a query wants, with its whole call.
@@ -37,7 +36,6 @@ func (list Lister) Legs(q Query) (legs []Leg, next Cursor, err error) {
 	if more {
 		next = page[len(page)-1].Cursor()
 	}
-	page = slices.DeleteFunc(page, func(r Record) bool { return !q.Wants(r) })
 	related, err := list.related(page)
 	for related == nil && err == nil {
 		page = page[:len(page)/2]

@@ -29,7 +29,6 @@ type Query struct {
 	// first page.
 	After Cursor `cbor:"6,keyasint"`
 
-	// A node of version 0.1.0 ignores these.
 	Trunk      string   `cbor:"7,keyasint,omitempty"` // TrunkIn or TrunkOut; "": any
 	Unanswered bool     `cbor:"8,keyasint,omitempty"` // only legs that no person has answered
 	CallIDs    []uint64 `cbor:"9,keyasint,omitempty"` // sorted results of hashCallID; none: any

@@ -10,9 +10,6 @@ import (
 // Absent reports whether an identity has the mailbox of an outside HSS's user whose profile is
 // not stored, as while the phone is off.
 func Absent(st *state.State, identity string) bool {
-	if st.Schema() < state.ServicesVersion { // the owners are not known
-		return false
-	}
 	u := st.UserServices(identity)
 	return u.Mailbox() && u.Owner.External && u.Owner != state.UnknownOwner && u.Owner != state.GroupOwner && !subscribed(st, identity) && hasHSS(st)
 }

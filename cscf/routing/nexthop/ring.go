@@ -27,7 +27,7 @@ func ToRing(r *transaction.Request, m *sipmsg.Message, st *state.State, sealer *
 		}
 	}
 	switch {
-	case len(groups) == 0 || st.Schema() < RingVersion || m.Method() != "INVITE" && m.Method() != "MESSAGE":
+	case len(groups) == 0 || m.Method() != "INVITE" && m.Method() != "MESSAGE":
 		groups = nil
 	case FromRing(m, st, sealer):
 		if groups = nil; status == 604 { // as a ring answers by itself

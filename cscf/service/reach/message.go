@@ -78,14 +78,14 @@ func WithoutReliability(m *sipmsg.Message) {
 }
 
 // Redirects reports whether a response may have a Redirection.
-func Redirects(st *state.State, resp *sipmsg.Message) bool {
-	return resp.Status()/100 == 3 && st.Schema() >= state.MMTelVersion
+func Redirects(resp *sipmsg.Message) bool {
+	return resp.Status()/100 == 3
 }
 
 // Redirection returns the plan for a 3xx of the phones of an identity (TS 24.604 §4.5.2.6.3); false
 // if that is left to the caller. A feature code never is: the caller's phone would dial it.
 func (c Call) Redirection(network home.Network, identity string, resp *sipmsg.Message) (Plan, bool) {
-	if !Redirects(c.State, resp) {
+	if !Redirects(resp) {
 		return Plan{}, false
 	}
 	if len(codesIn(resp, sipmsg.Contact)) > 0 {

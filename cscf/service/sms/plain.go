@@ -24,7 +24,7 @@ const (
 
 // Converts reports whether a request is a MESSAGE with plain text that can become an SMS.
 func (c *Centre) Converts(m *sipmsg.Message) bool {
-	if m.Method() != "MESSAGE" || len(m.Body()) == 0 || c.cfg.State().Schema() < state.SMSVersion {
+	if m.Method() != "MESSAGE" || len(m.Body()) == 0 {
 		return false
 	}
 	value, _ := m.Value(sipmsg.ContentType)

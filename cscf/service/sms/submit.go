@@ -43,6 +43,8 @@ func (c *Centre) refusal(err error) pdu.Cause {
 		cause = own
 	} else if limit, ok := errors.AsType[*state.Error](err); ok && limitCauses[limit.Text] != 0 {
 		cause = limitCauses[limit.Text]
+	} else if ok && limit.Code == state.Unsupported {
+		cause = pdu.NetworkOutOfOrder
 	}
 	c.cfg.Count(refusalEvents[cause])
 	return cause
@@ -124,11 +126,7 @@ func (c *Centre) submit(r *transaction.Request, from Sender, tpdu []byte, done f
 // repeat shares with its original.
 func (c *Centre) commit(r *transaction.Request, change *state.SMSChange, done func(at time.Time, err error)) {
 	before, at := c.cfg.State(), time.Unix(change.Submit[0].At, 0)
-	switch {
-	case before.Schema() < state.SMSVersion:
-		done(at, pdu.NetworkOutOfOrder)
-		return
-	case c.committing.Load() >= maxCommitting:
+	if c.committing.Load() >= maxCommitting {
 		done(at, pdu.Congestion)
 		return
 	}

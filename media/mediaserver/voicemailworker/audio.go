@@ -9,9 +9,6 @@ import (
 	"bellwether/media/mediaserver/filestore"
 )
 
-// filesVersion is the first schema whose nodes keep audio in files.
-const filesVersion = 4
-
 // newFiles returns the audio files of a worker process, which belong to no group.
 func newFiles(n role.Node, dir string) *filestore.Node {
 	return filestore.NewNode(filestore.Config{

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -147,11 +146,6 @@ func (g *group) doStore(ctx context.Context, q storeQuery) (r storeReply, err er
 // RemoteStore sends a query to the group that has the mailboxes. It has the methods of
 // kv.Store that a backup and a restore need.
 type RemoteStore func(ctx context.Context, query []byte) ([]byte, error)
-
-// PredatesRemoteStore recognises the error of a worker of version 0.1.0, which reads every query as JSON.
-func PredatesRemoteStore(err error) bool {
-	return strings.Contains(err.Error(), "invalid character '"+storePrefix[:1]+"'")
-}
 
 func (s RemoteStore) call(ctx context.Context, q storeQuery) (storeReply, error) {
 	encoded, err := cbor.Marshal(q)

@@ -23,8 +23,7 @@ const (
 	pollInterval   = 250 * time.Millisecond
 	retryInterval  = 5 * time.Second
 	expiryInterval = time.Minute
-	// auditInterval is how often everything is compared, for what a crash has left. Before
-	// state.ServicesVersion nothing else notices a removed subscriber, and it is expiryInterval.
+	// auditInterval is how often everything is compared, for what a crash has left.
 	auditInterval = 10 * time.Minute
 
 	reconcileBatch = 1000 // identities for which an operator's change waits
@@ -179,7 +178,7 @@ func (g *group) maintain() {
 		due := g.unpublished.Swap(false) || time.Since(audited) >= auditInterval
 		if time.Since(expired) >= expiryInterval {
 			g.store.dropExpired()
-			expired, due = time.Now(), due || st.Schema() < state.ServicesVersion
+			expired = time.Now()
 		}
 		if _, restoring := st.Setting(restoringSetting); restoring {
 			audited = time.Time{} // the store is incomplete

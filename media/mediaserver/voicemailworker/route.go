@@ -1,12 +1,9 @@
 package voicemailworker
 
 import (
-	"slices"
-
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 	"bellwether/media/mediaserver"
 )
@@ -17,12 +14,8 @@ func (g *group) recordRoute() string {
 }
 
 // admit is that of mediaserver.Config.
-func (g *group) admit(m *sipmsg.Message, from transaction.Peer) bool {
-	st := g.env.State()
-	if st.Schema() < sourceVersion && !sdp.Source(m).IsValid() {
-		sourceFromVia(m)
-	}
-	sender, _ := st.Group(from.Group)
+func (g *group) admit(_ *sipmsg.Message, from transaction.Peer) bool {
+	sender, _ := g.env.State().Group(from.Group)
 	return sender.Kind == state.SCSCF
 }
 
@@ -36,18 +29,4 @@ func (g *group) nextHop(m *sipmsg.Message) (transaction.Peer, bool) {
 	u, _ := sipmsg.ParseURI(top.URI)
 	next, ok := g.env.Sealer.Open(u.User)
 	return transaction.Peer{Group: next.Group}, ok && next.Mode == token.Dialog
-}
-
-// sourceVersion is the schema from which every P-CSCF sets sdp.SourceHeader.
-const sourceVersion = 4
-
-// sourceFromVia stands in for an older P-CSCF, if the SDP has the address of the phone's Via.
-func sourceFromVia(m *sipmsg.Message) {
-	var via sipmsg.Via
-	for element := range m.Elements(sipmsg.ViaHeader) {
-		via, _ = sipmsg.ParseVia(element)
-	}
-	if received, ok := via.Params.Value("received"); ok && slices.Contains(slices.Collect(sdp.Addresses(m)), sdp.Address(via.Host)) {
-		sdp.SetSource(m, sdp.Address(received))
-	}
 }

@@ -23,6 +23,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
+	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/transaction"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/email"
@@ -60,7 +61,7 @@ type group struct {
 
 	env    role.Env
 	store  *store
-	lamps  *lamps
+	lamps  *mwi.Publisher
 	admin  mediaserver.Admin
 	server *mediaserver.Server
 	ctx    context.Context // ends with the role
@@ -81,7 +82,7 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	g := &group{env: env, store: loadStore(env, cfg.MaxBytes)}
 	g.outsideHSS, g.changing = cfg.OutsideHSS, make(chan struct{}, 1)
 	g.ctx, g.stop = context.WithCancel(context.Background())
-	g.lamps = startLamps(g.store, cfg.Domain)
+	g.lamps = startLamps(g.store)
 	g.store.useFiles(g.ctx, files)
 	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain, Email: email.Client{Machine: env.Machine}}
 	var err error
@@ -95,22 +96,13 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	})
 	if err != nil {
 		g.stop()
-		g.lamps.stop()
+		g.lamps.Stop()
 		return nil, err
 	}
 	g.UserAgent = g.server
 	go g.maintain()
 	go g.store.mailer.Run(g.ctx)
 	return g, nil
-}
-
-// Request implements transaction.User.
-func (g *group) Request(r *transaction.Request) {
-	if sender, _ := g.env.State().Group(r.From.Group); sender.Kind == state.SCSCF && r.Message.Method() == "SUBSCRIBE" {
-		g.lamps.subscribe(r)
-	} else {
-		g.server.Request(r)
-	}
 }
 
 // Stats implements role.Role. The calls began, and are listed, at the S-CSCFs.
@@ -121,6 +113,6 @@ func (g *group) Stats() role.Stats {
 // Stop implements role.Role.
 func (g *group) Stop() {
 	g.stop()
-	g.lamps.stop()
+	g.lamps.Stop()
 	g.server.Stop()
 }

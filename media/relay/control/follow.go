@@ -67,7 +67,7 @@ func assignmentOf(st *state.State, node string) assignment {
 	a := assignment{epochs: map[source]uint64{}}
 	a.low, a.high = st.MediaPorts()
 	for g := range st.Groups() {
-		if g.Kind == state.PCSCF && st.Schema() >= state.MediaRelayVersion && st.Holder(st.HomeNode(g.ID)) == node {
+		if g.Kind == state.PCSCF && st.Holder(st.HomeNode(g.ID)) == node {
 			a.epochs[source{group: g.ID}] = g.Epoch
 		}
 	}

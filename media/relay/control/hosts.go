@@ -8,10 +8,6 @@ import (
 	"bellwether/controller/state"
 )
 
-// GuestVersion is the first state.Version in which an ALG can be a guest: have sessions at the
-// service address of another node.
-const GuestVersion = 4
-
 // guestWait is the longest wait of a poll at a guest without sessions. A front polls every ALG,
 // so that after a failover it need not first find out which have sessions.
 const guestWait = 30 * time.Second
@@ -38,9 +34,6 @@ type source struct {
 
 // addGuests adds the ALGs of other nodes, for each address that the node holds.
 func (a assignment) addGuests(st *state.State) {
-	if st.Schema() < GuestVersion {
-		return
-	}
 	for home, host := range Hosts(st) {
 		if _, held := a.epochs[source{group: host}]; !held {
 			continue

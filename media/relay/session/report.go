@@ -12,7 +12,7 @@ type Report struct {
 	Access     Quality   // of the audio that arrived from the user agent
 	Core       Quality   // of the audio that arrived from the other party
 	LastPacket time.Time `json:",omitzero"` // RTP, RTCP or opaque, of any stream and side
-	// LastFrom is LastPacket of the access side and of the core side. Version 0.1.0 leaves it zero.
+	// LastFrom is LastPacket of the access side and of the core side.
 	LastFrom [2]time.Time `json:"-" cbor:"LastFrom"`
 	// Resume lets another gateway continue the session. It holds learned sources, ICE
 	// pairs, DTLS-SRTP keys and rollover counters. It changes a few times at the start

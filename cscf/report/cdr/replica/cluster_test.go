@@ -48,7 +48,7 @@ func settle() { time.Sleep(15 * time.Second) }
 
 func newCluster(t *testing.T, nodes ...string) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), state: state.New(), up: map[string]*node{}}
-	c.commit(state.Command{RaiseSchema: &state.RaiseSchema{To: state.CallRecordsVersion}})
+	c.commit(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
 	for _, name := range nodes {
 		c.start(name)
 	}

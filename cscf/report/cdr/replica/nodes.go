@@ -37,7 +37,7 @@ func (c clusterNodes) Names() (names []string) {
 
 func (c clusterNodes) Replicates(node string) bool {
 	n, registered := c.Node(node)
-	return registered && !n.Witness() && c.Schema() >= state.CallRecordsVersion
+	return registered && !n.Witness()
 }
 
 func (c clusterNodes) Admits(node string) bool { return c.Membership().Admits(node) }

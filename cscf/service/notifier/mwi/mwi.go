@@ -21,9 +21,6 @@ import (
 const (
 	// QueryPrefix begins the queries of a Publisher.
 	QueryPrefix = "mwi "
-	// Schema is the first in which every S-CSCF serves message-summary. Before it, an S-CSCF
-	// forwards a SUBSCRIBE to the voicemail group.
-	Schema = 4
 
 	tickInterval = time.Second
 )

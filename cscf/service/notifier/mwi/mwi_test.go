@@ -41,7 +41,7 @@ func publish(r *Replica, mailboxes int, count *atomic.Int32, query func([]byte) 
 		names = append(names, fmt.Sprintf("sip:%d@pbx.example.org", 100000+i))
 	}
 	return NewPublisher(Config{
-		Group: 1, State: r.State, After: r.After, Serving: func() bool { return true }, Changed: func(string) {},
+		Group: 1, State: r.State, After: r.After, Serving: func() bool { return true },
 		Read: func(string) (document.Summary, time.Duration) {
 			return document.Summary{New: int(count.Load())}, time.Hour
 		},

@@ -32,8 +32,6 @@ type Config struct {
 	Read func(mailbox string) (document.Summary, time.Duration)
 	// Members, if not nil, returns who else may subscribe to a mailbox.
 	Members func(mailbox string) []string
-	// Changed hears that the summary of a mailbox differs.
-	Changed func(mailbox string)
 }
 
 // Publisher updates the Replicas while its group has the mailboxes. It is safe for concurrent use.
@@ -84,15 +82,12 @@ func (p *Publisher) Stop() {
 // Refresh reads a mailbox again, after a write. It does not block.
 func (p *Publisher) Refresh(name string) {
 	p.mu.Lock()
-	changed := p.read(name)
-	p.mu.Unlock()
-	if changed {
-		p.cfg.Changed(name)
-	}
+	defer p.mu.Unlock()
+	p.read(name)
 }
 
-// read publishes a mailbox if its summary has changed, and reports that. mu is held.
-func (p *Publisher) read(name string) bool {
+// read publishes a mailbox if its summary has changed. mu is held.
+func (p *Publisher) read(name string) {
 	counts, ttl := p.cfg.Read(name)
 	summary := entry{Summary: counts}
 	if p.cfg.Members != nil {
@@ -107,13 +102,12 @@ func (p *Publisher) read(name string) bool {
 		delete(p.mailboxes, name)
 	}
 	if summary == old.summary {
-		return false
+		return
 	}
 	for g, s := range p.sessions {
 		s.pending = append(s.pending, name)
 		p.send(g, s)
 	}
-	return true
 }
 
 func (p *Publisher) noteExpiry(at time.Time) {
