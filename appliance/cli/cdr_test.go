@@ -67,7 +67,7 @@ func TestACallIsOneLineWithItsLegsBelow(t *testing.T) {
 	src := cluster()
 	src.Recorded = func(q api.CallRecordQuery) api.CallRecordPage {
 		switch {
-		case !q.Missed || q.Trunk != "acme": // as version 0.1.0
+		case !q.Missed || q.Trunk != "acme": // it does not confirm the filters
 			return api.CallRecordPage{}
 		case q.After == "":
 			return api.CallRecordPage{Filtered: true, Next: "2"}

@@ -24,7 +24,7 @@ type ringAudio struct {
 
 func newRingAudio(p *PN) *ringAudio {
 	a := &ringAudio{PN: p}
-	a.view.Store(&filestore.View{Active: true, Partial: true, Upgraded: true})
+	a.view.Store(&filestore.View{Active: true, Partial: true})
 	a.node = filestore.NewNode(filestore.Config{
 		Self: string(p.self), Dir: filestore.OpenDir(p.cfg.Machine, p.cfg.AudioDir), Log: p.cfg.Log,
 		Ask: func(ctx context.Context, node string, request []byte) ([]byte, error) {
@@ -100,7 +100,7 @@ func (a *ringAudio) watchMembers() {
 	for pause := time.Duration(0); sleep(a.ctx, pause); pause = time.Second {
 		up, down, _ := a.ring.Members()
 		a.view.Store(&filestore.View{
-			Active: true, Upgraded: true, Settled: len(down) == 0 && a.ring.Complete(),
+			Active: true, Settled: len(down) == 0 && a.ring.Complete(),
 			Peers: names(up), Partial: len(down) > 0, Copies: 1 + min(len(up), chord.Replicas),
 		})
 	}

@@ -29,6 +29,7 @@ import (
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/packaging/eventually"
 )
 
@@ -169,7 +170,7 @@ func (o office) whileStopped(change func(dataDir string, records kv.Records)) {
 
 func (o office) storeChunks(messages message) {
 	o.whileStopped(func(_ string, records kv.Records) {
-		storeAll(o, 0, messages, records, kv.Chunks{Records: records}.WriteBlob)
+		storeAll(o, 0, messages, records, kvtest.Chunks{Records: records}.WriteBlob)
 	})
 }
 
@@ -278,7 +279,7 @@ func TestARingsAudioMigratesWhenAllUpgradeTogether(t *testing.T) {
 	const messages = 60
 	released := build(t, chunkRelease)
 	ring := startRing(t, released, 3)
-	storeAll(t, 0, messages, ring[0], kv.Chunks{Records: ring[0]}.WriteBlob)
+	storeAll(t, 0, messages, ring[0], kvtest.Chunks{Records: ring[0]}.WriteBlob)
 	plays := func(audio kv.Audio) {
 		t.Helper()
 		for m := range message(messages) {

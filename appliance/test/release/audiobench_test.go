@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/kv/kvtest"
 )
 
 const (
@@ -99,7 +100,7 @@ func BenchmarkAudioMemory(b *testing.B) {
 	})
 	b.Run("PN-migrated", func(b *testing.B) {
 		pn, report := ring(b)
-		storeAll(b, 0, nineHours, pn, kv.Chunks{Records: pn}.WriteBlob)
+		storeAll(b, 0, nineHours, pn, kvtest.Chunks{Records: pn}.WriteBlob)
 		must(b, pn.Stop())
 		must(b, pn.Run())
 		awaitRingFiles(b, pn, int(nineHours))

@@ -9,12 +9,8 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-const (
-	// RingVersion is the first schema at which a pn worker takes SIP.
-	RingVersion = 4
-	// ringTimeout is how long a pn worker has for its first response to an INVITE.
-	ringTimeout = 2 * time.Second
-)
+// ringTimeout is how long a pn worker has for its first response to an INVITE.
+const ringTimeout = 2 * time.Second
 
 // ToRing offers m, the copy of a call or a MESSAGE whose user has no phone in the cluster, to the
 // ring beside it. The answer is status if there is no ring, if r has come from there, or if the

@@ -38,7 +38,7 @@ func (s *Store) keepAuditing(ctx context.Context) {
 			backoff = auditRetry
 		case <-time.After(pause):
 		}
-		if view := s.host.View(); !view.Active || !view.Upgraded {
+		if !s.host.View().Active {
 			pause = auditRetry
 			continue
 		}

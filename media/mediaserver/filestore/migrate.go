@@ -35,7 +35,7 @@ func (a *audit) migrate(ctx context.Context, key string, ref kv.Ref) {
 // toFile begins anew after a kill: once a chunk is deleted, ReadBlob finds the file.
 func (s *Store) toFile(ctx context.Context, ref kv.Ref) error {
 	b, view := ref.Blob, s.host.View()
-	if !view.Settled || !view.Upgraded {
+	if !view.Settled {
 		return errUnsettled
 	}
 	audio, err := s.ReadBlob(ctx, b)

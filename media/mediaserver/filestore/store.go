@@ -35,16 +35,15 @@ type Host interface {
 
 // View is the present state of a cluster or a ring.
 type View struct {
-	Active   bool     // this node serves mailboxes
-	Upgraded bool     // every node knows files
-	Settled  bool     // no node that should keep records is down or out of sync
-	Peers    []string // the other nodes that may have files
-	Partial  bool     // Peers lacks nodes that are down
-	Copies   int      // of a file
-	Pair     []string // of a cluster: the nodes that have the records; they stand in for holders
-	Nodes    []string // of a cluster: the holders of any file, sorted
-	Alone    bool     // a PN that reaches no owner; new audio has it as its only holder
-	Epoch    uint64   // changes when a holder may have been restarted or replaced
+	Active  bool     // this node serves mailboxes
+	Settled bool     // no node that should keep records is down or out of sync
+	Peers   []string // the other nodes that may have files
+	Partial bool     // Peers lacks nodes that are down
+	Copies  int      // of a file
+	Pair    []string // of a cluster: the nodes that have the records; they stand in for holders
+	Nodes   []string // of a cluster: the holders of any file, sorted
+	Alone   bool     // a PN that reaches no owner; new audio has it as its only holder
+	Epoch   uint64   // changes when a holder may have been restarted or replaced
 }
 
 // sharded reports whether a cluster's nodes each hold only a part of its files.
@@ -116,9 +115,6 @@ func (s *Store) Usage() api.VoicemailStorage {
 
 // Probe implements kv.Audio.
 func (s *Store) Probe(ctx context.Context) error {
-	if !s.host.View().Upgraded {
-		return s.chunks.Probe(ctx)
-	}
 	b := kv.Blob{ID: kv.NewBlobID()}
 	if err := s.host.Put(ctx, keyOf(b)+kv.ProbeSuffix, kv.Record{Name: entryName, Value: []byte{0}, TTL: time.Minute}); err != nil {
 		return err
@@ -153,9 +149,6 @@ func (s *Store) WriteBlob(ctx context.Context, id string, audio []byte, ttl time
 	b, view := kv.Blob{ID: id, Size: len(audio)}, s.host.View()
 	if err := b.Check(); err != nil {
 		return err
-	}
-	if !view.Upgraded {
-		return s.chunks.WriteBlob(ctx, id, audio, ttl)
 	}
 	more := b.Size
 	if ttl != 0 {
@@ -237,9 +230,6 @@ func (s *Store) DeleteBlob(ctx context.Context, b kv.Blob) error {
 	chunked, err := s.chunks.Has(ctx, b)
 	if chunked {
 		err = s.chunks.DeleteBlob(ctx, b)
-	}
-	if _, found, _ := s.entry(ctx, b); !found && !s.host.View().Upgraded {
-		return err
 	}
 	if err := s.putEntry(ctx, b, entry{Deleted: true}); err != nil {
 		return err

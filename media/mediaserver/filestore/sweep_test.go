@@ -12,14 +12,12 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
-// release stores a greeting and a message as version 0.1.0 does, and upgrades the last node.
+// release stores a greeting and a message as version 0.1.0 does, and has the nodes notice them.
 func (w *world) release(onStep func(node string, needsSpace bool) error) (message kv.Blob) {
-	w.with(func() { w.upgraded = false })
-	w.leave(56_000, 0)
-	message = w.leave(130_000, time.Hour)
-	time.Sleep(2 * time.Second)
+	w.leaveIn(&w.records, 56_000, 0)
+	message = w.leaveIn(&w.records, 130_000, time.Hour)
 	w.hasFiles("a", 0)
-	w.with(func() { w.upgraded, w.onStep = true, onStep })
+	w.with(func() { w.epoch, w.onStep = w.epoch+1, onStep })
 	return message
 }
 

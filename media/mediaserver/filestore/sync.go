@@ -93,7 +93,7 @@ func (s *Store) react(last, found survey) {
 		s.node.cfg.Log.Warn("audio files are not copied; retrying", "files", found.uncopied, "err", found.err)
 	}
 	first, changed := last.generations == nil, !found.view.equal(last.view)
-	if first || found.view.Upgraded != last.view.Upgraded || changed && found.chunked > 0 || found.chunked > last.chunked || len(found.lost) > len(last.lost) {
+	if first || changed && found.chunked > 0 || found.chunked > last.chunked || len(found.lost) > len(last.lost) {
 		signal(s.auditDue)
 	}
 }
@@ -139,10 +139,8 @@ func (r *round) compare(ctx context.Context) {
 	r.recount(entries)
 	r.markOrphans(entries)
 	keep, drop := map[string][]kv.Blob{r.node.cfg.Self: nil}, map[string][]kv.Blob{}
-	if r.view.Upgraded {
-		for _, node := range r.view.Nodes {
-			keep[node] = nil
-		}
+	for _, node := range r.view.Nodes {
+		keep[node] = nil
 	}
 	for b, e := range entries {
 		holders, _, err := r.host.Holders(keyOf(b))

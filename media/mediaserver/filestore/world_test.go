@@ -37,13 +37,12 @@ type world struct {
 	disks   map[string]*disk
 	audio   map[kv.Blob][]byte // that was acknowledged
 
-	mu       sync.Mutex
-	runs     map[string]*run
-	holders  []string // the first is active
-	upgraded bool
-	epoch    uint64
-	log      strings.Builder
-	onStep   func(node string, needsSpace bool) error // with mu held, before each change of a disk or of records
+	mu      sync.Mutex
+	runs    map[string]*run
+	holders []string // the first is active
+	epoch   uint64
+	log     strings.Builder
+	onStep  func(node string, needsSpace bool) error // with mu held, before each change of a disk or of records
 }
 
 // run is a node from its start to its end, and the Host of its Store.
@@ -58,7 +57,7 @@ type run struct {
 
 func simulate(t *testing.T, story func(*world)) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := &world{T: t, disks: map[string]*disk{}, audio: map[kv.Blob][]byte{}, runs: map[string]*run{}, holders: []string{"a", "b"}, upgraded: true}
+		w := &world{T: t, disks: map[string]*disk{}, audio: map[kv.Blob][]byte{}, runs: map[string]*run{}, holders: []string{"a", "b"}}
 		for _, name := range []string{"a", "b", "c"} {
 			w.disks[name] = &disk{files: map[string]*inode{}}
 			w.start(name)
@@ -167,7 +166,7 @@ func (*run) Refs(records []kv.Record) (refs []kv.Ref) {
 func (r *run) View() (v View) {
 	r.w.with(func() {
 		h := r.w.holders
-		v = View{Active: h[0] == r.name, Upgraded: r.w.upgraded, Settled: len(h) > 1, Copies: len(h), Nodes: slices.Sorted(slices.Values(h)), Epoch: r.w.epoch}
+		v = View{Active: h[0] == r.name, Settled: len(h) > 1, Copies: len(h), Nodes: slices.Sorted(slices.Values(h)), Epoch: r.w.epoch}
 	})
 	v.Peers = slices.DeleteFunc([]string{"a", "b", "c"}, func(name string) bool { return name == r.name })
 	return v
@@ -183,9 +182,14 @@ func (w *world) want(err, want error) {
 // leave stores audio, and a record that refers to it.
 func (w *world) leave(size int, ttl time.Duration) kv.Blob {
 	w.Helper()
+	return w.leaveIn(w.active(), size, ttl)
+}
+
+func (w *world) leaveIn(store kv.Audio, size int, ttl time.Duration) kv.Blob {
+	w.Helper()
 	b, audio := kv.Blob{ID: kv.NewBlobID(), Size: size}, make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{byte(len(w.audio))}).Read(audio)
-	w.want(w.active().WriteBlob(w.Context(), b.ID, audio, ttl), nil)
+	w.want(store.WriteBlob(w.Context(), b.ID, audio, ttl), nil)
 	w.audio[b] = audio
 	w.refer(b, ttl)
 	return b

@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 )
 
-// ProbeSuffix ends the key with which Chunks.Probe asks whether records can be written.
+// ProbeSuffix ends the key with which Audio.Probe asks whether records can be written.
 const ProbeSuffix = "/probe"
 
 const (
@@ -17,8 +16,7 @@ const (
 	chunkName = "chunk"
 )
 
-// Chunks is Audio in the form of version 0.1.0: in records, and so in memory. It is written
-// until every node is upgraded.
+// Chunks reads and deletes audio in the form of version 0.1.0: in records, and so in memory.
 type Chunks struct{ Records Records }
 
 func (b Blob) key(offset int) string { return fmt.Sprint(BlobPrefix, b.ID, "/", offset/chunkSize) }
@@ -30,23 +28,7 @@ func ParseChunk(key string) (id string, first, ok bool) {
 	return id, number == "0", audio && chunk && !strings.HasSuffix(key, ProbeSuffix)
 }
 
-// Probe implements Audio.
-func (c Chunks) Probe(ctx context.Context) error {
-	return c.Records.Put(ctx, Blob{ID: NewBlobID()}.key(0)+ProbeSuffix, Record{Name: chunkName, Value: []byte{0}, TTL: time.Minute})
-}
-
-// WriteBlob implements Audio.
-func (c Chunks) WriteBlob(ctx context.Context, id string, data []byte, ttl time.Duration) error {
-	for offset := 0; offset < len(data); offset += chunkSize {
-		chunk := Record{Name: chunkName, Value: data[offset:min(offset+chunkSize, len(data))], TTL: ttl}
-		if err := c.Records.Put(ctx, Blob{ID: id}.key(offset), chunk); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// ReadBlob implements Audio.
+// ReadBlob is that of Audio.
 func (c Chunks) ReadBlob(ctx context.Context, b Blob) ([]byte, error) {
 	var data []byte
 	for len(data) < min(b.Size, MaxBlob) {
@@ -69,7 +51,7 @@ func (c Chunks) Has(ctx context.Context, b Blob) (bool, error) {
 	return len(records) > 0, err
 }
 
-// DeleteBlob implements Audio.
+// DeleteBlob is that of Audio.
 func (c Chunks) DeleteBlob(ctx context.Context, b Blob) error {
 	var rest errgroup.Group // together, so that they share a sync of the journal
 	for offset := chunkSize; offset < min(b.Size, MaxBlob); offset += chunkSize {

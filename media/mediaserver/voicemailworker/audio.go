@@ -26,9 +26,6 @@ func newFiles(n role.Node, dir string) *filestore.Node {
 
 // useFiles keeps the audio in a node's files until ctx ends. It precedes the store's first use.
 func (s *store) useFiles(ctx context.Context, node *filestore.Node) {
-	if node == nil { // the role runs outside a worker process
-		return
-	}
 	s.files = node.NewStore(&fileHost{store: s}, s.maxAudio)
 	s.Audio = s.files
 	go s.files.Run(ctx)

@@ -16,6 +16,7 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/mediaserver/voicemail"
 	"bellwether/packaging/virtualtime"
 )
@@ -63,6 +64,7 @@ func newDirectory(t *testing.T, first ...state.Command) *directory {
 	env.Group, _ = d.st.VoicemailGroup()
 	env.Host, env.Log, env.Serving = d, slog.New(slog.DiscardHandler), func() bool { return true }
 	d.group = &group{env: env, store: loadStore(env, 1<<20), changing: make(chan struct{}, 1), ctx: t.Context()}
+	d.store.Audio = kvtest.Chunks{Records: d.store}
 	d.admin = mediaserver.Admin{Store: d.store, Domain: "example.org"}
 	return d
 }

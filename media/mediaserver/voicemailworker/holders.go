@@ -76,7 +76,7 @@ func (h *fileHost) View() filestore.View {
 	self, _ := st.Worker(h.env.Group.Serving)
 	nodes := h.nodes(st)
 	v := filestore.View{
-		Active: g.ID == h.env.Group.ID && h.env.Serving(), Upgraded: true,
+		Active:  g.ID == h.env.Group.ID && h.env.Serving(),
 		Settled: g.Standby() == "" || g.Synced, Epoch: g.Process + g.SyncSeq,
 		Nodes: nodes, Copies: min(len(nodes), service.AudioCopies),
 		Pair: service.AudioNodes(st, func(state.GroupID) bool { return false }),

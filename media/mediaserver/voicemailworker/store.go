@@ -24,9 +24,6 @@ const (
 	nameSeparator = "\x00"
 )
 
-// maxNewChunks is how many bytes of audio are added to the memory until every node is upgraded.
-const maxNewChunks = 256 << 20
-
 // record is what the index keeps of an ha.Record. It is small, since each message has two.
 type record struct {
 	name    string
@@ -56,8 +53,7 @@ type store struct {
 	keys   map[string][]record // each sorted by name, and not empty
 	chunks int64               // bytes
 
-	maxChunks int64
-	files     *filestore.Store // see useFiles
+	files *filestore.Store // see useFiles
 }
 
 func isUser(key string) bool { return strings.HasPrefix(key, "sip:") }
@@ -66,14 +62,13 @@ func isAudio(key string) bool { return strings.HasPrefix(key, kv.BlobPrefix) }
 
 func loadStore(env role.Env, maxAudio int64) *store {
 	s := &store{env: env, maxAudio: maxAudio, keys: map[string][]record{}}
-	s.Audio, s.mailer = kv.Chunks{Records: s}, s.newMailer()
+	s.mailer = s.newMailer()
 	env.Store.Range(env.Group.ID, func(r ha.Record) bool {
 		if strings.HasPrefix(r.Key, recordPrefix) {
 			s.set(r)
 		}
 		return true
 	})
-	s.maxChunks = min(maxAudio, s.chunks+maxNewChunks)
 	return s
 }
 
@@ -237,12 +232,8 @@ func (s *store) admit(key string, records []kv.Record, now time.Time) error {
 	for _, size := range sizes {
 		after += size
 	}
-	switch {
-	case after <= before:
-	case after > kv.MaxKeySize:
+	if after > before && after > kv.MaxKeySize {
 		return fmt.Errorf("store %d bytes under one key: %w", after, ha.ErrTooLarge)
-	case filestore.InMemory(key) && s.chunks+int64(after-before) > s.maxChunks:
-		return kv.ErrFull
 	}
 	return nil
 }

@@ -62,21 +62,27 @@ func TestASuccessorHasTheRecordsThatHaveNotExpired(t *testing.T) {
 	})
 }
 
-func TestAFullStoreRefusesOnlyMoreAudio(t *testing.T) {
+func TestOnlyChunksCountAsAudioInMemory(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		env := newEnv(t)
 		audio := func(size int) kv.Record { return kv.Record{Name: "0", Value: make([]byte, size), TTL: time.Hour} }
 		put(t, loadStore(env, 100), "audio/x/a", nil, audio(100))
 		s := loadStore(env, 100)
-		put(t, s, "audio/x/b", kv.ErrFull, audio(1))
+		holds := func(want int64) {
+			t.Helper()
+			if got := s.InMemory(); got != want {
+				t.Errorf("got %d bytes in memory, want %d", got, want)
+			}
+		}
+		holds(100)
 		put(t, s, user, nil, audio(1000))
 		put(t, s, "audio/x/a", nil, audio(60))
 		put(t, s, "audio/x/b", nil, audio(40))
 		put(t, s, "audio/x/b", nil, kv.Record{Name: "0"})
-		put(t, s, "audio/x/c", kv.ErrFull, audio(41))
+		holds(60)
 		time.Sleep(time.Hour)
 		s.dropExpired()
-		put(t, s, "audio/x/c", nil, audio(100))
+		holds(0)
 		put(t, s, user, ha.ErrTooLarge, audio(kv.MaxValue+1))
 	})
 }
