@@ -17,9 +17,9 @@ func TestRequestsAddressedToTheNetwork(t *testing.T) {
 	}{
 		{"the own configuration", "SUBSCRIBE", own, "Event: ua-profile", 489},
 		{"the registration of another user", "SUBSCRIBE", other, "Event: reg;id=1", 403},
-		{"the own mailbox", "SUBSCRIBE", own, "Event: message-summary", 489},
-		{"a mailbox by the compact header", "SUBSCRIBE", other, "o: Message-Summary", 489},
-		{"a mailbox that is no subscriber", "SUBSCRIBE", "sip:voicemail@ims.test", "Event: message-summary", 489},
+		{"the own mailbox", "SUBSCRIBE", own, "Event: message-summary", 200},
+		{"a mailbox by the compact header", "SUBSCRIBE", other, "o: Message-Summary", 403},
+		{"a mailbox that is no subscriber", "SUBSCRIBE", "sip:voicemail@ims.test", "Event: message-summary", 200},
 		{"the own watchers", "SUBSCRIBE", own, "Event: presence.winfo", 489},
 		{"the presence of nobody", "SUBSCRIBE", "sip:nobody@ims.test", "Event: presence", 404},
 		{"the dialogs of a barred identity", "SUBSCRIBE", "sip:bob-barred@ims.test", "Event: dialog", 404},
@@ -39,6 +39,9 @@ func TestRequestsAddressedToTheNetwork(t *testing.T) {
 			registered(alice, bob)
 			alice.Call(tt.method, tt.uri, tt.event)
 			alice.Expect(tt.status, tt.method)
+			if tt.method == "SUBSCRIBE" && tt.status == 200 {
+				alice.Answer(alice.Expect(0, "NOTIFY"), 200)
+			}
 			alice.Silent()
 			bob.Silent()
 		})

@@ -346,7 +346,7 @@ func TestIncomingTrunkCalls(t *testing.T) {
 		}
 		rejects(bob, 302, "Contact: <sip:carol@ims.test>")
 		answers(provider, carol, invite).end(provider, carol)
-		c.wantTrunks(t, "200 t1>", "302 t1>", "487 t1>", "487 t1>")
+		c.wantTrunks(t, "200 t1>", "487 t1>", "487 t1>") // the S-CSCF follows the 302
 	})
 	runTrunks(t, "of two members who answer at once, the second is hung up", func(t *testing.T, c *ims) {
 		alice, carol, provider := c.alice(), c.carol(), c.trunk(1, state.Trunk{})
