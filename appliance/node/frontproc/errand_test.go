@@ -46,8 +46,8 @@ func three(t *testing.T) []*node {
 		cfg := *n1.cfg
 		cfg.Node.Name, cfg.Node.DataDir, cfg.Node.RunDir = name, filepath.Join(dir, "data"), dir
 		cfg.Cluster.Address, cfg.SIP.Address, cfg.Metrics.Listen = netip.AddrPortFrom(a, 7400), a, netip.AddrPortFrom(a, 9090)
-		n := &node{t: t, cfg: &cfg, ca: n1.ca, host: n1.host, log: new(text), admin: api.New(cfg.AdminSocket())}
-		t.Cleanup(n.admin.Close)
+		n := &node{t: t, cfg: &cfg, ca: n1.ca, host: n1.host, log: new(text)}
+		n.connectAdmin()
 		all = append(all, n)
 	}
 	var members []config.Controller
@@ -91,25 +91,27 @@ func heard(to *[]string) func(api.PlanProgress) {
 // TestPlansAndSettingsOfThreeControllers asks each of them, and ends the leader
 // in the middle of a plan, while a setting waits to be confirmed.
 func TestPlansAndSettingsOfThreeControllers(t *testing.T) {
-	all := three(t)
-	one, two := pairOn(all[0], all[1].cfg.Node.Name)
-	t.Run("each of them tells how far a plan is", func(t *testing.T) { tellsHowFar(t, all[:2]) }) // one leads, the other does not
-	t.Run("each of them says when the certificates of all end", func(t *testing.T) {
-		for _, n := range all {
-			nodes, err := n.admin.Nodes(t.Context())
-			if err != nil || len(nodes) != len(all) {
-				t.Fatalf("%+v, %v", nodes, err)
-			}
-			for _, x := range nodes {
-				if x.Connected && x.CertificateEnd.Before(time.Now()) {
-					t.Errorf("%s says %v of %s", n.cfg.Node.Name, x.CertificateEnd, x.Name)
+	simulate(t, func(t *testing.T) {
+		all := three(t)
+		one, two := pairOn(all[0], all[1].cfg.Node.Name)
+		step(t, "each of them tells how far a plan is", func(t *testing.T) { tellsHowFar(t, all[:2]) }) // one leads, the other does not
+		step(t, "each of them says when the certificates of all end", func(t *testing.T) {
+			for _, n := range all {
+				nodes, err := n.admin.Nodes(t.Context())
+				if err != nil || len(nodes) != len(all) {
+					t.Fatalf("%+v, %v", nodes, err)
+				}
+				for _, x := range nodes {
+					if x.Connected && x.CertificateEnd.Before(time.Now()) {
+						t.Errorf("%s says %v of %s", n.cfg.Node.Name, x.CertificateEnd, x.Name)
+					}
 				}
 			}
-		}
+		})
+		tried := trySetting(t, all[1])
+		step(t, "a leader that ends in the middle of a plan leaves no guess", func(t *testing.T) { endsInTheMiddle(t, all[0], all[1], one, two) })
+		step(t, "a setting goes back after its leader is gone", func(t *testing.T) { goesBack(t, all[2], tried) })
 	})
-	tried := trySetting(t, all[1])
-	t.Run("a leader that ends in the middle of a plan leaves no guess", func(t *testing.T) { endsInTheMiddle(t, all[0], all[1], one, two) })
-	t.Run("a setting goes back after its leader is gone", func(t *testing.T) { goesBack(t, all[2], tried) })
 }
 
 func tellsHowFar(t *testing.T, nodes []*node) {
@@ -136,51 +138,53 @@ func tellsHowFar(t *testing.T, nodes []*node) {
 
 // While a group is switched a second operator is told who does what.
 func TestASwitchIsToldStepByStepAndASecondPlanWaits(t *testing.T) {
-	n, one, two := pairOfTwo(t)
-	goes := make(chan struct{})
-	one.answers(func(ctx context.Context, method string, _ []byte) ([]byte, error) {
-		if method != rpc.Yield {
-			return nil, nil
-		}
-		select {
-		case <-goes:
-		case <-ctx.Done():
-		}
-		return rpc.Encode(rpc.YieldReply{Held: rpc.Held{Users: 5, Calls: 3}, Process: one.instance}), nil
-	})
-	two.takes(1, "s2")
-	failover := api.PlanRequest{Kind: api.WorkerFailover, Target: "s1"}
-	var p api.Plan
-	var err error
-	eventually.True(t, within, "the plan can be made", func() bool { // a busy machine may have lost the standby
-		one.propose(state.Command{SetSynced: &state.SetSynced{Group: 1, Epoch: one.group(1).Epoch, Standby: "s2", Synced: true}})
-		p, err = n.admin.Plan(t.Context(), failover)
-		return err == nil
-	}, func() any { return err })
-	run := api.PlanRun{Request: failover, Basis: p.Basis}
-	var told []string
-	hear := heard(&told)
-	res, err := n.admin.RunPlan(t.Context(), run, func(s api.PlanProgress) {
-		hear(s)
-		if s.State == api.Draining {
-			if _, err := n.admin.RunPlan(t.Context(), run, nil); code(err) != api.Conflict || !strings.Contains(err.Error(), "is running: worker failover s1, by ") || !strings.Contains(err.Error(), "@n1") {
-				t.Errorf("a second operator is told %v", err)
+	simulate(t, func(t *testing.T) {
+		n, one, two := pairOfTwo(t)
+		goes := make(chan struct{})
+		one.answers(func(ctx context.Context, method string, _ []byte) ([]byte, error) {
+			if method != rpc.Yield {
+				return nil, nil
 			}
-			close(goes)
+			select {
+			case <-goes:
+			case <-ctx.Done():
+			}
+			return rpc.Encode(rpc.YieldReply{Held: rpc.Held{Users: 5, Calls: 3}, Process: one.instance}), nil
+		})
+		two.takes(1, "s2")
+		failover := api.PlanRequest{Kind: api.WorkerFailover, Target: "s1"}
+		var p api.Plan
+		var err error
+		eventually.True(t, within, "the plan can be made", func() bool { // a busy machine may have lost the standby
+			one.propose(state.Command{SetSynced: &state.SetSynced{Group: 1, Epoch: one.group(1).Epoch, Standby: "s2", Synced: true}})
+			p, err = n.admin.Plan(t.Context(), failover)
+			return err == nil
+		}, func() any { return err })
+		run := api.PlanRun{Request: failover, Basis: p.Basis}
+		var told []string
+		hear := heard(&told)
+		res, err := n.admin.RunPlan(t.Context(), run, func(s api.PlanProgress) {
+			hear(s)
+			if s.State == api.Draining {
+				if _, err := n.admin.RunPlan(t.Context(), run, nil); code(err) != api.Conflict || !strings.Contains(err.Error(), "is running: worker failover s1, by ") || !strings.Contains(err.Error(), "@n1") {
+					t.Errorf("a second operator is told %v", err)
+				}
+				close(goes)
+			}
+			if s.State == api.Done && s.OutageMS <= 0 {
+				t.Errorf("no outage was measured: %+v", s)
+			}
+		})
+		if err != nil || res.Result != api.Done {
+			t.Fatalf("%+v, %v", res, err)
 		}
-		if s.State == api.Done && s.OutageMS <= 0 {
-			t.Errorf("no outage was measured: %+v", s)
+		if res.Handover == nil || res.Handover.String() != "5 of 5 registrations and 2 of 3 call legs" {
+			t.Errorf("its new server found %v", res.Handover)
+		}
+		if got, want := strings.Join(told, ", "), "1 requested, 1 draining, 1 switching, 1 done"; got != want {
+			t.Errorf("told %s, want %s", got, want)
 		}
 	})
-	if err != nil || res.Result != api.Done {
-		t.Fatalf("%+v, %v", res, err)
-	}
-	if res.Handover == nil || res.Handover.String() != "5 of 5 registrations and 2 of 3 call legs" {
-		t.Errorf("its new server found %v", res.Handover)
-	}
-	if got, want := strings.Join(told, ", "), "1 requested, 1 draining, 1 switching, 1 done"; got != want {
-		t.Errorf("told %s, want %s", got, want)
-	}
 }
 
 // The leader ends while a server gives a group up: whoever asked another

@@ -19,6 +19,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/lab/localcluster/loopback"
+	"bellwether/appliance/test/sim/virtual"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
@@ -72,7 +73,7 @@ func (l *text) String() string {
 // others: most of them wait for something.
 func prepare(t testing.TB) *node {
 	t.Helper()
-	if t, ok := t.(*testing.T); ok {
+	if t, ok := t.(*testing.T); ok && virtual.MachineOf(t).Virtual == nil {
 		t.Parallel()
 	}
 	return prepareAlone(t)
@@ -111,9 +112,14 @@ func prepareAlone(t testing.TB) *node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.admin = api.New(n.cfg.AdminSocket())
-	t.Cleanup(n.admin.Close)
+	n.connectAdmin()
 	return n
+}
+
+func (n *node) connectAdmin() {
+	m, socket := virtual.MachineOf(n.t), n.cfg.AdminSocket()
+	n.admin = api.Over(socket, func(ctx context.Context) (net.Conn, error) { return m.Dial(ctx, net.Dialer{}, "unix", socket) })
+	n.t.Cleanup(n.admin.Close)
 }
 
 // run runs the front process until ctx ends.
@@ -123,6 +129,7 @@ func (n *node) run(ctx context.Context, o Options) error {
 		return err
 	}
 	o.Version, o.Log = "v1", slog.New(slog.NewTextHandler(n.log, nil))
+	o.Machine = virtual.MachineOf(n.t)
 	return Run(ctx, n.cfg, id, o)
 }
 
@@ -217,7 +224,9 @@ func (n *node) remote(name string, host int) *mesh.Mesh {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	m, err := mesh.Dialer(id.Mesh(netip.AddrPortFrom(n.host(host), 7400).String(), slog.New(slog.DiscardHandler)))
+	cfg := id.Mesh(netip.AddrPortFrom(n.host(host), 7400).String(), slog.New(slog.DiscardHandler))
+	cfg.Machine = virtual.MachineOf(n.t)
+	m, err := mesh.Dialer(cfg)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -257,7 +266,7 @@ func newWorker(t testing.TB, nc net.Conn) *worker {
 // local links a worker process of the own node, which has said nothing.
 func (n *node) local() *worker {
 	n.t.Helper()
-	nc, err := net.Dial("unix", filepath.Join(n.cfg.Node.RunDir, rpc.SocketName))
+	nc, err := virtual.MachineOf(n.t).Dial(n.t.Context(), net.Dialer{}, "unix", filepath.Join(n.cfg.Node.RunDir, rpc.SocketName))
 	if err != nil {
 		n.t.Fatal(err)
 	}

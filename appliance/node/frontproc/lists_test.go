@@ -113,155 +113,159 @@ func callIDs(list []api.Call) string {
 }
 
 func TestCallsArePaged(t *testing.T) {
-	n, c, groups := two(t)
-	const all = 60
-	began := time.Now().Add(-time.Hour).Truncate(time.Second)
-	for i := range all {
-		c.begin(began.Add(time.Duration(i/3)*time.Second), i, groups)
-	}
-	for _, newest := range []bool{false, true} {
-		for _, limit := range []int{1, 7, api.MaxPage} {
-			got := n.pages(api.CallQuery{Sort: map[bool]api.Sort{true: "-started"}[newest], Limit: limit}, nil)
-			if !slices.IsSortedFunc(got, func(a, b api.Call) int {
-				d := cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.CallID, b.CallID))
-				if newest {
-					return -d
-				}
-				return d
-			}) {
-				t.Errorf("newest %t, %d a page: the order is %s", newest, limit, callIDs(got))
-			}
-			slices.SortFunc(got, func(a, b api.Call) int { return cmp.Compare(a.CallID, b.CallID) })
-			if len(got) != all {
-				t.Errorf("newest %t, %d a page: there are %s", newest, limit, callIDs(got))
-			}
-			for _, k := range got {
-				if k.SOrig == "" || k.POrig == "" || k.STerm == "" || k.PTerm == "" || !strings.HasPrefix(k.To, "tel:") {
-					t.Errorf("newest %t, %d a page: a half is missing in %+v", newest, limit, k)
-				}
-			}
-		}
-	}
-	for _, tt := range []struct {
-		name string
-		q    api.CallQuery
-		has  func(i int) bool
-	}{
-		{"a caller", api.CallQuery{Match: "U01"}, func(i int) bool { return i/10 == 1 }},
-		{"who is called, by the identity that only the other half knows", api.CallQuery{Match: "v01"}, func(i int) bool { return i/10 == 1 }},
-		{"a number as it was dialled", api.CallQuery{Match: "+49017"}, func(i int) bool { return i == 17 }},
-		{"a Call-ID", api.CallQuery{Match: "c005"}, func(i int) bool { return i == 5 }},
-		{"a state", api.CallQuery{State: "ringing"}, func(i int) bool { return i%3 == 0 }},
-		{"a worker", api.CallQuery{Worker: "p2"}, func(i int) bool { return i%2 == 1 || i/2%2 == 1 }},
-		{"a worker that keeps no calls", api.CallQuery{Worker: "i1"}, func(int) bool { return false }},
-		{"nothing matches", api.CallQuery{Match: "nobody"}, func(int) bool { return false }},
-	} {
-		var want []string
+	simulate(t, func(t *testing.T) {
+		n, c, groups := two(t)
+		const all = 60
+		began := time.Now().Add(-time.Hour).Truncate(time.Second)
 		for i := range all {
-			if tt.has(i) {
-				want = append(want, fmt.Sprintf("%03d", i))
+			c.begin(began.Add(time.Duration(i/3)*time.Second), i, groups)
+		}
+		for _, newest := range []bool{false, true} {
+			for _, limit := range []int{1, 7, api.MaxPage} {
+				got := n.pages(api.CallQuery{Sort: map[bool]api.Sort{true: "-started"}[newest], Limit: limit}, nil)
+				if !slices.IsSortedFunc(got, func(a, b api.Call) int {
+					d := cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.CallID, b.CallID))
+					if newest {
+						return -d
+					}
+					return d
+				}) {
+					t.Errorf("newest %t, %d a page: the order is %s", newest, limit, callIDs(got))
+				}
+				slices.SortFunc(got, func(a, b api.Call) int { return cmp.Compare(a.CallID, b.CallID) })
+				if len(got) != all {
+					t.Errorf("newest %t, %d a page: there are %s", newest, limit, callIDs(got))
+				}
+				for _, k := range got {
+					if k.SOrig == "" || k.POrig == "" || k.STerm == "" || k.PTerm == "" || !strings.HasPrefix(k.To, "tel:") {
+						t.Errorf("newest %t, %d a page: a half is missing in %+v", newest, limit, k)
+					}
+				}
 			}
 		}
-		tt.q.Limit = 4
-		got := n.pages(tt.q, nil)
-		slices.SortFunc(got, func(a, b api.Call) int { return cmp.Compare(a.CallID, b.CallID) })
-		if callIDs(got) != strings.Join(want, " ") {
-			t.Errorf("%s: %s, want %v", tt.name, callIDs(got), want)
+		for _, tt := range []struct {
+			name string
+			q    api.CallQuery
+			has  func(i int) bool
+		}{
+			{"a caller", api.CallQuery{Match: "U01"}, func(i int) bool { return i/10 == 1 }},
+			{"who is called, by the identity that only the other half knows", api.CallQuery{Match: "v01"}, func(i int) bool { return i/10 == 1 }},
+			{"a number as it was dialled", api.CallQuery{Match: "+49017"}, func(i int) bool { return i == 17 }},
+			{"a Call-ID", api.CallQuery{Match: "c005"}, func(i int) bool { return i == 5 }},
+			{"a state", api.CallQuery{State: "ringing"}, func(i int) bool { return i%3 == 0 }},
+			{"a worker", api.CallQuery{Worker: "p2"}, func(i int) bool { return i%2 == 1 || i/2%2 == 1 }},
+			{"a worker that keeps no calls", api.CallQuery{Worker: "i1"}, func(int) bool { return false }},
+			{"nothing matches", api.CallQuery{Match: "nobody"}, func(int) bool { return false }},
+		} {
+			var want []string
+			for i := range all {
+				if tt.has(i) {
+					want = append(want, fmt.Sprintf("%03d", i))
+				}
+			}
+			tt.q.Limit = 4
+			got := n.pages(tt.q, nil)
+			slices.SortFunc(got, func(a, b api.Call) int { return cmp.Compare(a.CallID, b.CallID) })
+			if callIDs(got) != strings.Join(want, " ") {
+				t.Errorf("%s: %s, want %v", tt.name, callIDs(got), want)
+			}
 		}
-	}
-	if page, err := n.admin.Calls(t.Context(), api.CallQuery{State: "ringing", Limit: 3}); err != nil || page.Total != all/3 {
-		t.Errorf("%d calls ring in all, %v", page.Total, err)
-	}
-	for _, after := range []string{"x", "5", "5 ", " c", "1e3 c", "c001"} {
-		_, err := n.admin.Calls(t.Context(), api.CallQuery{After: after})
-		refusedWith(t, err, api.Invalid, "not a page cursor")
-	}
-	_, err := n.admin.Calls(t.Context(), api.CallQuery{Worker: "s9"})
-	refusedWith(t, err, api.NotFound, "worker list")
+		if page, err := n.admin.Calls(t.Context(), api.CallQuery{State: "ringing", Limit: 3}); err != nil || page.Total != all/3 {
+			t.Errorf("%d calls ring in all, %v", page.Total, err)
+		}
+		for _, after := range []string{"x", "5", "5 ", " c", "1e3 c", "c001"} {
+			_, err := n.admin.Calls(t.Context(), api.CallQuery{After: after})
+			refusedWith(t, err, api.Invalid, "not a page cursor")
+		}
+		_, err := n.admin.Calls(t.Context(), api.CallQuery{Worker: "s9"})
+		refusedWith(t, err, api.NotFound, "worker list")
 
-	// Others end and begin all the time.
-	times := map[string]int{}
-	next := all
-	for _, k := range n.pages(api.CallQuery{Limit: 5}, func(page []api.Call) {
-		for _, k := range page {
-			if k.CallID[len(k.CallID)-1]%2 == 0 {
-				c.end(k.CallID)
+		// Others end and begin all the time.
+		times := map[string]int{}
+		next := all
+		for _, k := range n.pages(api.CallQuery{Limit: 5}, func(page []api.Call) {
+			for _, k := range page {
+				if k.CallID[len(k.CallID)-1]%2 == 0 {
+					c.end(k.CallID)
+				}
+			}
+			if next < all+20 {
+				c.begin(began.Add(time.Duration(next%20)*time.Second), next, groups)
+				next++
+			}
+		}) {
+			times[k.CallID]++
+		}
+		for i := 1; i < all; i += 2 {
+			if id := fmt.Sprintf("c%03d", i); times[id] != 1 {
+				t.Errorf("call %s, which stays, is listed %d times", id, times[id])
 			}
 		}
-		if next < all+20 {
-			c.begin(began.Add(time.Duration(next%20)*time.Second), next, groups)
-			next++
-		}
-	}) {
-		times[k.CallID]++
-	}
-	for i := 1; i < all; i += 2 {
-		if id := fmt.Sprintf("c%03d", i); times[id] != 1 {
-			t.Errorf("call %s, which stays, is listed %d times", id, times[id])
-		}
-	}
+	})
 }
 
 func TestUsersAndSubscribersAreFound(t *testing.T) {
-	n, _, groups := two(t)
-	ctx := t.Context()
-	w := n.local()
-	w.hello("n1")
-	n.add(subscriber("alice", "tel:+4930111"), subscriber("bob"), subscriber("carol"), subscriber("malice"))
-	for user, at := range map[string]int{"alice": 0, "carol": 1, "malice": 0} {
-		for _, a := range []state.Assign{
-			{Kind: state.SCSCF, User: user + "@ims.test", Hint: groups[at][state.SCSCF]},
-			{Kind: state.PCSCF, User: "sip:" + user + "@ims.test", Hint: groups[1][state.PCSCF]},
+	simulate(t, func(t *testing.T) {
+		n, _, groups := two(t)
+		ctx := t.Context()
+		w := n.local()
+		w.hello("n1")
+		n.add(subscriber("alice", "tel:+4930111"), subscriber("bob"), subscriber("carol"), subscriber("malice"))
+		for user, at := range map[string]int{"alice": 0, "carol": 1, "malice": 0} {
+			for _, a := range []state.Assign{
+				{Kind: state.SCSCF, User: user + "@ims.test", Hint: groups[at][state.SCSCF]},
+				{Kind: state.PCSCF, User: "sip:" + user + "@ims.test", Hint: groups[1][state.PCSCF]},
+			} {
+				if r := w.propose(state.Command{Assign: &a}); r.Err != nil {
+					t.Fatal(r.Err)
+				}
+			}
+		}
+		for _, tt := range []struct {
+			q    api.UserQuery
+			want string
+		}{
+			{api.UserQuery{}, "alice carol malice"},
+			{api.UserQuery{Match: "ALICE"}, "alice malice"},
+			{api.UserQuery{Match: "30111"}, "alice"},
+			{api.UserQuery{Match: "bob"}, ""},
+			{api.UserQuery{Worker: "s1"}, "alice malice"},
+			{api.UserQuery{Worker: "s2"}, "carol"},
+			{api.UserQuery{Worker: "p2", Match: "mal"}, "malice"},
+			{api.UserQuery{Worker: "p1"}, ""},
 		} {
-			if r := w.propose(state.Command{Assign: &a}); r.Err != nil {
-				t.Fatal(r.Err)
+			var got []string
+			for tt.q.Limit = 1; ; {
+				page, err := n.admin.Users(ctx, tt.q)
+				if err != nil || len(page.Users) > 1 {
+					t.Fatalf("%+v: %+v, %v", tt.q, page, err)
+				}
+				for _, u := range page.Users {
+					got = append(got, strings.TrimSuffix(u.IMPI, "@ims.test"))
+				}
+				if tt.q.After = page.Next; page.Next == "" {
+					break
+				}
+			}
+			if strings.Join(got, " ") != tt.want {
+				t.Errorf("%+v: %v, want %s", tt.q, got, tt.want)
 			}
 		}
-	}
-	for _, tt := range []struct {
-		q    api.UserQuery
-		want string
-	}{
-		{api.UserQuery{}, "alice carol malice"},
-		{api.UserQuery{Match: "ALICE"}, "alice malice"},
-		{api.UserQuery{Match: "30111"}, "alice"},
-		{api.UserQuery{Match: "bob"}, ""},
-		{api.UserQuery{Worker: "s1"}, "alice malice"},
-		{api.UserQuery{Worker: "s2"}, "carol"},
-		{api.UserQuery{Worker: "p2", Match: "mal"}, "malice"},
-		{api.UserQuery{Worker: "p1"}, ""},
-	} {
-		var got []string
-		for tt.q.Limit = 1; ; {
-			page, err := n.admin.Users(ctx, tt.q)
-			if err != nil || len(page.Users) > 1 {
-				t.Fatalf("%+v: %+v, %v", tt.q, page, err)
-			}
-			for _, u := range page.Users {
-				got = append(got, strings.TrimSuffix(u.IMPI, "@ims.test"))
-			}
-			if tt.q.After = page.Next; page.Next == "" {
-				break
-			}
+		last, err := n.admin.Subscribers(ctx, api.SubscriberQuery{Before: api.End, Limit: 1})
+		if err != nil || len(last.Subscribers) != 1 || last.Subscribers[0].IMPI != "malice@ims.test" {
+			t.Fatalf("the last page is %+v, %v", last, err)
 		}
-		if strings.Join(got, " ") != tt.want {
-			t.Errorf("%+v: %v, want %s", tt.q, got, tt.want)
+		before, err := n.admin.Subscribers(ctx, api.SubscriberQuery{Before: last.Prev, Limit: 2})
+		if err != nil || len(before.Subscribers) != 2 || before.Subscribers[0].IMPI != "bob@ims.test" || before.Next != last.Prev {
+			t.Errorf("before it comes %+v, %v", before, err)
 		}
-	}
-	last, err := n.admin.Subscribers(ctx, api.SubscriberQuery{Before: api.End, Limit: 1})
-	if err != nil || len(last.Subscribers) != 1 || last.Subscribers[0].IMPI != "malice@ims.test" {
-		t.Fatalf("the last page is %+v, %v", last, err)
-	}
-	before, err := n.admin.Subscribers(ctx, api.SubscriberQuery{Before: last.Prev, Limit: 2})
-	if err != nil || len(before.Subscribers) != 2 || before.Subscribers[0].IMPI != "bob@ims.test" || before.Next != last.Prev {
-		t.Errorf("before it comes %+v, %v", before, err)
-	}
-	_, err = n.admin.Users(ctx, api.UserQuery{Worker: "s9"})
-	refusedWith(t, err, api.NotFound, "worker list")
-	_, err = n.admin.Users(ctx, api.UserQuery{After: "alice@ims.test"})
-	refusedWith(t, err, api.Invalid, "after")
-	_, err = n.admin.Subscribers(ctx, api.SubscriberQuery{Before: "garbage"})
-	refusedWith(t, err, api.Invalid, "before")
+		_, err = n.admin.Users(ctx, api.UserQuery{Worker: "s9"})
+		refusedWith(t, err, api.NotFound, "worker list")
+		_, err = n.admin.Users(ctx, api.UserQuery{After: "alice@ims.test"})
+		refusedWith(t, err, api.Invalid, "after")
+		_, err = n.admin.Subscribers(ctx, api.SubscriberQuery{Before: "garbage"})
+		refusedWith(t, err, api.Invalid, "before")
+	})
 }
 
 func TestTrafficGoesOnWhereAWorkerBeginsAnew(t *testing.T) {

@@ -118,16 +118,18 @@ func TestItComesBackAsItWas(t *testing.T) {
 }
 
 func TestADirectoryOfAnotherNodeIsRefused(t *testing.T) {
-	n := start(t, Options{})
-	if err := n.stop(); err != nil {
-		t.Fatal(err)
-	}
-	n.cfg.Node.Name = "n2"
-	err := n.run(t.Context(), Options{})
-	if err == nil || !strings.Contains(err.Error(), "node n1's, not node n2's") {
-		t.Errorf("error %v", err)
-	}
-	n.cfg.Node.Name = "n1"
+	simulate(t, func(t *testing.T) {
+		n := start(t, Options{})
+		if err := n.stop(); err != nil {
+			t.Fatal(err)
+		}
+		n.cfg.Node.Name = "n2"
+		err := n.run(t.Context(), Options{})
+		if err == nil || !strings.Contains(err.Error(), "node n1's, not node n2's") {
+			t.Errorf("error %v", err)
+		}
+		n.cfg.Node.Name = "n1"
+	})
 }
 
 func TestStateDirectoriesAreTheOwnersAlone(t *testing.T) {
@@ -144,15 +146,17 @@ func TestStateDirectoriesAreTheOwnersAlone(t *testing.T) {
 }
 
 func TestADomainThatIsNotTheClustersIsRefused(t *testing.T) {
-	n := start(t, Options{})
-	if err := n.stop(); err != nil {
-		t.Fatal(err)
-	}
-	n.cfg.SIP.Domain, n.cfg.File = "other.test", "bellwether.yaml"
-	ctx, cancel := context.WithTimeout(t.Context(), within)
-	defer cancel()
-	err := n.run(ctx, Options{})
-	if err == nil || !strings.Contains(err.Error(), "the cluster's SIP domain is ims.test, not other.test; correct bellwether.yaml") {
-		t.Errorf("it ended with %v", err)
-	}
+	simulate(t, func(t *testing.T) {
+		n := start(t, Options{})
+		if err := n.stop(); err != nil {
+			t.Fatal(err)
+		}
+		n.cfg.SIP.Domain, n.cfg.File = "other.test", "bellwether.yaml"
+		ctx, cancel := context.WithTimeout(t.Context(), within)
+		defer cancel()
+		err := n.run(ctx, Options{})
+		if err == nil || !strings.Contains(err.Error(), "the cluster's SIP domain is ims.test, not other.test; correct bellwether.yaml") {
+			t.Errorf("it ended with %v", err)
+		}
+	})
 }

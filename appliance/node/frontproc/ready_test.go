@@ -2,7 +2,6 @@ package frontproc
 
 import (
 	"io"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -13,47 +12,48 @@ import (
 )
 
 func TestHealthAndMetrics(t *testing.T) {
-	n := start(t, Options{})
-	get := func(path string) (int, string) {
-		t.Helper()
-		resp, err := http.Get("http://" + n.cfg.Metrics.Listen.String() + path)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		n := start(t, Options{})
+		get := func(path string) (int, string) {
+			t.Helper()
+			resp, err := httpGet(t, "http://"+n.cfg.Metrics.Listen.String()+path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			b, err := io.ReadAll(resp.Body)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return resp.StatusCode, string(b)
 		}
-		defer resp.Body.Close()
-		b, err := io.ReadAll(resp.Body)
-		if err != nil {
-			t.Fatal(err)
+		if code, body := get("/livez"); code != 200 {
+			t.Errorf("livez: %d %s", code, body)
 		}
-		return resp.StatusCode, string(b)
-	}
-	t.Cleanup(http.DefaultClient.CloseIdleConnections)
-	if code, body := get("/livez"); code != 200 {
-		t.Errorf("livez: %d %s", code, body)
-	}
-	if code, body := get("/readyz"); code != 503 {
-		t.Errorf("readyz without any worker: %d %s", code, body)
-	}
-	w, groups := n.serving()
-	w.mu.Lock()
-	w.sip = func(s *link.SIP) {
-		m, err := sipmsg.Parse(s.Raw)
-		if err != nil {
-			t.Error(err)
-			return
+		if code, body := get("/readyz"); code != 503 {
+			t.Errorf("readyz without any worker: %d %s", code, body)
 		}
-		_ = w.c.SendSIP(&link.SIP{From: groups[state.PCSCF], Epoch: 1, Entry: 'p', Flow: s.Flow, Raw: m.Response(200, "", "t").Bytes()})
-	}
-	w.mu.Unlock()
-	eventually.True(t, within, "SIP is answered", func() bool { code, _ := get("/readyz"); return code == 200 }, func() any { _, b := get("/readyz"); return b })
-	_, body := get("/metrics")
-	for _, line := range []string{
-		`bellwether_worker_connected{kind="p-cscf",node="n1",worker="p1"} 1`,
-		`bellwether_leader 1`, `bellwether_quorum 1`, `bellwether_ready 1`, `bellwether_front_received_total`,
-		`bellwether_users{kind="s-cscf",node="n1",worker="s1"} 0`,
-	} {
-		if !strings.Contains(body, line) {
-			t.Errorf("no %s in the metrics:\n%s", line, body)
+		w, groups := n.serving()
+		w.mu.Lock()
+		w.sip = func(s *link.SIP) {
+			m, err := sipmsg.Parse(s.Raw)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			_ = w.c.SendSIP(&link.SIP{From: groups[state.PCSCF], Epoch: 1, Entry: 'p', Flow: s.Flow, Raw: m.Response(200, "", "t").Bytes()})
 		}
-	}
+		w.mu.Unlock()
+		eventually.True(t, within, "SIP is answered", func() bool { code, _ := get("/readyz"); return code == 200 }, func() any { _, b := get("/readyz"); return b })
+		_, body := get("/metrics")
+		for _, line := range []string{
+			`bellwether_worker_connected{kind="p-cscf",node="n1",worker="p1"} 1`,
+			`bellwether_leader 1`, `bellwether_quorum 1`, `bellwether_ready 1`, `bellwether_front_received_total`,
+			`bellwether_users{kind="s-cscf",node="n1",worker="s1"} 0`,
+		} {
+			if !strings.Contains(body, line) {
+				t.Errorf("no %s in the metrics:\n%s", line, body)
+			}
+		}
+	})
 }

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
+	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
@@ -22,7 +22,7 @@ import (
 // P-CSCF takes.
 func dial(t *testing.T, to netip.AddrPort) net.Conn {
 	t.Helper()
-	c, err := net.Dial("tcp", to.String())
+	c, err := virtual.MachineOf(t).Dial(t.Context(), net.Dialer{}, "tcp", to.String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,45 +51,47 @@ func (w *worker) take() <-chan link.SIP {
 // TestAWorkerHearsThatAConnectionEnded, also of one that a front process had
 // before it was restarted.
 func TestAWorkerHearsThatAConnectionEnded(t *testing.T) {
-	n := start(t, Options{})
-	entry := netip.AddrPortFrom(n.cfg.SIP.Address, n.cfg.SIP.PCSCF)
-	w, groups := n.serving()
-	bind := func(w *worker, flow sipmsg.Flow) {
-		w.tell(rpc.Bind, rpc.BindMsg{Flow: flow, Group: groups[state.PCSCF], Until: time.Now().Add(time.Hour).UnixMilli()})
-	}
-	wait := func(w *worker, want sipmsg.Flow) {
-		t.Helper()
-		select {
-		case got := <-w.gone:
-			if got != want {
-				t.Errorf("gone is %v, want %v", got, want)
-			}
-		case <-time.After(within):
-			t.Errorf("the worker does not hear that %v is gone", want)
+	simulate(t, func(t *testing.T) {
+		n := start(t, Options{})
+		entry := netip.AddrPortFrom(n.cfg.SIP.Address, n.cfg.SIP.PCSCF)
+		w, groups := n.serving()
+		bind := func(w *worker, flow sipmsg.Flow) {
+			w.tell(rpc.Bind, rpc.BindMsg{Flow: flow, Group: groups[state.PCSCF], Until: time.Now().Add(time.Hour).UnixMilli()})
 		}
-	}
-	got := w.take()
-	first := dial(t, entry)
-	a := <-got
-	bind(w, a.Flow)
-	second := dial(t, entry)
-	b := <-got
-	bind(w, b.Flow)
-	first.Close()
-	wait(w, a.Flow)
+		wait := func(w *worker, want sipmsg.Flow) {
+			t.Helper()
+			select {
+			case got := <-w.gone:
+				if got != want {
+					t.Errorf("gone is %v, want %v", got, want)
+				}
+			case <-time.After(within):
+				t.Errorf("the worker does not hear that %v is gone", want)
+			}
+		}
+		got := w.take()
+		first := dial(t, entry)
+		a := <-got
+		bind(w, a.Flow)
+		second := dial(t, entry)
+		b := <-got
+		bind(w, b.Flow)
+		first.Close()
+		wait(w, a.Flow)
 
-	if err := n.stop(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.ReadAll(second); err != nil && !strings.Contains(err.Error(), "reset") {
-		t.Error(err)
-	}
-	n.begin(Options{})
-	w = n.local()
-	w.hello("n1")
-	w.tell(rpc.Groups, rpc.GroupsMsg{Groups: []uint32{groups[state.PCSCF], groups[state.ICSCF], groups[state.SCSCF]}})
-	w.tell(rpc.Bind, rpc.BindMsg{Flow: b.Flow, Group: groups[state.PCSCF], Until: time.Now().Add(time.Hour).UnixMilli()})
-	wait(w, b.Flow)
+		if err := n.stop(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.ReadAll(second); err != nil && !strings.Contains(err.Error(), "reset") {
+			t.Error(err)
+		}
+		n.begin(Options{})
+		w = n.local()
+		w.hello("n1")
+		w.tell(rpc.Groups, rpc.GroupsMsg{Groups: []uint32{groups[state.PCSCF], groups[state.ICSCF], groups[state.SCSCF]}})
+		w.tell(rpc.Bind, rpc.BindMsg{Flow: b.Flow, Group: groups[state.PCSCF], Until: time.Now().Add(time.Hour).UnixMilli()})
+		wait(w, b.Flow)
+	})
 }
 
 func TestANodeOfBothAddressFamilies(t *testing.T) {
@@ -117,12 +119,11 @@ func TestANodeOfBothAddressFamilies(t *testing.T) {
 	n.status("both addresses are shown", func(st api.Status) bool {
 		return len(st.Nodes) == 1 && st.Nodes[0].Service == n.cfg.SIP.Address.String() && st.Nodes[0].Service6 == "::1"
 	})
-	res, err := http.Get(fmt.Sprintf("http://%s/metrics", n.cfg.Metrics.Listen))
+	res, err := httpGet(t, fmt.Sprintf("http://%s/metrics", n.cfg.Metrics.Listen))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer res.Body.Close()
-	defer http.DefaultClient.CloseIdleConnections()
 	b, err := io.ReadAll(res.Body)
 	if err != nil {
 		t.Fatal(err)
