@@ -57,38 +57,39 @@ func (g greetings) await(t *testing.T, ring ...*node) {
 }
 
 func TestAudioFollowsItsRecordsThroughTheRing(t *testing.T) {
-	t.Parallel()
-	founder, g := newRing(t, 1)[0], greetings{}
-	join := func(by *node) *node {
-		return start(t, newDir(t), settingsOf(t, by.newToken(t)))
-	}
-	for range 10 {
-		g.add(t, founder)
-	}
-	g.await(t, founder)
-	ring := []*node{join(founder)}
-	founder.change(t, ring[0].to(api.AddHolderOp))
-	must(t, founder.LeaveRing(t.Context(), string(founder.Peer()), false))
-	for range 3 {
-		ring = append(ring, join(ring[0]))
-	}
-	g.await(t, ring...)
-	if keys, err := ring[3].Keys(t.Context(), "", 100); len(keys) != len(g) || !slices.IsSorted(keys) {
-		t.Errorf("the keys are %q, %v", keys, err)
-	}
+	simulate(t, func(t *testing.T) {
+		founder, g := newRing(t, 1)[0], greetings{}
+		join := func(by *node) *node {
+			return start(t, newDir(t), settingsOf(t, by.newToken(t)))
+		}
+		for range 10 {
+			g.add(t, founder)
+		}
+		g.await(t, founder)
+		ring := []*node{join(founder)}
+		founder.change(t, ring[0].to(api.AddHolderOp))
+		must(t, founder.LeaveRing(t.Context(), string(founder.Peer()), false))
+		for range 3 {
+			ring = append(ring, join(ring[0]))
+		}
+		g.await(t, ring...)
+		if keys, err := ring[3].Keys(t.Context(), "", 100); len(keys) != len(g) || !slices.IsSorted(keys) {
+			t.Errorf("the keys are %q, %v", keys, err)
+		}
 
-	b, err := kv.Write(t.Context(), ring[0].Client, make([]byte, 960_000))
-	must(t, err)
-	written := copiesOf(b, ring)
-	if kv.Discard(t.Context(), ring[1].Client, b); written != 3 || copiesOf(b, ring) != 0 {
-		t.Errorf("%d copies were written, and %d are left after the deletion", written, copiesOf(b, ring))
-	}
+		b, err := kv.Write(t.Context(), ring[0].Client, make([]byte, 960_000))
+		must(t, err)
+		written := copiesOf(b, ring)
+		if kv.Discard(t.Context(), ring[1].Client, b); written != 3 || copiesOf(b, ring) != 0 {
+			t.Errorf("%d copies were written, and %d are left after the deletion", written, copiesOf(b, ring))
+		}
 
-	ring[0].stop()
-	ring[1].stop()
-	g.await(t, ring[2:]...)
-	g.add(t, ring[2])
-	ring[3].stop()
-	must(t, os.RemoveAll(filepath.Join(ring[1].Dir, filestore.Folder)))
-	g.await(t, start(t, ring[1].Dir, nil), ring[2])
+		ring[0].stop()
+		ring[1].stop()
+		g.await(t, ring[2:]...)
+		g.add(t, ring[2])
+		ring[3].stop()
+		must(t, os.RemoveAll(filepath.Join(ring[1].Dir, filestore.Folder)))
+		g.await(t, start(t, ring[1].Dir, nil), ring[2])
+	})
 }

@@ -13,17 +13,22 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/machine"
 	"bellwether/media/mediaserver/kv"
 )
 
 // Client reaches the running PN of a directory. It is an api.RingSource and a kv.Store.
-type Client struct{ Dir string }
+type Client struct {
+	Dir string
+
+	machine machine.Machine
+}
 
 // Socket is the path of the PN's admin socket.
 func (c Client) Socket() string { return filepath.Join(c.Dir, socketFile) }
 
 func (c Client) dial(ctx context.Context) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", c.Socket())
+	conn, err := c.machine.Dial(ctx, net.Dialer{}, "unix", c.Socket())
 	if err != nil {
 		if _, err := Load(c.Dir); err != nil {
 			return nil, err

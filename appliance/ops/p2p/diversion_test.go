@@ -51,38 +51,40 @@ func TestAPhoneSendsAnOutsideCallOnToAMobile(t *testing.T) {
 }
 
 func TestAnAttendedTransferReachesTheMobileThatHasAnswered(t *testing.T) {
-	const mobile = "+491711234567"
-	ring := newRing(t, 1, "1001", "1002", "1003")
-	o, desk, colleague := operate(t, ring[0]), newPhone(t, "1001", ring[0], false), newPhone(t, "1002", ring[0], false)
-	o.set("dial.country", "DE")
-	acme := o.provider("acme", nil)
-	o.awaitTrunk("acme", "up")
-	_, err := o.SetUserServices(t.Context(), api.ServicesChange{User: "1003", Forward: new(mobile)})
-	must(t, err)
-	o.explains(api.RouteQuery{Number: "1003"}, "acme carries a forwarded call only for the phones of PN")
-	desk.register(200)
-	colleague.register(200)
-	connect := func(dialled string, answerer *phone) (got, ok *sipmsg.Message) {
-		desk.dial(number(dialled))
-		got = answerer.expect("INVITE")
-		answerer.answer(got, offer)
-		ok = desk.expect(200)
-		desk.acknowledge(ok)
-		answerer.expect("ACK")
-		return got, ok
-	}
-	_, first := connect("1002", colleague)
-	outside, second := connect("1003", acme)
+	simulate(t, func(t *testing.T) {
+		const mobile = "+491711234567"
+		ring := newRing(t, 1, "1001", "1002", "1003")
+		o, desk, colleague := operate(t, ring[0]), newPhone(t, "1001", ring[0], false), newPhone(t, "1002", ring[0], false)
+		o.set("dial.country", "DE")
+		acme := o.provider("acme", nil)
+		o.awaitTrunk("acme", "up")
+		_, err := o.SetUserServices(t.Context(), api.ServicesChange{User: "1003", Forward: new(mobile)})
+		must(t, err)
+		o.explains(api.RouteQuery{Number: "1003"}, "acme carries a forwarded call only for the phones of PN")
+		desk.register(200)
+		colleague.register(200)
+		connect := func(dialled string, answerer *phone) (got, ok *sipmsg.Message) {
+			desk.dial(number(dialled))
+			got = answerer.expect("INVITE")
+			answerer.answer(got, offer)
+			ok = desk.expect(200)
+			desk.acknowledge(ok)
+			answerer.expect("ACK")
+			return got, ok
+		}
+		_, first := connect("1002", colleague)
+		outside, second := connect("1003", acme)
 
-	replaces := second.CallID() + ";to-tag=" + second.ToTag() + ";from-tag=" + second.FromTag()
-	refer := inDialog(desk, "REFER", "sip:"+colleague.contact, first, true)
-	refer.Set(sipmsg.ReferTo, "<"+number("1003")+"?Replaces="+url.QueryEscape(replaces)+">")
-	desk.send(refer)
-	refer = colleague.expect("REFER")
-	colleague.respond(refer, 202)
-	referral, _ := ua.ParseRefer(refer)
-	colleague.dial(referral.Target, "Replaces: "+referral.Replaces)
-	if got := acme.expect("INVITE"); got.CallID() != outside.CallID() || got.ToTag() == "" {
-		t.Errorf("the mobile gets a new call:\n%s", got.Bytes())
-	}
+		replaces := second.CallID() + ";to-tag=" + second.ToTag() + ";from-tag=" + second.FromTag()
+		refer := inDialog(desk, "REFER", "sip:"+colleague.contact, first, true)
+		refer.Set(sipmsg.ReferTo, "<"+number("1003")+"?Replaces="+url.QueryEscape(replaces)+">")
+		desk.send(refer)
+		refer = colleague.expect("REFER")
+		colleague.respond(refer, 202)
+		referral, _ := ua.ParseRefer(refer)
+		colleague.dial(referral.Target, "Replaces: "+referral.Replaces)
+		if got := acme.expect("INVITE"); got.CallID() != outside.CallID() || got.ToTag() == "" {
+			t.Errorf("the mobile gets a new call:\n%s", got.Bytes())
+		}
+	})
 }

@@ -8,16 +8,18 @@ import (
 )
 
 func TestARingSendsEmergencyCallsElsewhere(t *testing.T) {
-	ring := newRing(t, 2, "1001", "110")
-	for uri, status := range map[string]int{
-		"urn:service:sos": 380, "tel:112": 380, "sip:+49112@" + domain: 380, "sip:911@" + domain: 380, "sip:999@" + domain: 380, "sip:110@" + domain: 480, "sip:111@" + domain: 404,
-	} {
-		alice := newPhone(t, "1001", ring[1], false)
-		alice.dial(uri)
-		if body := string(alice.expect(status).Body()); strings.Contains(body, "<type>emergency</type>") != (status == 380) {
-			t.Errorf("%s gets the body %q", uri, body)
+	simulate(t, func(t *testing.T) {
+		ring := newRing(t, 2, "1001", "110")
+		for uri, status := range map[string]int{
+			"urn:service:sos": 380, "tel:112": 380, "sip:+49112@" + domain: 380, "sip:911@" + domain: 380, "sip:999@" + domain: 380, "sip:110@" + domain: 480, "sip:111@" + domain: 404,
+		} {
+			alice := newPhone(t, "1001", ring[1], false)
+			alice.dial(uri)
+			if body := string(alice.expect(status).Body()); strings.Contains(body, "<type>emergency</type>") != (status == 380) {
+				t.Errorf("%s gets the body %q", uri, body)
+			}
 		}
-	}
+	})
 }
 
 func TestTheClusterHearsOfARingsEmergencyCalls(t *testing.T) {

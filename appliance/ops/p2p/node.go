@@ -23,6 +23,7 @@ import (
 
 	"bellwether/appliance/sys/durable"
 	"bellwether/appliance/sys/smallfile"
+	"bellwether/controller/machine"
 	"bellwether/cscf/pn"
 	"bellwether/cscf/report/cdr/replica"
 	"bellwether/cscf/role"
@@ -96,8 +97,10 @@ func (s Settings) SIP() netip.AddrPort { return s.reached(s.SIPPort) }
 // Peer is the PN's name in the ring.
 func (s Settings) Peer() chord.Peer { return chord.Peer(s.reached(s.RingPort).String()) }
 
-func (s Settings) dial() dialer {
-	return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: s.Address.AsSlice()}}).DialContext
+func (s Settings) dial(m machine.Machine) dialer {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		return m.Dial(ctx, net.Dialer{LocalAddr: &net.TCPAddr{IP: s.Address.AsSlice()}}, network, address)
+	}
 }
 
 // Load reads the settings of a directory's PN.
@@ -146,6 +149,7 @@ type Node struct {
 
 	worker  *worker      // nil: the node is no worker of a cluster
 	process role.Process // of a worker
+	machine machine.Machine
 }
 
 // Create is Run for a new PN. The settings are stored once it is in the ring.
@@ -162,7 +166,7 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 	}
 	s.Version = settingsVersion
 	stored := false
-	s, err := n.enrol(ctx, s, s.dial())
+	s, err := n.enrol(ctx, s, s.dial(n.machine))
 	if err == nil {
 		err = n.serve(ctx, s, func() error {
 			err := n.save(s)
@@ -287,7 +291,7 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 		defer func() { err = errors.Join(err, records.Close()) }()
 		calls.Open(records)
 	}
-	socket, err := listenAdmin(n.Dir)
+	socket, err := n.listenAdmin()
 	if err != nil {
 		return err
 	}
@@ -325,11 +329,11 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 	cfg := pn.Config{
 		Home: home.Network{Domain: s.Ring.Domain, Aliases: s.Ring.Aliases}, Secret: s.Ring.key("sip"),
-		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log,
+		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log, Machine: n.machine,
 		AudioDir: filepath.Join(n.Dir, filestore.Folder), WSPort: s.WSPort, WSSPort: s.WSSPort,
 		Ring: overlay.Config{
 			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Ordinary: s.Ordinary, PromoteAbove: s.PromoteAbove, Store: store, Log: n.Log,
-			Dial: s.dial(),
+			Dial: s.dial(n.machine),
 		},
 	}
 	if n.worker != nil {
@@ -348,7 +352,7 @@ func (n Node) startPN(ctx context.Context, s Settings, cfg pn.Config) (*pn.PN, e
 		cfg.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12}
 	}
 	var err error
-	if cfg.Ring.Listener, err = net.Listen("tcp", netip.AddrPortFrom(s.Address, s.RingPort).String()); err != nil {
+	if cfg.Ring.Listener, err = n.machine.Listen(net.ListenConfig{}, "tcp", netip.AddrPortFrom(s.Address, s.RingPort).String()); err != nil {
 		return nil, fmt.Errorf("open the ring port: %w", err)
 	}
 	if n.Links != nil {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"bellwether/controller/api"
 	"bellwether/ha/chord/overlay"
@@ -45,62 +46,69 @@ func FuzzParseToken(f *testing.F) {
 }
 
 func TestAnotherRingsTokenLeavesNothingBehind(t *testing.T) {
-	founder := newRing(t, 1)[0]
-	other, err := NewRing(domain, nil)
-	must(t, err)
-	n := Node{Dir: newDir(t), Log: slog.New(slog.DiscardHandler)}
-	err = n.Create(t.Context(), newSettings(other, string(founder.Peer())))
-	if left, _ := os.ReadDir(n.Dir); !errors.Is(err, overlay.ErrNoRing) || !strings.Contains(err.Error(), "does not belong to this ring") || len(left) > 0 {
-		t.Errorf("got %v, and %v is left", err, left)
-	}
-	n.Dir = founder.Dir
-	for want, err := range map[string]error{"has a PN already": n.Create(t.Context(), founder.Settings), "is already running": n.Run(t.Context())} {
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
+	simulate(t, func(t *testing.T) {
+		founder := newRing(t, 1)[0]
+		other, err := NewRing(domain, nil)
+		must(t, err)
+		n := Node{Dir: newDir(t), machine: machineOf(t), Log: slog.New(slog.DiscardHandler)}
+		err = n.Create(t.Context(), newSettings(other, string(founder.Peer())))
+		if left, _ := os.ReadDir(n.Dir); !errors.Is(err, overlay.ErrNoRing) || !strings.Contains(err.Error(), "does not belong to this ring") || len(left) > 0 {
+			t.Errorf("got %v, and %v is left", err, left)
 		}
-	}
-	_, err = founder.Client.Ring(t.Context())
-	must(t, err)
+		n.Dir = founder.Dir
+		for want, err := range map[string]error{"has a PN already": n.Create(t.Context(), founder.Settings), "is already running": n.Run(t.Context())} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
+		_, err = founder.Client.Ring(t.Context())
+		must(t, err)
+	})
 }
 
 func TestTheLastPNKeepsEverythingOverARestart(t *testing.T) {
-	ring := newRing(t, 2, "1001", "1002")
-	alice, bob := newPhone(t, "1001", ring[1], true), newPhone(t, "1002", ring[1], true)
-	bob.register(200)
-	ring[0].change(t, ring[1].to(api.AddHolderOp))
-	must(t, ring[1].LeaveRing(t.Context(), string(ring[0].Peer()), false))
-	if r, err := ring[1].Client.Ring(t.Context()); err != nil || len(r.PNs) != 1 {
-		t.Errorf("after the leave %d PNs are listed, %v", len(r.PNs), err)
-	}
-	if ring[0].stop(); !errors.Is(Node{Dir: ring[0].Dir}.Run(t.Context()), ErrNoPN) {
-		t.Error("the PN that has left is still there")
-	}
-	if err := ring[1].LeaveRing(t.Context(), string(ring[1].Peer()), false); err == nil || !strings.Contains(err.Error(), "--force") {
-		t.Errorf("the last PN leaves: %v", err)
-	}
-	ring[1].stop()
-	start(t, ring[1].Dir, nil)
-	alice.reaches(bob, uriOf(bob))
+	simulate(t, func(t *testing.T) {
+		ring := newRing(t, 2, "1001", "1002")
+		alice, bob := newPhone(t, "1001", ring[1], true), newPhone(t, "1002", ring[1], true)
+		bob.register(200)
+		ring[0].change(t, ring[1].to(api.AddHolderOp))
+		must(t, ring[1].LeaveRing(t.Context(), string(ring[0].Peer()), false))
+		if r, err := ring[1].Client.Ring(t.Context()); err != nil || len(r.PNs) != 1 {
+			t.Errorf("after the leave %d PNs are listed, %v", len(r.PNs), err)
+		}
+		if ring[0].stop(); !errors.Is(Node{Dir: ring[0].Dir}.Run(t.Context()), ErrNoPN) {
+			t.Error("the PN that has left is still there")
+		}
+		if err := ring[1].LeaveRing(t.Context(), string(ring[1].Peer()), false); err == nil || !strings.Contains(err.Error(), "--force") {
+			t.Errorf("the last PN leaves: %v", err)
+		}
+		time.Sleep(time.Minute) // it stores that it has no peer
+		ring[1].stop()
+		start(t, ring[1].Dir, nil)
+		alice.reaches(bob, uriOf(bob))
+	})
 }
 
 func TestSettingsAsPeopleSaveThem(t *testing.T) {
-	founder := newRing(t, 1)[0]
-	founder.stop()
-	file := filepath.Join(founder.Dir, settingsFile)
-	b, err := os.ReadFile(file)
-	must(t, err)
-	clean := string(b)
-	for text, want := range map[string]string{
-		"\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"):                  "",
-		strings.Replace(clean, "sip_port", "sip-port", 1):                   `unknown field "sip-port"`,
-		strings.Replace(clean, "15060", "0", 1):                             "sip_port is 0",
-		strings.Replace(clean, `"version": 2`, `"version": 3, "new": 1`, 1): "version 3",
-		clean[:len(clean)/2]: "unexpected EOF",
-	} {
-		must(t, os.WriteFile(file, []byte(text), 0o600))
-		s, err := Load(founder.Dir)
-		if want == "" && (err != nil || !reflect.DeepEqual(s, founder.Settings)) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("got %v, want %q", err, want)
+	simulate(t, func(t *testing.T) {
+		founder := newRing(t, 1)[0]
+		founder.stop()
+		file := filepath.Join(founder.Dir, settingsFile)
+		b, err := os.ReadFile(file)
+		must(t, err)
+		clean := string(b)
+		for text, want := range map[string]string{
+			"\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"):                  "",
+			strings.Replace(clean, "sip_port", "sip-port", 1):                   `unknown field "sip-port"`,
+			strings.Replace(clean, "15060", "0", 1):                             "sip_port is 0",
+			strings.Replace(clean, `"version": 2`, `"version": 3, "new": 1`, 1): "version 3",
+			clean[:len(clean)/2]: "unexpected EOF",
+		} {
+			must(t, os.WriteFile(file, []byte(text), 0o600))
+			s, err := Load(founder.Dir)
+			if want == "" && (err != nil || !reflect.DeepEqual(s, founder.Settings)) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+				t.Errorf("got %v, want %q", err, want)
+			}
 		}
-	}
+	})
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/machine"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
@@ -58,7 +59,7 @@ func start(t *testing.T, dir string, s *Settings) *node {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ready, ended := make(chan Settings, 1), make(chan error, 1)
-	n := Node{Dir: dir, Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Ready: func(s Settings) { ready <- s }}
+	n := Node{Dir: dir, machine: machineOf(t), Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Ready: func(s Settings) { ready <- s }}
 	go func() {
 		if s == nil {
 			ended <- n.Run(ctx)
@@ -74,7 +75,7 @@ func start(t *testing.T, dir string, s *Settings) *node {
 	case s := <-ready:
 		stop := sync.OnceFunc(func() { cancel(); must(t, <-ended) })
 		t.Cleanup(stop)
-		return &node{Client{dir}, s, stop}
+		return &node{Client{dir, n.machine}, s, stop}
 	}
 }
 
@@ -99,7 +100,7 @@ type phone struct {
 	t        *testing.T
 	user     string
 	password string
-	udp      *net.UDPConn
+	udp      machine.UDPConn
 	server   netip.AddrPort
 	contact  string // host:port that it claims
 	cseq     int
@@ -108,7 +109,7 @@ type phone struct {
 
 // newPhone returns a phone of a PN. One behind a NAT claims another address than it has.
 func newPhone(t *testing.T, user string, server *node, behindNAT bool) *phone {
-	udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(newAddress(), 0)))
+	udp, err := machineOf(t).ListenUDP(net.ListenConfig{}, "udp", netip.AddrPortFrom(newAddress(), 0))
 	must(t, err)
 	t.Cleanup(func() { must(t, udp.Close()) })
 	p := &phone{t: t, user: user, password: password, udp: udp, server: server.SIP(), contact: udp.LocalAddr().String(), seen: map[string]bool{}}
@@ -187,6 +188,7 @@ func (p *phone) authorized(m *sipmsg.Message) *sipmsg.Message {
 	if m.Method() == "REGISTER" {
 		status, challenge, answer = 401, sipmsg.WWWAuthenticate, sipmsg.Authorization
 	}
+	<-time.After(time.Millisecond) // many nonces of one millisecond would be stale
 	p.send(m)
 	value, _ := p.expect(status).Value(challenge)
 	_, params, err := sipmsg.ParseAuth(value)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/machine"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/packaging/eventually"
@@ -16,14 +17,14 @@ import (
 // talker is a phone with a socket for RTP.
 type talker struct {
 	*phone
-	rtp      *net.UDPConn
+	rtp      machine.UDPConn
 	remote   netip.AddrPort // in the last SDP that it has got
 	sequence byte
 }
 
 func newTalker(t *testing.T, user string, server *node, behindNAT bool) *talker {
 	p := newPhone(t, user, server, behindNAT)
-	rtp, err := net.ListenUDP("udp", &net.UDPAddr{IP: p.udp.LocalAddr().(*net.UDPAddr).IP})
+	rtp, err := machineOf(t).ListenUDP(net.ListenConfig{}, "udp", netip.AddrPortFrom(p.udp.LocalAddr().(*net.UDPAddr).AddrPort().Addr(), 0))
 	must(t, err)
 	t.Cleanup(func() { must(t, rtp.Close()) })
 	if behindNAT { // at an address of this machine, so that nothing leaves it

@@ -21,32 +21,34 @@ func contacts(ok *sipmsg.Message) string {
 
 // The tests share a ring, and each has users of its own.
 func TestSIP(t *testing.T) {
-	var users []string
-	for i := range 20 {
-		users = append(users, fmt.Sprint(1000+i))
-	}
-	ring := newRing(t, 3, users...)
-	for _, tt := range []struct {
-		name string
-		run  func(t *testing.T, ring []*node, alice, bob *phone)
-	}{
-		{"a phone registers at any PN and is called from any", anyToAny},
-		{"the forms of a number", numberForms},
-		{"contacts", contactRules},
-		{"credentials", credentialRules},
-		{"a call between phones behind NATs", callThroughPNs},
-		{"a call follows a phone to another network", movedCall},
-		{"a call between phones without NATs", directCall},
-		{"a call is forked and cancelled", forkedCall},
-		{"what a PN answers itself", ownAnswers},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			alice, bob := newPhone(t, users[0], ring[0], true), newPhone(t, users[1], ring[1], true)
-			users = users[2:]
-			bob.register(200)
-			tt.run(t, ring, alice, bob)
-		})
-	}
+	simulate(t, func(t *testing.T) {
+		var users []string
+		for i := range 20 {
+			users = append(users, fmt.Sprint(1000+i))
+		}
+		ring := newRing(t, 3, users...)
+		for _, tt := range []struct {
+			name string
+			run  func(t *testing.T, ring []*node, alice, bob *phone)
+		}{
+			{"a phone registers at any PN and is called from any", anyToAny},
+			{"the forms of a number", numberForms},
+			{"contacts", contactRules},
+			{"credentials", credentialRules},
+			{"a call between phones behind NATs", callThroughPNs},
+			{"a call follows a phone to another network", movedCall},
+			{"a call between phones without NATs", directCall},
+			{"a call is forked and cancelled", forkedCall},
+			{"what a PN answers itself", ownAnswers},
+		} {
+			step(t, tt.name, func(t *testing.T) {
+				alice, bob := newPhone(t, users[0], ring[0], true), newPhone(t, users[1], ring[1], true)
+				users = users[2:]
+				bob.register(200)
+				tt.run(t, ring, alice, bob)
+			})
+		}
+	})
 }
 
 func uriOf(p *phone) string { return "sip:" + p.user + "@" + domain }
@@ -252,26 +254,28 @@ func ownAnswers(_ *testing.T, _ []*node, alice, bob *phone) {
 }
 
 func TestRegistrationsOutliveTwoOfFivePNs(t *testing.T) {
-	var users []string
-	for i := range 20 {
-		users = append(users, fmt.Sprint(1000+i))
-	}
-	ring := newRing(t, 5, users...)
-	var phones []*phone
-	for i, user := range users {
-		phones = append(phones, newPhone(t, user, ring[i%5], i%5 >= 2)) // those of the PNs that stop have no NAT
-		phones[i].register(200)
-	}
-	ring[0].stop()
-	ring[1].stop()
-	for _, p := range phones[3:] {
-		phones[2].reaches(p, uriOf(p))
-	}
-	if err := ring[2].Forget(t.Context(), string(ring[3].Peer())); err == nil {
-		t.Error("a PN that is up is forgotten")
-	}
-	must(t, ring[2].Forget(t.Context(), string(ring[0].Peer())))
-	if l, err := ring[4].Client.Ring(t.Context()); err != nil || len(l.PNs) != 4 {
-		t.Errorf("got %+v, %v, want three PNs up and one down", l, err)
-	}
+	simulate(t, func(t *testing.T) {
+		var users []string
+		for i := range 20 {
+			users = append(users, fmt.Sprint(1000+i))
+		}
+		ring := newRing(t, 5, users...)
+		var phones []*phone
+		for i, user := range users {
+			phones = append(phones, newPhone(t, user, ring[i%5], i%5 >= 2)) // those of the PNs that stop have no NAT
+			phones[i].register(200)
+		}
+		ring[0].stop()
+		ring[1].stop()
+		for _, p := range phones[3:] {
+			phones[2].reaches(p, uriOf(p))
+		}
+		if err := ring[2].Forget(t.Context(), string(ring[3].Peer())); err == nil {
+			t.Error("a PN that is up is forgotten")
+		}
+		must(t, ring[2].Forget(t.Context(), string(ring[0].Peer())))
+		if l, err := ring[4].Client.Ring(t.Context()); err != nil || len(l.PNs) != 4 {
+			t.Errorf("got %+v, %v, want three PNs up and one down", l, err)
+		}
+	})
 }

@@ -24,8 +24,11 @@ import (
 
 // listenAdmin opens the directory's socket, which only its owner may use. The caller has
 // the journal's lock, so a socket that is there is stale.
-func listenAdmin(dir string) (net.Listener, error) {
-	name := filepath.Join(dir, socketFile)
+func (n Node) listenAdmin() (net.Listener, error) {
+	name := filepath.Join(n.Dir, socketFile)
+	if v := n.machine.Virtual; v != nil {
+		return v.Listen("unix", name)
+	}
 	_ = os.Remove(name)
 	l, err := admin.ListenPrivate(name)
 	if err != nil {
@@ -58,6 +61,7 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 	defer cancel()
 	source := pnadmin.New(p, pnadmin.Config{
 		Self: string(s.Peer()), Domain: s.Ring.Domain, Dir: n.Dir, Version: n.Version, Log: n.Log, Metrics: s.Metrics, BackupHook: s.BackupHook,
+		Machine: n.machine,
 	})
 	wg.Go(func() { source.Run(ctx) })
 	var requests sync.RWMutex // held for reading while a request is answered

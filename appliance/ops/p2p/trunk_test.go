@@ -239,109 +239,113 @@ func TestAPNCallsOutAndIsCalled(t *testing.T) {
 }
 
 func TestWhichBranchsTrunkACallTakes(t *testing.T) {
-	ring := newRing(t, 3, "1001", "1002")
-	north, south := operate(t, ring[0]), operate(t, ring[1])
-	north.set("dial.country", "DE")
-	first := north.provider("first", nil)
-	south.explains(api.RouteQuery{Number: "110"}, "refused with 380.*not shared for emergency calls")
-	// dial has a new phone call, so that no refusal is retransmitted to it.
-	dial := func(n string) *phone {
-		p := newPhone(t, "1002", ring[1], false)
-		p.dial(n)
-		return p
-	}
-	public := number("0891234567")
-	dial(public).expect(404)
-	dial(number("110")).expect(380)
+	simulate(t, func(t *testing.T) {
+		ring := newRing(t, 3, "1001", "1002")
+		north, south := operate(t, ring[0]), operate(t, ring[1])
+		north.set("dial.country", "DE")
+		first := north.provider("first", nil)
+		south.explains(api.RouteQuery{Number: "110"}, "refused with 380.*not shared for emergency calls")
+		// dial has a new phone call, so that no refusal is retransmitted to it.
+		dial := func(n string) *phone {
+			p := newPhone(t, "1002", ring[1], false)
+			p.dial(n)
+			return p
+		}
+		public := number("0891234567")
+		dial(public).expect(404)
+		dial(number("110")).expect(380)
 
-	north.change("first", func(s *api.TrunkSettings) { s.Share = true })
-	south.explains(api.RouteQuery{Number: "0891234567"}, "trunk first at PN")
-	dial("urn:service:sos").expect(380)
-	bob := dial(public)
-	first.answer(first.expect("INVITE"), offer)
-	ok := bob.expect(200)
-	target := bob.acknowledge(ok)
-	first.expect("ACK")
-	bob.send(inDialog(bob, "BYE", target, ok, true))
-	first.respond(first.expect("BYE"), 200)
-	bob.expect(200)
+		north.change("first", func(s *api.TrunkSettings) { s.Share = true })
+		south.explains(api.RouteQuery{Number: "0891234567"}, "trunk first at PN")
+		dial("urn:service:sos").expect(380)
+		bob := dial(public)
+		first.answer(first.expect("INVITE"), offer)
+		ok := bob.expect(200)
+		target := bob.acknowledge(ok)
+		first.expect("ACK")
+		bob.send(inDialog(bob, "BYE", target, ok, true))
+		first.respond(first.expect("BYE"), 200)
+		bob.expect(200)
 
-	own := south.provider("own", nil)
-	bob = dial(public)
-	own.refuses(503)
-	first.refuses(486)
-	bob.expect(486)
-	bob = dial(public)
-	own.refuses(404)
-	bob.expect(404)
-	bob = dial(number("112"))
-	own.refuses(404)
-	bob.expect(404)
+		own := south.provider("own", nil)
+		bob = dial(public)
+		own.refuses(503)
+		first.refuses(486)
+		bob.expect(486)
+		bob = dial(public)
+		own.refuses(404)
+		bob.expect(404)
+		bob = dial(number("112"))
+		own.refuses(404)
+		bob.expect(404)
 
-	north.change("first", func(s *api.TrunkSettings) { s.Share, s.ShareEmergency = false, true })
-	south.explains(api.RouteQuery{Number: "112"}, `\|trunk own as 112.*\|trunk first at PN`)
-	bob = dial("urn:service:sos")
-	own.refuses(404)
-	if invite := first.refuses(486); !strings.HasPrefix(invite.RequestURI(), "sip:112@") {
-		t.Errorf("the provider gets\n%s", invite.Bytes())
-	}
-	bob.expect(486)
+		north.change("first", func(s *api.TrunkSettings) { s.Share, s.ShareEmergency = false, true })
+		south.explains(api.RouteQuery{Number: "112"}, `\|trunk own as 112.*\|trunk first at PN`)
+		bob = dial("urn:service:sos")
+		own.refuses(404)
+		if invite := first.refuses(486); !strings.HasPrefix(invite.RequestURI(), "sip:112@") {
+			t.Errorf("the provider gets\n%s", invite.Bytes())
+		}
+		bob.expect(486)
 
-	// Alone, and after a restart.
-	newPhone(t, "1002", ring[1], false).register(200)
-	for _, n := range ring {
-		n.stop()
-	}
-	ring[1] = start(t, ring[1].Dir, nil)
-	bob = dial(number("112"))
-	own.answer(own.expect("INVITE"), offer)
-	bob.expect(200)
-	south.awaitTrunk("first", "unknown")
-	south.awaitTrunk("own", "up")
-	_, err := south.RemoveTrunk(t.Context(), api.TrunkRemoval{Name: "own", Force: true})
-	must(t, err)
-	dial(number("112")).expect(380)
+		// Alone, and after a restart.
+		newPhone(t, "1002", ring[1], false).register(200)
+		for _, n := range ring {
+			n.stop()
+		}
+		ring[1] = start(t, ring[1].Dir, nil)
+		bob = dial(number("112"))
+		own.answer(own.expect("INVITE"), offer)
+		bob.expect(200)
+		south.awaitTrunk("first", "unknown")
+		south.awaitTrunk("own", "up")
+		_, err := south.RemoveTrunk(t.Context(), api.TrunkRemoval{Name: "own", Force: true})
+		must(t, err)
+		dial(number("112")).expect(380)
+	})
 }
 
 func TestRingGroupsTransitAndManyRoutes(t *testing.T) {
-	ring := newRing(t, 2, "1001", "1002")
-	north, south := operate(t, ring[0]), operate(t, ring[1])
-	north.set("dial.country", "DE")
-	acme := north.provider("acme", func(s *api.TrunkSettings) { s.Share = true })
-	pbx, s := newPhone(t, "pbx", ring[1], false), api.DefaultTrunk()
-	s.Name, s.Server, s.ProbeSeconds, s.PN = "pbx", pbx.contact, 0, "192.0.2.1:7500"
-	if _, err := north.PutTrunk(t.Context(), api.TrunkChange{Settings: s}); err == nil || !strings.Contains(err.Error(), "not a PN") {
-		t.Errorf("a trunk is added at no PN: %v", err)
-	}
-	s.PN = string(ring[1].Peer())
-	_, err := north.PutTrunk(t.Context(), api.TrunkChange{Settings: s})
-	must(t, err)
-	routes := []api.Route{{Match: "+4930555009", Users: []string{"1001", "1002"}}, {Match: "any", FromTrunk: "pbx", Trunk: "acme"}}
-	for i := range 2000 {
-		routes = append(routes, api.Route{Match: fmt.Sprint("+44", 1_000_000+i), Trunk: "acme"})
-	}
-	north.route(routes...)
-	eventually.NoError(t, soak.HangTimeout, func() error {
-		if page, err := south.Routes(t.Context(), "", "", 1); err != nil || page.Total != len(routes)+1 || !strings.Contains(fmt.Sprint(page.Warnings), "of this PN") {
-			return fmt.Errorf("the other PN has %+v, %v", page, err)
+	simulate(t, func(t *testing.T) {
+		ring := newRing(t, 2, "1001", "1002")
+		north, south := operate(t, ring[0]), operate(t, ring[1])
+		north.set("dial.country", "DE")
+		acme := north.provider("acme", func(s *api.TrunkSettings) { s.Share = true })
+		pbx, s := newPhone(t, "pbx", ring[1], false), api.DefaultTrunk()
+		s.Name, s.Server, s.ProbeSeconds, s.PN = "pbx", pbx.contact, 0, "192.0.2.1:7500"
+		if _, err := north.PutTrunk(t.Context(), api.TrunkChange{Settings: s}); err == nil || !strings.Contains(err.Error(), "not a PN") {
+			t.Errorf("a trunk is added at no PN: %v", err)
 		}
-		return nil
-	})
-	south.awaitTrunk("pbx", "up")
-	pbx.ring("0891234567", offer)
-	acme.refuses(486)
-	pbx.expect(486)
+		s.PN = string(ring[1].Peer())
+		_, err := north.PutTrunk(t.Context(), api.TrunkChange{Settings: s})
+		must(t, err)
+		routes := []api.Route{{Match: "+4930555009", Users: []string{"1001", "1002"}}, {Match: "any", FromTrunk: "pbx", Trunk: "acme"}}
+		for i := range 2000 {
+			routes = append(routes, api.Route{Match: fmt.Sprint("+44", 1_000_000+i), Trunk: "acme"})
+		}
+		north.route(routes...)
+		eventually.NoError(t, soak.HangTimeout, func() error {
+			if page, err := south.Routes(t.Context(), "", "", 1); err != nil || page.Total != len(routes)+1 || !strings.Contains(fmt.Sprint(page.Warnings), "of this PN") {
+				return fmt.Errorf("the other PN has %+v, %v", page, err)
+			}
+			return nil
+		})
+		south.awaitTrunk("pbx", "up")
+		pbx.ring("0891234567", offer)
+		acme.refuses(486)
+		pbx.expect(486)
 
-	alice, bob := newPhone(t, "1001", ring[0], false), newPhone(t, "1002", ring[1], false)
-	alice.register(200)
-	bob.register(200)
-	acme.ring("+4930555009", offer)
-	ringing := alice.expect("INVITE")
-	alice.respond(ringing, 180)
-	acme.expect(180)
-	bob.answer(bob.expect("INVITE"), offer)
-	acme.expect(200)
-	alice.expect("CANCEL")
+		alice, bob := newPhone(t, "1001", ring[0], false), newPhone(t, "1002", ring[1], false)
+		alice.register(200)
+		bob.register(200)
+		acme.ring("+4930555009", offer)
+		ringing := alice.expect("INVITE")
+		alice.respond(ringing, 180)
+		acme.expect(180)
+		bob.answer(bob.expect("INVITE"), offer)
+		acme.expect(200)
+		alice.expect("CANCEL")
+	})
 }
 
 func TestATrunkRegistersOverTCPAndTLS(t *testing.T) {

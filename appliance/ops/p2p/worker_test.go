@@ -99,11 +99,12 @@ func (c *cluster) run(others ...*node) {
 		c.apply(c.State(), cmd)
 		return state.Result{}, nil
 	}}
+	process.Machine = machineOf(c.t)
 	must(c.t, c.kind.Serve(c.t.Context(), process)) // which publishes its address
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- c.kind.Serve(ctx, process) }()
-	c.node = &node{Client{dir}, s, sync.OnceFunc(func() { cancel(); must(c.t, <-ended) })}
+	c.node = &node{Client{dir, process.Machine}, s, sync.OnceFunc(func() { cancel(); must(c.t, <-ended) })}
 	c.t.Cleanup(c.stop)
 	eventually.NoError(c.t, soak.HangTimeout, func() error { _, err := c.Domain(ctx); return err })
 }
@@ -142,76 +143,80 @@ func (c *cluster) awaitRecord(want string) {
 }
 
 func TestTheRingFollowsTheClustersSubscribers(t *testing.T) {
-	c := newCluster(t, "1001", "1002", "1003")
-	branch := c.join()
-	for _, user := range []string{"1001", "1002", "1003"} {
-		c.awaitSubscriber(user, true)
-	}
-	alice, bob := newPhone(t, "1001", branch, true), newPhone(t, "1002", branch, true)
-	bob.register(200)
-
-	c.startGroup().Stop() // as after a giveback
-	c.set("1001", "!1002", "1003")
-	c.awaitSubscriber("1002", false)
-	bob.register(403)
-	c.set("1001", "1002", "1003")
-	c.awaitSubscriber("1002", true)
-	alice.call("MESSAGE", uriOf(bob))
-	alice.expect(480) // the number may have a new holder
-
-	c.stop()
-	c.set("1001", "1002", "1004")
-	c.run(branch)
-	c.awaitSubscriber("1003", false)
-	c.awaitSubscriber("1004", true)
-	_, err := branch.SetPassword(t.Context(), "1000", password)
-	must(t, err)
-	eventually.NoError(t, soak.HangTimeout, func() error {
-		all, err := branch.Subscribers(t.Context())
-		if got := strings.ReplaceAll(fmt.Sprint(all), "@"+domain, ""); got != "[sip:1000 sip:1001 sip:1002 sip:1004]" {
-			return fmt.Errorf("the subscribers are %s, %v", got, err)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, "1001", "1002", "1003")
+		branch := c.join()
+		for _, user := range []string{"1001", "1002", "1003"} {
+			c.awaitSubscriber(user, true)
 		}
-		return nil
+		alice, bob := newPhone(t, "1001", branch, true), newPhone(t, "1002", branch, true)
+		bob.register(200)
+
+		c.startGroup().Stop() // as after a giveback
+		c.set("1001", "!1002", "1003")
+		c.awaitSubscriber("1002", false)
+		bob.register(403)
+		c.set("1001", "1002", "1003")
+		c.awaitSubscriber("1002", true)
+		alice.call("MESSAGE", uriOf(bob))
+		alice.expect(480) // the number may have a new holder
+
+		c.stop()
+		c.set("1001", "1002", "1004")
+		c.run(branch)
+		c.awaitSubscriber("1003", false)
+		c.awaitSubscriber("1004", true)
+		_, err := branch.SetPassword(t.Context(), "1000", password)
+		must(t, err)
+		eventually.NoError(t, soak.HangTimeout, func() error {
+			all, err := branch.Subscribers(t.Context())
+			if got := strings.ReplaceAll(fmt.Sprint(all), "@"+domain, ""); got != "[sip:1000 sip:1001 sip:1002 sip:1004]" {
+				return fmt.Errorf("the subscribers are %s, %v", got, err)
+			}
+			return nil
+		})
 	})
 }
 
 func TestWhatTheClusterRecordsOfARingsCalls(t *testing.T) {
-	c := newCluster(t, "1001", "1002")
-	branch := c.join()
-	c.awaitSubscriber("1001", true)
-	c.awaitSubscriber("1002", true)
-	alice, bob := newPhone(t, "1001", branch, false), newPhone(t, "1002", c.node, false)
-	bob.register(200)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, "1001", "1002")
+		branch := c.join()
+		c.awaitSubscriber("1001", true)
+		c.awaitSubscriber("1002", true)
+		alice, bob := newPhone(t, "1001", branch, false), newPhone(t, "1002", c.node, false)
+		bob.register(200)
 
-	alice.password = "wrong"
-	alice.dial(uriOf(bob))
-	alice.expect(403)
-	alice.password = password
-	alice.dial("sip:nobody@" + domain)
-	if refusal := alice.expect(404); header(refusal, "P-Served-User") != "" {
-		t.Errorf("the phone gets\n%s", refusal.Bytes())
-	}
-	c.awaitRecord("1001> 404 refused ")
+		alice.password = "wrong"
+		alice.dial(uriOf(bob))
+		alice.expect(403)
+		alice.password = password
+		alice.dial("sip:nobody@" + domain)
+		if refusal := alice.expect(404); header(refusal, "P-Served-User") != "" {
+			t.Errorf("the phone gets\n%s", refusal.Bytes())
+		}
+		c.awaitRecord("1001> 404 refused ")
 
-	alice.dial(uriOf(bob))
-	invite := bob.expect("INVITE")
-	bob.respond(invite, 200)
-	ok := alice.expect(200)
-	stray := inDialog(alice, "BYE", "sip:"+bob.contact, ok, true)
-	stray.Remove(sipmsg.Route)
-	alice.send(stray)
-	alice.expect(407)
-	if err := c.LeaveRing(t.Context(), string(branch.Peer()), false); err == nil || !strings.Contains(err.Error(), "--force") {
-		t.Errorf("the caller's PN leaves during the call: %v", err)
-	}
-	bob.send(inDialog(bob, "BYE", "sip:"+alice.contact, ok, false))
-	alice.respond(alice.expect("BYE"), 200)
-	bob.expect(200)
-	c.awaitRecord("1001>1002 200 answered callee")
+		alice.dial(uriOf(bob))
+		invite := bob.expect("INVITE")
+		bob.respond(invite, 200)
+		ok := alice.expect(200)
+		stray := inDialog(alice, "BYE", "sip:"+bob.contact, ok, true)
+		stray.Remove(sipmsg.Route)
+		alice.send(stray)
+		alice.expect(407)
+		if err := c.LeaveRing(t.Context(), string(branch.Peer()), false); err == nil || !strings.Contains(err.Error(), "--force") {
+			t.Errorf("the caller's PN leaves during the call: %v", err)
+		}
+		bob.send(inDialog(bob, "BYE", "sip:"+alice.contact, ok, false))
+		alice.respond(alice.expect("BYE"), 200)
+		bob.expect(200)
+		c.awaitRecord("1001>1002 200 answered callee")
 
-	_, err := mediaserver.Admin{Store: c.Client, Domain: domain}.SetMailbox(t.Context(), alice.user, api.MailboxChange{})
-	must(t, err)
-	bob.dial(uriOf(alice))
-	bob.answeredByMedia()
-	c.awaitRecord("1002>media 200 answered caller")
+		_, err := mediaserver.Admin{Store: c.Client, Domain: domain}.SetMailbox(t.Context(), alice.user, api.MailboxChange{})
+		must(t, err)
+		bob.dial(uriOf(alice))
+		bob.answeredByMedia()
+		c.awaitRecord("1002>media 200 answered caller")
+	})
 }

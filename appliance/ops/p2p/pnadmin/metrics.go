@@ -37,7 +37,7 @@ func (s *Source) serveMetrics(ctx context.Context) {
 		network = "tcp4" // or 0.0.0.0 would include every IPv6 address
 	}
 	for logged := false; ; logged = true {
-		l, err := net.Listen(network, s.cfg.Metrics.String())
+		l, err := s.cfg.Machine.Listen(net.ListenConfig{}, network, s.cfg.Metrics.String())
 		if err == nil {
 			err = admin.ServeHealth(ctx, l, routes, s.cfg.Log)
 		}

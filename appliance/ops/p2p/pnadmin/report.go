@@ -12,7 +12,6 @@ import (
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/controller/link/rpc"
-	"bellwether/controller/machine"
 	"bellwether/controller/machine/diskspace"
 	"bellwether/controller/monitor"
 	"bellwether/controller/monitor/alarm"
@@ -50,7 +49,7 @@ type alarms struct {
 }
 
 func (s *Source) figures() monitor.PN {
-	f := monitor.PN{Self: s.cfg.Self, Version: s.cfg.Version, Disk: diskspace.Of(machine.Machine{}, s.cfg.Dir), Storage: s.pn.AudioUsage()}
+	f := monitor.PN{Self: s.cfg.Self, Version: s.cfg.Version, Disk: diskspace.Of(s.cfg.Machine, s.cfg.Dir), Storage: s.pn.AudioUsage()}
 	calls := s.pn.CallStats()
 	f.Started, f.Failures, f.Responses, f.RecordsError, f.RecordsOneCopy = calls.Started, calls.FailedRequests, calls.Responses, calls.RecordsError, calls.RecordsOneCopy
 	for _, r := range calls.Emergency {

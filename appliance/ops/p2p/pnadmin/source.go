@@ -21,6 +21,7 @@ import (
 	"bellwether/appliance/ops/backup"
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
+	"bellwether/controller/machine"
 	"bellwether/controller/monitor"
 	"bellwether/controller/state"
 	"bellwether/cscf/pn"
@@ -33,6 +34,7 @@ type Config struct {
 	Dir     string
 	Version string // of the program
 	Log     *slog.Logger
+	Machine machine.Machine
 
 	Metrics    netip.AddrPort // zero: no port is opened
 	BackupHook string         // the program that copies each backup; "": none
