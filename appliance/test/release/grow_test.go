@@ -4,10 +4,7 @@ package release
 
 import (
 	"errors"
-	"fmt"
-	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"bellwether/appliance/lab/localcluster"
@@ -22,9 +19,9 @@ func TestAnUpgradedClusterGrows(t *testing.T) {
 	all := localSpec(clusterDomain, 5).Nodes
 	first, added := u.cluster.Nodes, all[3:]
 
-	u.upgrade(first[0], today)
-	u.upgrade(first[1], today)
-	u.upgrade(first[2], today)
+	u.upgrade(first[0])
+	u.upgrade(first[1])
+	u.upgrade(first[2])
 
 	for _, spec := range added {
 		u.rehearse("add "+spec.Name, func() error {
@@ -52,17 +49,10 @@ func TestAnUpgradedClusterGrows(t *testing.T) {
 }
 
 // join installs a program on a new machine, and joins with a token of the founder.
-func (u *upgrade) join(spec localcluster.NodeSpec, binary string, controllers ...localcluster.NodeSpec) (*localcluster.Node, error) {
+func (u *upgrade) join(spec localcluster.NodeSpec, binary string) (*localcluster.Node, error) {
 	spec.Binary = binary
 	n, err := u.cluster.Prepare(spec)
 	check(u.t, err)
-	if len(controllers) > 0 {
-		list := "cluster:\n  controllers:\n"
-		for _, c := range controllers {
-			list += fmt.Sprintf("    - {name: %s, address: %s:%d}\n", c.Name, c.Address, u.cluster.Spec.PortNode)
-		}
-		check(u.t, os.WriteFile(n.ConfigFile(), []byte(strings.Replace(readFile(u.t, n.ConfigFile()), "cluster:\n", list, 1)), 0o600))
-	}
 	founder := u.cluster.Nodes[0]
 	token, err := (&node{Node: founder, binary: program(founder)}).run(u.t, "cluster token "+spec.Name)
 	check(u.t, err)

@@ -30,7 +30,7 @@ exec "$BELLWETHER_RESTARTS_FROM" "$@"
 // In between, both versions serve their own groups, and a node of each version
 // is failed over and killed.
 func TestRollingUpgradeLosesNothing(t *testing.T) {
-	today := build(t, workingTree)
+	build(t, workingTree) // before the calls, which the compiler would starve
 	u := startUpgrade(t)
 	leader := u.cluster.Node(u.cluster.Leader(hangContext(t)))
 	followers := slices.DeleteFunc(slices.Clone(u.cluster.Nodes), func(n *localcluster.Node) bool { return n == leader })
@@ -38,7 +38,7 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 	u.callFromTheWeb(followers)
 	u.keepMailboxes(followers)
 
-	u.upgrade(followers[0], today)
+	u.upgrade(followers[0])
 	upgraded := &node{Node: followers[0], binary: program(followers[0]), domain: clusterDomain}
 	early := account{AOR: "sip:1001@" + clusterDomain, User: "1001@" + clusterDomain, Password: e2e.Password, Algorithm: "MD5"}
 	upgraded.setPassword(t, "add", "1001", early.Password)
@@ -50,10 +50,10 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 	u.wantDashboard(followers[0])
 	u.lead(leader)
 	u.kill(leader)
-	u.upgrade(followers[1], today)
+	u.upgrade(followers[1])
 	u.kill(followers[0])
 	u.failOver(leader, followers[1])
-	u.upgrade(leader, today)
+	u.upgrade(leader)
 	u.wantDashboard(leader)
 	upgraded.setPassword(t, "password", "1001", early.Password)
 	upgraded.wantShortName(t, early, true)
@@ -78,23 +78,35 @@ type upgrade struct {
 	checks   []func(step string)
 }
 
+// newUpgrade installs a commit's program on every node, and starts none.
+func newUpgrade(t *testing.T, spec localcluster.Spec, commit string) *upgrade {
+	t.Helper()
+	binary := build(t, commit)
+	spec.Binary = filepath.Join(e2e.Dir(t), "launcher")
+	check(t, os.WriteFile(spec.Binary, []byte(launcher), 0o700))
+	u := &upgrade{t: t, cluster: e2e.Create(t, spec), versions: map[string]string{}}
+	for _, n := range u.cluster.Nodes {
+		u.install(n, binary)
+		u.versions[n.Name] = versionOf(t, commit)
+	}
+	return u
+}
+
+// startUpgrade starts the previous release, and its crowd.
 func startUpgrade(t *testing.T) *upgrade {
 	t.Helper()
-	binary := build(t, previousRelease)
 	spec := localSpec(clusterDomain, 3)
-	spec.Binary, spec.Flood = filepath.Join(e2e.Dir(t), "launcher"), []string{"per_source: 100000"} // all phones are one source
+	spec.Flood = []string{"per_source: 100000"} // all phones are one source
 	for i := range spec.Nodes {
 		spec.Nodes[i].Setup = []string{"webcall: {balancer_port: 8090}"}
 	}
-	check(t, os.WriteFile(spec.Binary, []byte(launcher), 0o700))
-	u := &upgrade{t: t, cluster: e2e.Create(t, spec), versions: map[string]string{}}
+	u := newUpgrade(t, spec, previousRelease)
 	cfg := crowd.Config{
 		Domain: clusterDomain, Password: e2e.Password, Local: localhost, Calls: 8, Ringing: 4,
 		Standing: true, Quiet: true, Pace: 100 * time.Millisecond, Load: crowd.Load{Registrations: 5, Calls: 2},
 	}
 	for _, n := range u.cluster.Nodes {
-		u.install(n, binary)
-		u.versions[n.Name], cfg.Proxies = versionOf(t, previousRelease), append(cfg.Proxies, n.P())
+		cfg.Proxies = append(cfg.Proxies, n.P())
 	}
 	check(t, u.cluster.Start())
 	check(t, u.cluster.WaitReady(hangContext(t)))
@@ -143,12 +155,18 @@ func (u *upgrade) command(n *localcluster.Node, line string) error {
 	return err
 }
 
-// upgrade installs a program on one node and runs "cluster upgrade" there.
-func (u *upgrade) upgrade(n *localcluster.Node, binary string) {
-	u.install(n, binary)
+// installToday returns when the running node has noticed today's program.
+func (u *upgrade) installToday(n *localcluster.Node) {
+	u.install(n, build(u.t, workingTree))
+	version := versionOf(u.t, workingTree)
 	u.waitFor("the new version is seen", n, func(s api.Status) bool {
-		return slices.ContainsFunc(s.Nodes, func(o api.Node) bool { return o.Name == n.Name && o.Installed == versionOf(u.t, workingTree) })
+		return slices.ContainsFunc(s.Nodes, func(o api.Node) bool { return o.Name == n.Name && o.Installed == version })
 	})
+}
+
+// upgrade installs today's program on one node and runs "cluster upgrade" there.
+func (u *upgrade) upgrade(n *localcluster.Node) {
+	u.installToday(n)
 	u.versions[n.Name] = versionOf(u.t, workingTree)
 	u.rehearse("upgrade "+n.Name, func() error {
 		done := make(chan error, 1)

@@ -3,8 +3,6 @@
 package release
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -19,15 +17,9 @@ import (
 // The callee's S-CSCF moves to the other version and back, each time while a call rings.
 func TestARingingCallReachesTheMailboxAcrossVersions(t *testing.T) {
 	today := build(t, workingTree)
-	spec := localSpec(clusterDomain, 3)
-	spec.Binary = filepath.Join(e2e.Dir(t), "launcher")
-	check(t, os.WriteFile(spec.Binary, []byte(launcher), 0o700))
-	u := &upgrade{t: t, cluster: e2e.Create(t, spec)}
+	u := newUpgrade(t, localSpec(clusterDomain, 3), previousRelease)
 	n := u.cluster.Nodes[0]
 	u.install(n, today)
-	released := build(t, previousRelease)
-	u.install(u.cluster.Nodes[1], released)
-	u.install(u.cluster.Nodes[2], released)
 	check(t, u.cluster.Start())
 	check(t, u.cluster.WaitReady(hangContext(t)))
 	users := []string{"alice", "bob", "carol"}
