@@ -21,7 +21,7 @@ import (
 type allocations map[string][3]int64
 
 // allocated reads the heap profile, without the test's own phones and fronts and without
-// heartbeats.
+// heartbeats or the ticks of the call records' replicator.
 func allocated() allocations {
 	runtime.GC()
 	runtime.GC()
@@ -30,7 +30,7 @@ func allocated() allocations {
 	n, _ = runtime.MemProfile(records, true)
 	all := allocations{}
 	for _, r := range records[:n] {
-		site, sip, test := "", false, false
+		site, sip, test, ticks := "", false, false, false
 		for frames, more := runtime.CallersFrames(r.Stack()), true; more; {
 			var f runtime.Frame
 			f, more = frames.Next()
@@ -39,8 +39,9 @@ func allocated() allocations {
 			}
 			sip = sip || strings.HasPrefix(f.Function, "bellwether/cscf/")
 			test = test || strings.HasSuffix(f.File, "_test.go")
+			ticks = ticks || strings.HasSuffix(f.Function, "replica.(*Replicator).Run")
 		}
-		if sip && !test && !strings.HasPrefix(site, "eventrouter.") {
+		if sip && !test && !ticks && !strings.HasPrefix(site, "eventrouter.") {
 			all[site] = [3]int64{all[site][0] + r.AllocObjects, all[site][1] + r.AllocBytes, all[site][2] + r.InUseBytes()}
 		}
 	}

@@ -30,7 +30,7 @@ func TestAProcessIntroducesItselfAndServes(t *testing.T) {
 				t.Errorf("the state has %s as %+v; groups %v", id, wk, groups)
 			}
 		}
-		if len(w.requests) != 4 {
+		if len(w.requests) != 5 { // the node, its workers, and the status of its call records
 			t.Errorf("it took the proposals %v", w.requests)
 		}
 		for n := range w.fronts {
@@ -216,7 +216,7 @@ func TestARefusedWorker(t *testing.T) {
 		if n := len(*p.engines.Load()); n != 2 {
 			t.Errorf("%d engines run, want those of the two other workers", n)
 		}
-		if n := len(w.requests); n > 10 {
+		if n := len(w.requests); n > 10+1 { // one is the status of its call records
 			t.Errorf("it proposed %d times in a minute", n)
 		}
 		contains(t, p.log, "i1 exists as i-cscf on node n9", 1)
