@@ -1,7 +1,6 @@
 package kinds
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -25,9 +24,6 @@ func newGateway(cfg *config.Config) *gateway.Gateway {
 		Embedded: hss.Config{Realm: cfg.SIP.Domain, Node: cfg.Node.Name, Clock: aka.NewClock()},
 		Node: diameter.Config{
 			Identity: diameter.Identity{Host: d.Host, Realm: d.Realm}, Peers: d.Peers, Watchdog: d.Watchdog,
-			Dial: func(ctx context.Context, address string) (net.Conn, error) {
-				return new(net.Dialer).DialContext(ctx, "tcp", address)
-			},
 		},
 	}
 	if d.Certificate != "" {

@@ -2,7 +2,6 @@ package backend
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/report/trace"
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/relay/session"
 )
@@ -28,8 +28,7 @@ func (s *Backend) liveAudio(ctx context.Context, callIDs ...string) map[string]a
 	}
 	ctx, cancel := context.WithTimeout(ctx, audioTimeout)
 	defer cancel()
-	list, _ := json.Marshal(callIDs) // strings can always be encoded
-	query, all := append([]byte(alg.SummaryQuery), list...), map[string]alg.Live{}
+	all := map[string]alg.Live{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for g := range st.Groups() {
@@ -37,8 +36,8 @@ func (s *Backend) liveAudio(ctx context.Context, callIDs ...string) map[string]a
 			continue
 		}
 		wg.Go(func() {
-			var part map[string]alg.Live
-			if reply, err := s.cfg.Hub.Query(ctx, g.ID, query); err != nil || json.Unmarshal(reply, &part) != nil {
+			part, err := role.AskOnce(ctx, s.cfg.Hub.Role(g.ID), alg.SummaryQuery, callIDs)
+			if err != nil {
 				return
 			}
 			mu.Lock()

@@ -8,7 +8,9 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/adminquery"
 )
 
 // noteAudioCopies adds to a view what the active voicemail worker reports of its files.
@@ -35,6 +37,6 @@ func (s *Backend) verifyAudioCopies(ctx context.Context, v *plan.View, r api.Pla
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	g, _ := v.State.VoicemailGroup()
-	reply, err := s.cfg.Hub.Query(ctx, g.ID, []byte("verify audio"))
-	v.AudioUncopied = err != nil || string(reply) != "true"
+	intact, err := role.Ask(ctx, s.cfg.Hub.Role(g.ID), adminquery.VerifyAudio, role.None{})
+	v.AudioUncopied = err != nil || !intact
 }

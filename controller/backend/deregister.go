@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service"
+	"bellwether/cscf/service/adminquery"
 )
 
 const deregisterTimeout = 8 * time.Second
@@ -25,14 +27,12 @@ func (s *Backend) Deregister(ctx context.Context, identity string, reregister bo
 	if reregister {
 		what, event = "user deregister --reregister", "deactivated"
 	}
-	query := []byte("deregister " + event + " " + sub.IMPI)
+	query := service.Deregistration{Event: event, IMPI: sub.IMPI}
 	queryCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deregisterTimeout)
 	defer cancel()
 	if group, ok := st.Assignment(state.SCSCF, sub.IMPI); ok {
-		reply, err := s.cfg.Hub.Query(queryCtx, group, query)
-		if err == nil {
-			result.Contacts, err = strconv.Atoi(string(reply))
-		}
+		var err error
+		result.Contacts, err = role.Ask(queryCtx, s.cfg.Hub.Role(group), service.DeregisterQuery, query)
 		if err != nil {
 			return result, api.Errorf(api.Unavailable, "the S-CSCF of %s did not confirm the de-registration: %v", sub.IMPI, err).
 				Advise("see bellwether status, then try again")
@@ -52,13 +52,13 @@ func (s *Backend) Deregister(ctx context.Context, identity string, reregister bo
 
 // queryGateways asks each I-CSCF in turn, until one has carried out the query: a Diameter
 // peer may be connected to any node.
-func (s *Backend) queryGateways(ctx context.Context, st *state.State, peer string, query []byte) (first error) {
+func (s *Backend) queryGateways(ctx context.Context, st *state.State, peer string, query service.Deregistration) (first error) {
 	for g := range st.Groups() {
-		if g.Kind != state.ICSCF {
+		if g.Kind != state.ICSCF || g.Serving == "" {
 			continue
 		}
-		reply, err := s.cfg.Hub.Query(ctx, g.ID, query)
-		if err == nil && string(reply) == "true" {
+		sent, err := role.Ask(ctx, s.cfg.Hub.Role(g.ID), adminquery.DeregisterOutside, query)
+		if sent {
 			return nil
 		}
 		first = cmp.Or(first, err)

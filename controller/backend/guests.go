@@ -2,18 +2,18 @@ package backend
 
 import (
 	"context"
-	"encoding/json"
 	"sync"
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
+	"bellwether/cscf/role"
 )
 
 // countGuests asks each P-CSCF, before a removal, for the calls that it relays at other nodes.
 // A group without service cannot reply, but its calls keep their audio.
-func countGuests(ctx context.Context, query func(context.Context, state.GroupID, []byte) ([]byte, error), v *plan.View, r api.PlanRequest) {
+func countGuests(ctx context.Context, send role.Sender, v *plan.View, r api.PlanRequest) {
 	if r.Kind != api.NodeRemove && r.Kind != api.WorkerRemove {
 		return
 	}
@@ -31,11 +31,10 @@ func countGuests(ctx context.Context, query func(context.Context, state.GroupID,
 			continue
 		}
 		wg.Go(func() {
-			reply, err := query(ctx, g.ID, []byte(alg.GuestQuery))
+			counts, err := role.Ask(ctx, send.To(g.ID), alg.GuestQuery, role.None{})
 			mu.Lock()
 			defer mu.Unlock()
-			var counts map[state.GroupID]int
-			if err != nil || json.Unmarshal(reply, &counts) != nil {
+			if err != nil {
 				v.UnknownGuests++
 			}
 			for host, calls := range counts {

@@ -3,10 +3,11 @@ package backend
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 
 	"bellwether/controller/api"
 	"bellwether/controller/monitor"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service/adminquery"
 )
 
 // HSSPeers lists the Diameter peers as the worker processes last reported them.
@@ -40,11 +41,10 @@ func (s *Backend) ProbeHSS(ctx context.Context, identity, impi string) (api.HSSP
 	}
 	owner, stored := st.PrivateIdentity(aor)
 	out := api.HSSProbe{Identity: aor, Local: stored && !st.External(owner)}
-	reply, err := s.cfg.Hub.Query(ctx, st.DiameterGroup().ID, []byte("probe "+aor+" "+cmp.Or(impi, owner)))
+	out.Steps, err = role.Ask(ctx, s.cfg.Hub.Role(st.DiameterGroup().ID), adminquery.ProbeHSS, adminquery.Identities{IMPU: aor, IMPI: cmp.Or(impi, owner)})
 	if err != nil {
 		return out, api.Errorf(api.Unavailable, "the node with the Diameter connections does not answer: %v", err).
 			Advise("see bellwether status, then try again")
 	}
-	err = json.Unmarshal(reply, &out.Steps)
-	return out, err
+	return out, nil
 }

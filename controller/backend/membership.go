@@ -2,7 +2,6 @@ package backend
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -16,6 +15,8 @@ import (
 	"bellwether/controller/hub"
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service"
 )
 
 // removalInterval is how often the leader checks whether a leaving node is empty.
@@ -70,8 +71,8 @@ func (s *Backend) countPhones(ctx context.Context, st *state.State) (phones map[
 		if g.Kind != state.PCSCF || g.Users == 0 || g.Serving == "" {
 			continue
 		}
-		var counts map[netip.AddrPort]int
-		if reply, err := s.cfg.Hub.Query(ctx, g.ID, []byte("phones")); err != nil || json.Unmarshal(reply, &counts) != nil {
+		counts, err := role.Ask(ctx, s.cfg.Hub.Role(g.ID), service.PhonesQuery, role.None{})
+		if err != nil {
 			missing++
 		}
 		for at, n := range counts {
@@ -89,8 +90,8 @@ func (s *Backend) countRemaining(ctx context.Context, v *plan.View, node string)
 		if g, _ := v.State.Group(w.Group); w.Node != node || w.Kind != state.PCSCF || g.Users > 0 || g.Serving == "" {
 			continue
 		}
-		var count int
-		if reply, err := s.cfg.Hub.Query(ctx, w.Group, []byte("remaining")); err != nil || json.Unmarshal(reply, &count) != nil {
+		count, err := role.Ask(ctx, s.cfg.Hub.Role(w.Group), service.RemainingQuery, role.None{})
+		if err != nil {
 			v.Uncounted++
 		}
 		v.Remaining += count

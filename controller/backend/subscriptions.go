@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service"
 )
 
 // deactivateTimeout is longer than an S-CSCF waits for the responses to its NOTIFYs.
@@ -15,9 +17,9 @@ const deactivateTimeout = 3 * time.Second
 // that leaves, while their phones can still be told. A group that fails to holds up no removal.
 func (s *Backend) endSubscriptions(ctx context.Context, worker string) {
 	st := s.cfg.Controller.State()
-	query := "deactivate " + worker + " "
+	removal := service.Removal{Worker: worker}
 	if w, _ := st.Worker(worker); st.Leaving(w.Node) {
-		query += w.Node
+		removal.Node = w.Node
 	}
 	ctx, cancel := context.WithTimeout(ctx, deactivateTimeout)
 	defer cancel()
@@ -25,7 +27,7 @@ func (s *Backend) endSubscriptions(ctx context.Context, worker string) {
 	for g := range st.Groups() {
 		if g.Kind == state.SCSCF && g.Serving != "" {
 			wg.Go(func() {
-				if _, err := s.cfg.Hub.Query(ctx, g.ID, []byte(query)); err != nil {
+				if _, err := role.Ask(ctx, s.cfg.Hub.Role(g.ID), service.DeactivateQuery, removal); err != nil {
 					s.cfg.Log.Info("end subscriptions before the removal of a worker", "worker", worker, "at", g.Home, "err", err)
 				}
 			})

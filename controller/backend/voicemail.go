@@ -10,8 +10,10 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/adminquery"
 )
 
 const mediaTimeout = 25 * time.Second
@@ -43,7 +45,9 @@ func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (_ any, err error
 	}
 	queryCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), mediaTimeout)
 	defer cancel()
-	reply, err := s.askMedia(queryCtx, g, q)
+	query := adminquery.Media
+	query.Idempotent = slices.Contains(mediaReads, q.Op)
+	reply, err := role.Ask(queryCtx, s.cfg.Hub.Role(g.ID), query, q)
 	switch {
 	case err != nil:
 		return nil, api.Errorf(api.Unavailable, "voicemail worker %s did not answer: %v", g.Home, err).Advise("see bellwether status, then try again")
@@ -80,15 +84,6 @@ func withoutVoicemailWorker(op api.MediaOp) (any, error) {
 		return api.AttendantPage{Attendants: []api.AttendantSummary{}}, nil
 	}
 	return nil, api.Errorf(api.Unavailable, api.NoVoicemailWorker).Advise("the first 'bellwether voicemail set' or 'bellwether attendant set' adds them")
-}
-
-func (s *Backend) askMedia(ctx context.Context, g state.Group, q api.MediaQuery) (reply api.MediaReply, _ error) {
-	query, _ := json.Marshal(q) // its types always encode
-	raw, err := s.cfg.Hub.QueryWithRetry(ctx, g.ID, query, slices.Contains(mediaReads, q.Op))
-	if err == nil {
-		err = json.Unmarshal(raw, &reply)
-	}
-	return reply, err
 }
 
 // mailboxesOf returns the identities of a subscriber that have a mailbox.

@@ -9,6 +9,8 @@ import (
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service/adminquery"
 )
 
 const (
@@ -79,7 +81,7 @@ func (s *Backend) awaitVoicemailWorker(ctx context.Context, withStandby bool) {
 	defer cancel()
 	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 		if g, _ := s.cfg.Controller.State().VoicemailGroup(); g.Synced || !withStandby {
-			if _, err := s.askMedia(ctx, g, api.MediaQuery{Op: api.ShowAttendant}); err == nil {
+			if _, err := role.AskOnce(ctx, s.cfg.Hub.Role(g.ID), adminquery.Media, api.MediaQuery{Op: api.ShowAttendant}); err == nil {
 				return
 			}
 		}

@@ -4,16 +4,16 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service/adminquery"
 )
 
 var echoExtension = regexp.MustCompile(`^[\w*#+.-]{0,64}$`)
@@ -57,21 +57,16 @@ func (s *Backend) CheckWebCalls(ctx context.Context, check api.WebCheck) (_ []ap
 }
 
 // checkProxy repeats the query until a proxy has its findings.
-func (s *Backend) checkProxy(ctx context.Context, g state.Group, q api.WebCheckQuery) (findings []api.WebFinding) {
-	query, _ := json.Marshal(map[string]any{"check": q}) // its types always encode
+func (s *Backend) checkProxy(ctx context.Context, g state.Group, q api.WebCheckQuery) []api.WebFinding {
 	for ctx.Err() == nil {
 		if now, _ := s.cfg.Controller.State().Group(g.ID); now.Serving != g.Home && now.Serving != "" {
 			return []api.WebFinding{{What: "proxy", Result: api.FindingWarning, Text: fmt.Sprintf("%s was not checked: %s serves in its place", g.Home, now.Serving),
 				Do: "repeat the check when 'bellwether worker list' shows it active"}}
 		}
 		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
-		reply, err := s.cfg.Hub.Query(attempt, g.ID, query)
-		if cancel(); err == nil {
-			err = json.Unmarshal(reply, &findings)
-		}
+		findings, err := role.Ask(attempt, s.cfg.Hub.Role(g.ID), adminquery.CheckWebCalls, q)
+		cancel()
 		switch {
-		case err != nil && strings.Contains(err.Error(), "the query is unknown"):
-			return []api.WebFinding{{What: "proxy", Result: api.FindingSkipped, Text: g.Home + " runs a version without this check", Do: "finish the upgrade"}}
 		case err != nil:
 			return []api.WebFinding{{What: "proxy", Result: api.FindingFailed, Text: fmt.Sprintf("%s does not serve: %v", g.Home, err),
 				Do: "see 'bellwether status' and the log of its node"}}

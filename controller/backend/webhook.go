@@ -6,6 +6,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 )
 
 // noteWebhooks tells a removal which proxies have pending events. One that serves and does not answer may.
@@ -17,7 +18,7 @@ func (s *Backend) noteWebhooks(ctx context.Context, v *plan.View, r api.PlanRequ
 	for g := range v.State.Groups() {
 		v.WebhookPending[g.Home] = g.Kind == state.WebCall && g.Serving != ""
 	}
-	for _, p := range s.cfg.Monitor.WebProxies(ctx) {
+	for _, p := range s.cfg.Monitor.WebProxies(ctx, role.Ask) {
 		v.WebhookPending[p.Worker] = p.Webhook.Pending > 0
 	}
 }

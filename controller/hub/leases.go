@@ -2,7 +2,6 @@ package hub
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -11,9 +10,6 @@ import (
 
 // yieldWithin bounds how long a worker process may take to let go of a group.
 const yieldWithin = 4 * time.Second
-
-// errNoProcess means that the worker process of a node is not linked here.
-var errNoProcess = errors.New("its worker process is not linked to this front")
 
 // Yield lets the worker process of a node give a group up. When it answers
 // without an error, nothing happens there any more, and the standby of the
@@ -25,7 +21,7 @@ func (w *Hub) Yield(ctx context.Context, node string, m rpc.YieldMsg) (rpc.Yield
 	var r rpc.YieldReply
 	c := w.Process(node)
 	if c == nil {
-		return r, fmt.Errorf("ask node %s to give group %d up: %w", node, m.Group, errNoProcess)
+		return r, fmt.Errorf("ask node %s to give group %d up: %w", node, m.Group, rpc.ErrNoProcess)
 	}
 	if w.yielding != nil {
 		w.yielding(m.Group)

@@ -12,7 +12,7 @@ import (
 func (w *Hub) AskNode(ctx context.Context, m rpc.NodeMsg) ([]byte, error) {
 	c := w.sipLink(m.Node)
 	if c == nil {
-		return nil, fmt.Errorf("ask node %s: %w", m.Node, errNoProcess)
+		return nil, fmt.Errorf("ask node %s: %w", m.Node, rpc.ErrNoProcess)
 	}
 	return c.Call(ctx, rpc.Node, rpc.Encode(m))
 }

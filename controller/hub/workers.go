@@ -297,7 +297,7 @@ func (w *Hub) CallContext(ctx context.Context, c *link.Conn, method string, payl
 		node, _ := w.Serving(m.Group)
 		server := w.Process(node)
 		if server == nil {
-			return nil, fmt.Errorf("query the active worker of group %d: %w", m.Group, errNoProcess)
+			return nil, fmt.Errorf("query the active worker of group %d: %w", m.Group, rpc.ErrNoProcess)
 		}
 		return server.Call(ctx, method, payload)
 	case rpc.ChildExit:

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/role"
 )
 
 const (
@@ -48,7 +48,14 @@ func (t *trunkReport) get(now time.Time) trunkstatus.Report {
 }
 
 // Trunks queries the worker that runs the trunks. Without trunks it sends nothing.
-func (mon *Monitor) Trunks(ctx context.Context, q trunkstatus.Query) (report trunkstatus.Report, err error) {
+func (mon *Monitor) Trunks(ctx context.Context, q trunkstatus.Query) (trunkstatus.Report, error) {
+	if g, _ := mon.cfg.Controller.State().TrunkGroup(); g.Serving == "" { // lists must stay quick
+		return mon.queryTrunks(ctx, role.AskOnce, q)
+	}
+	return mon.queryTrunks(ctx, role.Ask, q)
+}
+
+func (mon *Monitor) queryTrunks(ctx context.Context, ask role.Asker[trunkstatus.Query, trunkstatus.Report], q trunkstatus.Query) (report trunkstatus.Report, err error) {
 	st := mon.cfg.Controller.State()
 	if len(st.Trunks()) == 0 {
 		return report, nil
@@ -59,11 +66,7 @@ func (mon *Monitor) Trunks(ctx context.Context, q trunkstatus.Query) (report tru
 	}
 	ctx, cancel := context.WithTimeout(ctx, trunkTimeout)
 	defer cancel()
-	query, _ := json.Marshal(q)
-	reply, err := mon.cfg.Hub.Query(ctx, g.ID, query)
-	if err == nil {
-		err = json.Unmarshal(reply, &report)
-	}
+	report, err = ask(ctx, mon.cfg.Hub.Role(g.ID), trunkstatus.ReportQuery, q)
 	if err != nil {
 		return trunkstatus.Report{}, fmt.Errorf("worker %s, which runs the trunks, did not answer: %w", g.Home, err)
 	}
@@ -77,7 +80,7 @@ func (mon *Monitor) pollTrunks(ctx context.Context) {
 			return
 		case <-cadence.After(trunkInterval):
 		}
-		if report, err := mon.Trunks(ctx, trunkstatus.Query{}); err == nil {
+		if report, err := mon.queryTrunks(ctx, role.AskOnce, trunkstatus.Query{}); err == nil {
 			mon.trunks.set(report, time.Now())
 		}
 	}

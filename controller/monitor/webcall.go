@@ -3,7 +3,6 @@ package monitor
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"sync"
 	"time"
@@ -12,27 +11,27 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service/adminquery"
 )
 
 // proxyTimeout is how long a web-call proxy has to answer a query.
 const proxyTimeout = time.Second
 
-// queryFunc is Hub.Query.
-type queryFunc func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
-
 // WebCalls queries all web-call proxies and merges the replies. A proxy whose group is
 // not served, or that does not answer within a second, counts as silent.
 func (mon *Monitor) WebCalls(ctx context.Context) api.WebCallStatus {
-	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, api.WebCallQuery)
+	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, role.AskOnce, adminquery.WebCalls, role.None{})
 }
 
 // EndWebCall has the proxies end a call, or api.AllWebCalls. The result lists those calls.
 func (mon *Monitor) EndWebCall(ctx context.Context, callID string) api.WebCallStatus {
-	query, _ := json.Marshal(map[string]string{"end": callID})
-	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, string(query))
+	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, role.Ask, adminquery.EndWebCall, callID)
 }
 
-func queryProxies(ctx context.Context, st *state.State, send queryFunc, query string) api.WebCallStatus {
+func queryProxies[Q any](ctx context.Context, st *state.State, send role.Sender,
+	ask role.Asker[Q, api.WebCallStatus], query role.Query[Q, api.WebCallStatus], request Q,
+) api.WebCallStatus {
 	ctx, cancel := context.WithTimeout(ctx, proxyTimeout)
 	defer cancel()
 	var workers []state.Worker
@@ -50,8 +49,7 @@ func queryProxies(ctx context.Context, st *state.State, send queryFunc, query st
 			continue
 		}
 		wg.Go(func() {
-			var part api.WebCallStatus
-			if reply, err := send(ctx, w.Group, []byte(query)); err == nil && json.Unmarshal(reply, &part) == nil {
+			if part, err := ask(ctx, send.To(w.Group), query, request); err == nil {
 				parts[i] = part
 			}
 		})
@@ -97,8 +95,8 @@ var (
 
 // collectWebCalls sends the metrics of every proxy that answers within proxyTimeout.
 // As for other workers, the label node is the worker's own node, whoever serves the group.
-func collectWebCalls(ch chan<- prometheus.Metric, st *state.State, send queryFunc) {
-	for _, p := range queryProxies(context.Background(), st, send, api.WebCallBriefQuery).Proxies {
+func collectWebCalls(ch chan<- prometheus.Metric, st *state.State, send role.Sender) {
+	for _, p := range queryProxies(context.Background(), st, send, role.AskOnce, adminquery.WebProxy, role.None{}).Proxies {
 		w, _ := st.Worker(p.Worker)
 		gauge := func(d *prometheus.Desc, v float64) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, w.ID, w.Node)

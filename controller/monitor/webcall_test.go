@@ -12,12 +12,14 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service/adminquery"
 	"bellwether/packaging/virtualtime"
 )
 
 // proxyCluster returns a state with an S-CSCF and the proxies w1 to w3, and a query
 // function that replies by worker. A worker without a reply is frozen.
-func proxyCluster(t *testing.T, wantQuery string, replies map[string]any) (*state.State, queryFunc) {
+func proxyCluster(t *testing.T, wantQuery string, replies map[string]any) (*state.State, role.Sender) {
 	t.Helper()
 	commands := []state.Command{
 		{Init: &state.Init{ClusterID: "c", Name: "c", Secret: make([]byte, 32)}},
@@ -69,7 +71,7 @@ func TestTheRepliesOfProxiesAreMerged(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				st, send := proxyCluster(t, api.WebCallQuery, tt.replies)
 				start := time.Now()
-				if diff := cmp.Diff(queryProxies(t.Context(), st, send, api.WebCallQuery), tt.want); diff != "" {
+				if diff := cmp.Diff(queryProxies(t.Context(), st, send, role.AskOnce, adminquery.WebCalls, role.None{}), tt.want); diff != "" {
 					t.Error(diff)
 				}
 				if took := time.Since(start); took != tt.took {

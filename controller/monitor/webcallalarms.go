@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 )
 
 const (
@@ -74,7 +75,7 @@ func (mon *Monitor) pollWebProxies(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-cadence.After(webProxyInterval):
-			mon.webProxies.note(time.Now(), mon.WebProxies(ctx))
+			mon.webProxies.note(time.Now(), mon.WebProxies(ctx, role.AskOnce))
 		}
 	}
 }

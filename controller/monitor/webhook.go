@@ -6,11 +6,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"bellwether/controller/api"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service/adminquery"
 )
 
 // WebProxies returns the web-call proxies that answer.
-func (mon *Monitor) WebProxies(ctx context.Context) []api.WebProxy {
-	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, api.WebCallBriefQuery).Proxies
+func (mon *Monitor) WebProxies(ctx context.Context, ask role.Asker[role.None, api.WebCallStatus]) []api.WebProxy {
+	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, ask, adminquery.WebProxy, role.None{}).Proxies
 }
 
 var (

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 )
 
 // A port serves one session and then goes back, so that the host still uses its ports in turn.
@@ -139,12 +138,7 @@ func (a *ALG) askHost(host state.GroupID, r loanRequest, fenced <-chan error) (r
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), loanTimeout)
 	defer cancel()
-	query, _ := cbor.Marshal(r) // numbers can be encoded
-	answer, err := a.cfg.Query(ctx, host, append([]byte(loanQuery), query...))
-	if err == nil {
-		err = cbor.Unmarshal(answer, &reply)
-	}
-	return reply, err
+	return role.Ask(ctx, role.Sender(a.cfg.Query).To(host), LoanQuery, r)
 }
 
 func (a *ALG) takeLoan(h *host, r loanRequest, reply loanReply) {

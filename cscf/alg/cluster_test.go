@@ -1,6 +1,7 @@
 package alg
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -135,7 +136,7 @@ func (c *cluster) poll(ctx context.Context, g state.GroupID, query []byte) ([]by
 }
 
 func (c *cluster) ask(_ context.Context, g state.GroupID, query []byte) ([]byte, error) {
-	if !IsPoll(query) {
+	if !bytes.HasPrefix(query, []byte(LoanQuery.Name)) {
 		return nil, errors.New("there is no IBCF")
 	}
 	c.loans.Add(1)

@@ -1,17 +1,16 @@
 package alg
 
 import (
-	"encoding/json"
+	"context"
 
 	"bellwether/controller/state"
-	"bellwether/media/relay/control"
+	"bellwether/cscf/role"
 )
 
-// GuestQuery asks Respond for the calls that depend on the address of another group. The reply is
-// a JSON object with their number for each such group.
-const GuestQuery = control.QueryPrefix + "guests"
+// GuestQuery counts the calls that depend on the address of another group, for each such group.
+var GuestQuery = role.Query[role.None, map[state.GroupID]int]{Name: "media guests", Encoding: role.JSON, Idempotent: true}
 
-func (a *ALG) countGuests() ([]byte, error) {
+func (a *ALG) countGuests(context.Context, role.None) (map[state.GroupID]int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	counts := map[state.GroupID]int{}
@@ -24,5 +23,5 @@ func (a *ALG) countGuests() ([]byte, error) {
 			counts[group] = len(calls)
 		}
 	}
-	return json.Marshal(counts)
+	return counts, nil
 }

@@ -4,8 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
+	"bellwether/cscf/role"
 	"bellwether/ha"
 	"bellwether/media/relay/control"
 	"bellwether/media/relay/session"
@@ -59,13 +58,11 @@ func TestResumeStates(t *testing.T) {
 		id := w.installed(1).ID
 		w.stopFront()
 		stores := func(node string, gateway, number uint64, handovers int, resume string) bool {
-			query, _ := cbor.Marshal(control.Poll{
+			u, err := role.AskOnce(t.Context(), w.alg.Queries().Respond, control.PollQuery, control.Poll{
 				Node: node, Gateway: gateway, Number: number,
 				Resume: map[string][]byte{id: []byte(resume)}, Handovers: map[string]int{id: handovers},
 			})
-			var u control.Update
-			reply, err := w.alg.Respond(query)
-			return err == nil && cbor.Unmarshal(reply, &u) == nil && string(u.Put[0].Resume) == resume
+			return err == nil && string(u.Put[0].Resume) == resume
 		}
 		w.equal(stores("a", 7, 5, 1, "of the holder"), true)
 		w.equal(stores("a", 7, 4, 1, "of a poll that was overtaken"), false)

@@ -1,6 +1,7 @@
 package alg
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -14,15 +15,16 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/ha"
 	"bellwether/media/codec"
-	"bellwether/media/relay/control"
 )
 
 // Only a host's own ALG hands out its ports. It lends some to each guest ahead of need, and has
 // the loan on disk before the guest learns of it. A port comes back only when the guest's request
 // omits it, or the guest's group is removed; no clock is involved. borrow.go has the guest's part.
 
+// LoanQuery is a guest's request for ports.
+var LoanQuery = role.Query[loanRequest, loanReply]{Name: "media loan", Idempotent: true}
+
 const (
-	loanQuery  = control.QueryPrefix + "loan "
 	loanPrefix = "medialoan/" // and the guest's group
 
 	// In streams, for one guest.
@@ -83,20 +85,13 @@ var errCannotLend = errors.New("lend media ports: the guest has another cluster 
 func nonZero() uint64 { return rand.Uint64() | 1 }
 
 // lend answers a loanRequest.
-func (a *ALG) lend(query []byte) ([]byte, error) {
-	var r loanRequest
-	if err := cbor.Unmarshal(query, &r); err != nil {
-		return nil, fmt.Errorf("read a request for media ports: %w", err)
-	}
+func (a *ALG) lend(_ context.Context, r loanRequest) (loanReply, error) {
 	stored := make(chan error, 1)
 	reply, err := a.renewLoan(r, func(err error) { stored <- err })
 	if err == nil && reply.Accepted {
 		err = a.awaitStore(stored, time.After(loanTimeout)) // the guest has given up by then
 	}
-	if err != nil {
-		return nil, err
-	}
-	return cbor.Marshal(reply)
+	return reply, err
 }
 
 func (a *ALG) awaitStore(stored <-chan error, timeout <-chan time.Time) error {

@@ -1,6 +1,7 @@
 package alg
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -27,8 +28,8 @@ func TestACallIsRelayedOnce(t *testing.T) {
 		b.has(b.pass(access, 0, "2 INVITE", near(audio, video)), "IP4 198.51.100.1", "!video 0")
 		a.installed(2)
 		b.installed(0)
-		for query, want := range map[string]string{GuestQuery: `{"1":1}`, SummaryQuery + `["call1"]`: `"Nodes":["a"]`} {
-			reply, _ := b.alg.Respond([]byte(query))
+		for query, want := range map[string]string{"media guests": `{"1":1}`, `media summaries ["call1"]`: `"Nodes":["a"]`} {
+			reply, _ := b.alg.Queries().Respond(context.Background(), []byte(query))
 			b.has(string(reply), want)
 		}
 		callee.end()

@@ -1,14 +1,10 @@
 package alg
 
 import (
-	"bytes"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/cscf/role"
 	"bellwether/media/relay/control"
@@ -35,33 +31,19 @@ func (h *host) wakePolls() {
 	}
 }
 
-// IsPoll reports whether a query to the group is for Respond.
-func IsPoll(query []byte) bool { return bytes.HasPrefix(query, []byte(control.QueryPrefix)) }
-
-// Respond answers a control.Poll. It blocks until there is a change, or for the poll's wait.
-// It also answers a SummaryQuery, a GuestQuery, and another ALG's request for ports.
-func (a *ALG) Respond(query []byte) ([]byte, error) {
-	return a.RespondContext(context.Background(), query)
+// Queries implements role.Responder.
+func (a *ALG) Queries() role.Handlers {
+	return role.Handlers{
+		role.Handle(control.PollQuery, a.answerPoll), role.Handle(LoanQuery, a.lend),
+		role.Handle(SummaryQuery, a.summaries), role.Handle(GuestQuery, a.countGuests),
+	}
 }
 
-// RespondContext is Respond for a caller that is gone when ctx ends.
-func (a *ALG) RespondContext(ctx context.Context, query []byte) ([]byte, error) {
-	if callIDs, ok := bytes.CutPrefix(query, []byte(SummaryQuery)); ok {
-		return a.summaries(callIDs)
-	}
-	if request, ok := bytes.CutPrefix(query, []byte(loanQuery)); ok {
-		return a.lend(request)
-	}
-	if string(query) == GuestQuery {
-		return a.countGuests()
-	}
-	var p control.Poll
-	if err := cbor.Unmarshal(bytes.TrimPrefix(query, []byte(control.QueryPrefix)), &p); err != nil {
-		return nil, fmt.Errorf("read the media gateway's poll: %w", err)
-	}
+// answerPoll blocks until there is a change, or for the poll's wait.
+func (a *ALG) answerPoll(ctx context.Context, p control.Poll) (none control.Update, _ error) {
 	h := a.handOver(p)
 	if h == nil {
-		return nil, errNotHolder
+		return none, errNotHolder
 	}
 	changed := a.receive(h, p)
 	a.deliverKeys(p)
@@ -75,17 +57,17 @@ func (a *ALG) RespondContext(ctx context.Context, query []byte) ([]byte, error) 
 		}
 	}
 	if err := a.endPoll(ctx, h); err != nil {
-		return nil, err
+		return none, err
 	}
 	update, ok := a.updateFor(h, p)
 	if a.isStopped() {
-		return nil, role.ErrNotServing
+		return none, role.ErrNotServing
 	}
 	if !ok {
-		return nil, errNotHolder
+		return none, errNotHolder
 	}
 	update.Unstored = unstored
-	return cbor.Marshal(update)
+	return update, nil
 }
 
 // receive takes the reports of a poll. If the gateway is up to date, it returns a channel

@@ -1,22 +1,20 @@
 package alg
 
 import (
-	"encoding/json"
-	"fmt"
+	"context"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
-	"bellwether/media/relay/control"
 	"bellwether/media/relay/session"
 )
 
-// SummaryQuery, followed by a JSON array of Call-IDs, asks Respond for the quality of
-// those calls. The reply is a JSON object with a Live for each relayed one.
-const SummaryQuery = control.QueryPrefix + "summaries "
+// SummaryQuery asks for the quality of the relayed ones among some calls, by Call-ID.
+var SummaryQuery = role.Query[[]string, map[string]Live]{Name: "media summaries", Encoding: role.JSON, Idempotent: true}
 
 // Live is the state of a relayed call.
 type Live struct {
@@ -72,11 +70,7 @@ func Summary(m *sipmsg.Message, byCaller bool) session.Summary {
 	return session.Summary{}
 }
 
-func (a *ALG) summaries(query []byte) ([]byte, error) {
-	var callIDs []string
-	if err := json.Unmarshal(query, &callIDs); err != nil {
-		return nil, fmt.Errorf("read the query for call quality: %w", err)
-	}
+func (a *ALG) summaries(_ context.Context, callIDs []string) (map[string]Live, error) {
 	found := map[string]Live{}
 	a.mu.Lock()
 	for _, id := range callIDs {
@@ -87,7 +81,7 @@ func (a *ALG) summaries(query []byte) ([]byte, error) {
 		}
 	}
 	a.mu.Unlock()
-	return json.Marshal(found)
+	return found, nil
 }
 
 // Users lists the user of each session.

@@ -127,7 +127,7 @@ func (w *world) respond(ctx context.Context, query []byte) ([]byte, error) {
 	defer w.polls.Add(-1)
 	var a *ALG
 	w.locked(func() { a = w.alg })
-	reply, err := a.RespondContext(ctx, query)
+	reply, err := a.Queries().Respond(ctx, query)
 	w.locked(func() {
 		if w.lose > 0 {
 			w.lose, err = w.lose-1, errors.New("lost")

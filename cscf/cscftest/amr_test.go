@@ -2,6 +2,7 @@ package cscftest_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -43,7 +44,7 @@ func (c *ims) wantConversion(t *testing.T, want string) {
 	for i, node := range []string{"a", "b"} {
 		var u control.Update
 		poll, _ := cbor.Marshal(control.Poll{Node: node, AMR: true})
-		reply, err := c.p[i].Respond(append([]byte(control.QueryPrefix), poll...))
+		reply, err := c.p[i].Queries().Respond(context.Background(), append([]byte("media "), poll...))
 		if err != nil || cbor.Unmarshal(reply, &u) != nil {
 			t.Fatal("the poll has failed:", err)
 		}
@@ -192,7 +193,7 @@ func TestAFailoverToANodeWithoutAMR(t *testing.T) {
 		b.failOverAll()
 		for i, node := range []string{"a", "b"} {
 			poll, _ := cbor.Marshal(control.Poll{Node: node})
-			if _, err := b.p[i].Respond(append([]byte(control.QueryPrefix), poll...)); err != nil {
+			if _, err := b.p[i].Queries().Respond(context.Background(), append([]byte("media "), poll...)); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -55,9 +56,9 @@ func TestSubscriptionsLeaveAWorkerThatGoes(t *testing.T) {
 		test("the phone moves to another P-CSCF", func(_ *testing.T, c *ims, w *watcher) { move(c, w, "p1", 4) })
 		for _, removed := range []string{"p1 ", "s3 ", "i2 a"} {
 			test("the leader announces the removal of "+removed, func(t *testing.T, c *ims, w *watcher) {
-				_, _ = c.s[0].Respond([]byte("deactivate p4 b"))
+				_, _ = c.s[0].Queries().Respond(context.Background(), []byte("deactivate p4 b"))
 				w.Silent()
-				go func() { _, _ = c.s[0].Respond([]byte("deactivate " + removed)) }()
+				go func() { _, _ = c.s[0].Queries().Respond(context.Background(), []byte("deactivate "+removed)) }()
 				c.Settle()
 				w.sees(deactivated)
 				w.Call("SUBSCRIBE", aliceAOR, w.event)

@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,7 +27,7 @@ func TestAPBXNamesAPortThatItGotBeforeAFailover(t *testing.T) {
 		ok.SetBody("application/sdp", given)
 		pbx.Send(ok)
 		poll, _ := cbor.Marshal(control.Poll{Node: "a"})
-		reply, err := c.p[0].Respond(append([]byte(control.QueryPrefix), poll...))
+		reply, err := c.p[0].Queries().Respond(context.Background(), append([]byte("media "), poll...))
 		var update control.Update
 		if err != nil || cbor.Unmarshal(reply, &update) != nil {
 			t.Fatal(err)

@@ -125,13 +125,13 @@ func (e *Engine) Do(callID string, fn func(*transaction.Layer, error)) {
 }
 
 // Query implements role.Env.Query.
-func (e *Engine) Query(_ context.Context, g state.GroupID, query []byte) ([]byte, error) {
+func (e *Engine) Query(ctx context.Context, g state.GroupID, query []byte) ([]byte, error) {
 	e.c.mu.Lock()
 	to := e.c.engines[g]
 	e.c.mu.Unlock()
 	if to != nil && !to.dead.Load() && !e.dead.Load() {
 		if r, ok := to.user.(role.Responder); ok {
-			return r.Respond(query)
+			return r.Queries().Respond(ctx, query)
 		}
 	}
 	return nil, role.ErrNotServing

@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -264,7 +265,7 @@ func TestSecurityAgreement(t *testing.T) {
 func reportESP(t *testing.T, c *ims, r ipsec.Report) {
 	t.Helper()
 	payload, _ := cbor.Marshal([]ipsec.Report{r})
-	if _, err := c.p[0].Respond(append([]byte(ipsec.ReportPrefix), payload...)); err != nil {
+	if _, err := c.p[0].Queries().Respond(context.Background(), append([]byte("ipsec "), payload...)); err != nil {
 		t.Fatal(err)
 	}
 	c.Settle()

@@ -49,7 +49,7 @@ func (c *ims) followWith(g control.Gateway) (stop func()) {
 			},
 			Query: func(_ context.Context, group state.GroupID, query []byte) ([]byte, error) {
 				if group == 1 {
-					return c.p[0].Respond(query)
+					return c.p[0].Queries().Respond(context.Background(), query)
 				}
 				<-ctx.Done()
 				return nil, ctx.Err()

@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"context"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -45,7 +46,7 @@ func (c *ims) reportFor(t *testing.T, d time.Duration, fill func(*session.Report
 			return true
 		})
 		body, _ := cbor.Marshal(poll)
-		if _, err := c.p[0].Respond(append([]byte(control.QueryPrefix), body...)); err != nil {
+		if _, err := c.p[0].Queries().Respond(context.Background(), append([]byte("media "), body...)); err != nil {
 			t.Fatal(err)
 		}
 	}

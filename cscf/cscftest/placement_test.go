@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
@@ -17,7 +18,7 @@ func (c *ims) pollEverywhere(t *testing.T) {
 	hosts := control.Hosts(c.State())
 	for i, p := range []control.Poll{{Node: "a", Scanned: true}, {Node: "b", Scanned: true}, {Node: "b", Host: hosts["b"]}, {Node: "a", Host: hosts["a"]}} {
 		poll, _ := cbor.Marshal(p)
-		if _, err := c.p[i%2].Respond(append([]byte(control.QueryPrefix), poll...)); err != nil {
+		if _, err := c.p[i%2].Queries().Respond(context.Background(), append([]byte("media "), poll...)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -58,7 +59,7 @@ func TestRegistrationEvents(t *testing.T) {
 
 func (c *ims) deregister(t *testing.T, scscf int, args, want string) {
 	t.Helper()
-	if got, err := c.s[scscf].Respond([]byte("deregister " + args)); string(got) != want || (err != nil) != (want == "") {
+	if got, err := c.s[scscf].Queries().Respond(context.Background(), []byte("deregister "+args)); string(got) != want || (err != nil) != (want == "") {
 		t.Fatalf("deregister %s: got %q, %v, want %q", args, got, err, want)
 	}
 	c.Settle()

@@ -2,6 +2,7 @@ package cscftest_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -170,7 +171,7 @@ func TestAPhoneThatRefusesARelayedCallGetsMoreCodecs(t *testing.T) {
 	})
 	try("not without the codec process, as the caller is told", func(t *testing.T, c *ims, alice, bob *cscftest.Phone) {
 		poll, _ := cbor.Marshal(control.Poll{Node: "b", CodecsDown: true})
-		if _, err := c.p[1].Respond(append([]byte(control.QueryPrefix), poll...)); err != nil {
+		if _, err := c.p[1].Queries().Respond(context.Background(), append([]byte("media "), poll...)); err != nil {
 			t.Fatal(err)
 		}
 		call(alice, "7", "")

@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -61,7 +62,7 @@ func (c *ims) incoming(routes ...state.Route) {
 
 func (c *ims) trunkReport(test string) (r trunkstatus.Report) {
 	c.Settle()
-	reply, err := c.p[0].Respond([]byte(`{"test":"` + test + `"}`))
+	reply, err := c.p[0].Queries().Respond(context.Background(), []byte(`{"test":"`+test+`"}`))
 	if err != nil || json.Unmarshal(reply, &r) != nil {
 		panic(fmt.Sprint(string(reply), err))
 	}

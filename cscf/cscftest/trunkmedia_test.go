@@ -98,7 +98,9 @@ func (o *mediaOffice) startRelay(g realGateway) (stop func()) {
 	wg.Go(func() {
 		control.Run(ctx, control.Config{
 			Node: "a", Gateway: g, State: o.State, Bound: func() []netip.AddrPort { return nil }, Log: slog.New(slog.DiscardHandler),
-			Query: func(_ context.Context, _ state.GroupID, query []byte) ([]byte, error) { return o.p[0].Respond(query) },
+			Query: func(_ context.Context, _ state.GroupID, query []byte) ([]byte, error) {
+				return o.p[0].Queries().Respond(context.Background(), query)
+			},
 			Wait: func(ctx context.Context, _ func(*state.State) bool) (*state.State, error) {
 				<-ctx.Done()
 				return nil, ctx.Err()

@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
+	"bellwether/cscf/role"
 	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -317,8 +319,8 @@ func TestALateRefusalOfTheMailboxLeavesNoPendingInvite(t *testing.T) {
 // hasCall is a media server that has the call "held".
 type hasCall struct{ mediaPeer }
 
-func (hasCall) Respond(query []byte) ([]byte, error) {
-	return fmt.Append(nil, string(query) == service.CallQuery+"held"), nil
+func (hasCall) Queries() role.Handlers {
+	return role.Handlers{role.Handle(service.CallQuery, func(_ context.Context, callID string) (bool, error) { return callID == "held", nil })}
 }
 
 func TestACallStaysWithItsMediaServer(t *testing.T) {

@@ -2,8 +2,6 @@ package ibcf
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,7 +9,9 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/role"
 	"bellwether/cscf/routing/locate"
+	"bellwether/cscf/service/release"
 )
 
 // watchInterval is how soon a changed trunk or a moved address is noticed.
@@ -98,13 +98,12 @@ func (b *IBCF) callFailed(trunk string, status int) {
 	})
 }
 
-// Respond answers a trunkstatus.Query.
-func (b *IBCF) Respond(query []byte) ([]byte, error) {
-	var q trunkstatus.Query
-	if err := json.Unmarshal(query, &q); err != nil {
-		return nil, fmt.Errorf("read the query about trunks: %w", err)
+// Queries implements role.Responder.
+func (b *IBCF) Queries() role.Handlers {
+	return role.Handlers{
+		role.Handle(trunkstatus.ReportQuery, func(_ context.Context, q trunkstatus.Query) (trunkstatus.Report, error) { return b.Report(q), nil }),
+		role.Handle(release.CallsQuery, func(_ context.Context, q release.Query) (release.Result, error) { return b.Release(q) }),
 	}
-	return json.Marshal(b.Report(q))
 }
 
 // Report returns the state of the trunks that run here.

@@ -14,9 +14,6 @@ type Update struct {
 	Until    int64    `cbor:"4,keyasint"` // Unix ms; 0 deletes the set
 }
 
-// ReportPrefix begins the query to a P-CSCF that holds a list of [Report] in CBOR.
-const ReportPrefix = "ipsec "
-
 // Flow returns the flow that stands for the four SAs at a node.
 func (s Set) Flow(node string) sipmsg.Flow {
 	return sipmsg.Flow{

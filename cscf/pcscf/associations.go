@@ -2,6 +2,7 @@ package pcscf
 
 import (
 	"container/list"
+	"context"
 	"crypto/sha256"
 	"maps"
 	"math/rand/v2"
@@ -288,11 +289,7 @@ func (s *associations) expire(ids []ipsec.ID) {
 }
 
 // report stores the sequence numbers that a front has seen, for the front that takes over.
-func (s *associations) report(query []byte) error {
-	var reports []ipsec.Report
-	if err := cbor.Unmarshal(query, &reports); err != nil {
-		return err
-	}
+func (s *associations) report(_ context.Context, reports []ipsec.Report) (role.None, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range reports {
@@ -313,7 +310,7 @@ func (s *associations) report(query []byte) error {
 			}
 		}
 	}
-	return nil
+	return role.None{}, nil
 }
 
 // algorithms names the protection of a flow; "" if it has none.

@@ -4,6 +4,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
+	"bellwether/cscf/service/release"
 )
 
 // Kind returns the P-CSCF as a kind of worker. Its roles are of type *CSCF. The
@@ -13,7 +14,7 @@ func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 		cfg := cfg
 		cfg.Group, cfg.Sealer, cfg.Doubted, cfg.Log = env.Group.ID, env.Sealer, env.Doubted, env.Log
 		cfg.ServiceAddr, cfg.RouteAddr = env.ServiceAddr, env.RouteAddr
-		cfg.HSS, cfg.Do, cfg.Query = newHSS(env), env.Do, env.Query
+		cfg.HSS, cfg.Do, cfg.Query = newHSS(env), env.Do, release.Client(env.Query)
 		cfg.Bound, cfg.Charge, cfg.Emergency = env.Bound, env.Charge, env.Emergency
 		cfg.Protect = env.Protect
 		c := New(cfg, env.Host, env.Store)

@@ -2,7 +2,6 @@ package pcscf
 
 import (
 	"cmp"
-	"context"
 	"slices"
 
 	"bellwether/controller/state"
@@ -14,14 +13,6 @@ import (
 
 // ALG returns the group's application-level gateway.
 func (c *CSCF) ALG() *alg.ALG { return c.alg }
-
-// RespondContext is Respond. A media gateway's poll ends with ctx.
-func (c *CSCF) RespondContext(ctx context.Context, query []byte) ([]byte, error) {
-	if alg.IsPoll(query) {
-		return c.alg.RespondContext(ctx, query)
-	}
-	return c.Respond(query)
-}
 
 // edge names the phone of a binding, which may be nil, to the ALG. All flows of one phone
 // are one edge.

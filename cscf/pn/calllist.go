@@ -2,7 +2,6 @@ package pn
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/role"
 	"bellwether/ha/chord"
 	"bellwether/media/relay/session"
 )
@@ -70,10 +70,11 @@ func (p *PN) answerCalls(q rpc.CallsMsg) (callsReply, error) {
 }
 
 // liveAudio returns the quality of those calls that this PN relays.
-func (p *PN) liveAudio(callIDs ...string) (found map[string]session.Summary) {
-	list, _ := json.Marshal(callIDs) // strings always encode
-	if reply, err := p.alg.Respond(append([]byte(alg.SummaryQuery), list...)); err == nil {
-		_ = json.Unmarshal(reply, &found) // else the calls have no figures
+func (p *PN) liveAudio(callIDs ...string) map[string]session.Summary {
+	live, _ := role.AskOnce(p.ctx, p.alg.Queries().Respond, alg.SummaryQuery, callIDs) // else the calls have no figures
+	found := map[string]session.Summary{}
+	for id, l := range live {
+		found[id] = l.Summary
 	}
 	return found
 }

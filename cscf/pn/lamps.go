@@ -36,7 +36,7 @@ func (p *PN) loadLamps() {
 		}
 		return true
 	})
-	handleAll(p, lampsService, p.lamps.Respond)
+	handleAll(p, lampsService, func(query []byte) ([]byte, error) { return p.lamps.Queries().Respond(p.ctx, query) })
 }
 
 func (p *PN) startLamps() {

@@ -88,13 +88,13 @@ func (p *PN) runRelay() {
 	})
 }
 
-// pollALG is Respond, which a context interrupts.
+// pollALG is a role.Sender for the ALG of this PN.
 func (p *PN) pollALG(ctx context.Context, _ state.GroupID, query []byte) ([]byte, error) {
 	var reply []byte
 	done := make(chan error, 1)
 	p.wg.Go(func() {
 		var err error
-		reply, err = p.alg.Respond(query)
+		reply, err = p.alg.Queries().Respond(context.Background(), query)
 		done <- err
 	})
 	select {

@@ -115,7 +115,9 @@ func (p *PN) startTrunks() {
 			p.post(func() { fn(t.layer, nil) })
 		},
 	}, p.alg)
-	p.Handle(trunksService, func(_ context.Context, _ chord.Peer, query []byte) ([]byte, error) { return t.Respond(query) })
+	p.Handle(trunksService, func(ctx context.Context, _ chord.Peer, query []byte) ([]byte, error) {
+		return t.Queries().Respond(ctx, query)
+	})
 	p.wg.Go(p.keepDirectory)
 	context.AfterFunc(p.ctx, t.Stop)
 }

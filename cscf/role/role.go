@@ -71,7 +71,7 @@ type Process struct {
 	// Machine is [Env.Machine].
 	Machine machine.Machine
 	// Query is [Env.Query].
-	Query func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
+	Query Sender
 }
 
 // Cluster is what [Kind.Front] sees of the cluster. Its methods are safe for
@@ -82,7 +82,7 @@ type Cluster interface {
 	// Load returns the load last reported for a group: requests in flight plus CPU
 	// cores in use. It returns false if no connected worker serves the group.
 	Load(g state.GroupID) (load float64, ok bool)
-	// Query calls [Responder.Respond] on the role of a group.
+	// Query is a [Sender].
 	Query(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
 	// Broadcast sends a message to the kind's hooks in the other front processes. It
 	// does not block, and the message may be lost.
@@ -123,6 +123,9 @@ type Host interface {
 // ErrNotServing means that the role may not act for its group: the process has no
 // lease, or the group has moved.
 var ErrNotServing = errors.New("the group is not served here")
+
+// ErrMoving is the [ErrNotServing] of a role that has only a part of its group's calls.
+var ErrMoving error = DeliveryError{Err: errors.New("the proxy's calls are being moved"), MayHaveRun: true}
 
 // Env is what the role of one group is started with.
 type Env struct {
@@ -179,9 +182,8 @@ type Env struct {
 	// err is ErrNotServing if Serving is false. l is nil then, and also if the role
 	// is no transaction.User. fn may not run at all once the process is ending.
 	Do func(callID string, fn func(l *transaction.Layer, err error))
-	// Query calls [Responder.Respond] on the role of a group, wherever that is served,
-	// and blocks until the reply. The query may be delivered more than once.
-	Query func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
+	// Query reaches the role of a group, wherever that is served; see [Ask].
+	Query Sender
 }
 
 // Role serves one group. It must be safe for concurrent use.
@@ -255,11 +257,6 @@ type Call struct {
 	State   string
 	Started time.Time
 	PCSCF   state.GroupID // of the phone, or of the last one that responded to a fork; 0: not known
-}
-
-// Responder is a role that answers queries, in an encoding of its kind's own.
-type Responder interface {
-	Respond(query []byte) ([]byte, error)
 }
 
 // StateWatcher is a role that acts on changes of the cluster state.

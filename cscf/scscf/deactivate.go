@@ -1,12 +1,14 @@
 package scscf
 
 import (
+	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 )
@@ -18,10 +20,6 @@ import (
 
 // notifyLead is how long a REGISTER waits for the response to such a NOTIFY.
 const notifyLead = 250 * time.Millisecond
-
-// deactivatePrefix begins a query of the leader before it removes a worker: "deactivate WORKER NODE".
-// NODE is empty unless the worker's node is removed too.
-const deactivatePrefix = "deactivate "
 
 // watcherMoved reports whether a subscription came straight from the P-CSCF of a user whom another
 // group serves now. One that came through an application server could arrive here again.
@@ -86,9 +84,9 @@ func (c *CSCF) followPCSCF(impi string, now token.Token, post func(func()), answ
 }
 
 // beforeRemoval ends the subscriptions whose route has a worker or a node. It blocks.
-func (c *CSCF) beforeRemoval(args string) {
+func (c *CSCF) beforeRemoval(_ context.Context, r service.Removal) (role.None, error) {
 	st := c.core.State()
-	worker, name, _ := strings.Cut(args, " ")
+	worker, name := r.Worker, r.Node
 	groups := map[state.GroupID]bool{}
 	for w := range st.Workers() {
 		groups[w.Group] = w.ID == worker || w.Node == name
@@ -100,6 +98,7 @@ func (c *CSCF) beforeRemoval(args string) {
 			return groups[t.Group] || leaves && t.Mode == token.Binding && entersAt(st, node, route)
 		})
 	})
+	return role.None{}, nil
 }
 
 // entersAt reports whether a P-CSCF's route has a service address of a node.

@@ -2,57 +2,33 @@ package scscf
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"strconv"
-	"strings"
-	"time"
+	"slices"
 
 	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/token"
-	"bellwether/cscf/service/notifier"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/notifier/document"
-	"bellwether/cscf/service/notifier/mwi"
+	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/service/release"
 )
 
-const unbindPause = 100 * time.Millisecond
-
 var _ role.Responder = (*CSCF)(nil)
 
-// Respond implements role.Responder. Besides a release.Query and the queries about subscriptions, it takes
-// "deregister rejected IMPI" and "deregister deactivated IMPI", and replies with the decimal
-// number of contacts removed, once that is durable.
-func (c *CSCF) Respond(query []byte) ([]byte, error) {
-	if release.IsQuery(query) {
-		return release.Respond(query, c.dialogs.respondRelease)
-	}
-	text := string(query)
-	if strings.HasPrefix(text, notifier.QueryPrefix) {
-		return c.notifier.Respond(query)
-	}
-	if strings.HasPrefix(text, mwi.QueryPrefix) {
-		return c.summaries.Respond(query)
-	}
-	if order, ok := strings.CutPrefix(text, pickupPrefix); ok {
-		return c.respondPickup(order)
-	}
-	if args, ok := strings.CutPrefix(text, deactivatePrefix); ok {
-		c.beforeRemoval(args)
-		return nil, nil
-	}
-	for _, event := range []document.ContactEvent{document.Rejected, document.Deactivated} {
-		if impi, ok := strings.CutPrefix(text, "deregister "+string(event)+" "); ok {
-			removed, err := c.deregister(impi, event)
-			if err != nil {
-				return nil, fmt.Errorf("deregister %s: %w", impi, err)
+// Queries implements role.Responder.
+func (c *CSCF) Queries() role.Handlers {
+	return slices.Concat(c.notifier.Queries(), c.summaries.Queries(), role.Handlers{
+		role.Handle(release.CallsQuery, c.dialogs.respondRelease),
+		role.Handle(pickup.Query, c.respondPickup),
+		role.Handle(service.DeactivateQuery, c.beforeRemoval),
+		role.Handle(service.DeregisterQuery, func(_ context.Context, d service.Deregistration) (int, error) {
+			if event := document.ContactEvent(d.Event); event == document.Rejected || event == document.Deactivated {
+				return c.deregister(d.IMPI, event)
 			}
-			return []byte(strconv.Itoa(removed)), nil
-		}
-	}
-	return nil, errors.New("query an S-CSCF: unknown query")
+			return 0, role.ErrUnknownQuery
+		}),
+	})
 }
 
 // deregister is network-initiated de-registration (TS 24.229 §5.4.1.5). It blocks.
@@ -78,17 +54,11 @@ func (c *CSCF) unbind(u *user) {
 	defer cancel()
 	for _, a := range u.Contacts {
 		t := c.tokenIn(a.Path[0])
-		for t.Mode == token.Binding {
-			_, err := c.cfg.Query(ctx, t.Group, fmt.Appendf(nil, "unbind %d", t.Binding))
-			if err == nil {
-				break
-			}
-			select {
-			case <-time.After(unbindPause):
-			case <-ctx.Done():
-				c.log.Warn("remove a binding at the P-CSCF", "user", u.IMPI, "err", err)
-				return
-			}
+		if t.Mode != token.Binding {
+			continue
+		}
+		if _, err := role.Ask(ctx, c.cfg.Query.To(t.Group), service.UnbindQuery, t.Binding); err != nil {
+			c.log.Warn("remove a binding at the P-CSCF", "user", u.IMPI, "err", err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package scscf_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 
@@ -25,7 +26,7 @@ func TestDeregistrationByTheNetwork(t *testing.T) {
 		b.cfg.HSS, b.cfg.Query = log, b.i.Query
 		for _, want := range []string{"1", "0"} {
 			b.start()
-			if got, err := b.r.Respond([]byte("deregister rejected alice")); string(got) != want || err != nil {
+			if got, err := b.r.Queries().Respond(context.Background(), []byte("deregister rejected alice")); string(got) != want || err != nil {
 				t.Errorf("got %q, %v, want %s", got, err, want)
 			}
 		}

@@ -2,11 +2,12 @@ package scscf
 
 import (
 	"context"
-	"fmt"
 	"time"
 
+	"bellwether/cscf/role"
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 )
@@ -46,7 +47,7 @@ func (l *dialogs) retainBindings(e *dialogSet, now time.Time) {
 			go func() {
 				ctx, cancel := context.WithTimeout(context.Background(), nexthop.Patience)
 				defer cancel()
-				_, _ = l.c.cfg.Query(ctx, t.Group, fmt.Appendf(nil, "retain %d", t.Binding)) // it is repeated
+				_, _ = role.Ask(ctx, l.c.cfg.Query.To(t.Group), service.RetainQuery, t.Binding) // it is repeated
 			}()
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua"
@@ -33,14 +34,14 @@ func (c *CSCF) placeCall(m *sipmsg.Message) (state.GroupID, bool) {
 func (c *CSCF) toRoom(call *serviceCall, number string) {
 	call.follow, call.done = c.transitResponse, func(int) {}
 	call.server = service.PlaceMedia(c.core.State(), number, nil) // alike at all S-CSCFs
-	call.forwardAfterSearch(service.RoomQuery + number)
+	call.forwardAfterSearch(service.RoomQuery, number)
 }
 
 // send forwards the request to the target of the first decision.
 func (s *serviceCall) send(follow responseFunc, done func(int)) {
 	s.follow, s.done = follow, done
 	if replaced, ok := ua.ReplacesOf(s.Invite); ok {
-		s.forwardAfterSearch(service.CallQuery + replaced.CallID)
+		s.forwardAfterSearch(service.CallQuery, replaced.CallID)
 	} else {
 		s.forward()
 	}
@@ -53,7 +54,7 @@ func (s *serviceCall) forward() {
 }
 
 // forwardAfterSearch prefers the media server that affirms a query.
-func (s *serviceCall) forwardAfterSearch(query string) {
+func (s *serviceCall) forwardAfterSearch(query role.Query[string, bool], name string) {
 	st, r := s.c.core.State(), s.Request
 	if r.Recovered() || len(s.MediaGroups) == 1 { // a recovered request keeps its branch
 		s.forward()
@@ -62,7 +63,7 @@ func (s *serviceCall) forwardAfterSearch(query string) {
 	servers := slices.DeleteFunc(slices.Clone(s.MediaGroups), func(g state.GroupID) bool { return !st.Served(g) })
 	post := r.Layer().Env().Post
 	go func() {
-		g, found := s.c.findServer(servers, query)
+		g, found := s.c.findServer(servers, query, name)
 		post(func() {
 			if found {
 				s.server = g
@@ -76,13 +77,13 @@ func (s *serviceCall) forwardAfterSearch(query string) {
 	}()
 }
 
-func (c *CSCF) findServer(servers []state.GroupID, query string) (state.GroupID, bool) {
+func (c *CSCF) findServer(servers []state.GroupID, query role.Query[string, bool], name string) (state.GroupID, bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), searchTimeout)
 	defer cancel()
 	answers := make(chan state.GroupID, len(servers))
 	for _, g := range servers {
 		go func() {
-			if reply, err := c.cfg.Query(ctx, g, []byte(query)); err != nil || string(reply) != "true" {
+			if has, _ := role.Ask(ctx, c.cfg.Query.To(g), query, name); !has {
 				g = 0
 			}
 			answers <- g

@@ -2,22 +2,17 @@ package scscf
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"sync"
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
 
-const (
-	pickupPrefix  = "pickup "       // of a query, before a pickup.Order
-	pickupTimeout = 2 * time.Second // longer than a failover
-	pickupRetry   = 150 * time.Millisecond
-)
+const pickupTimeout = 2 * time.Second // longer than a failover
 
 // pickUp serves a pickup code, and reports whether m has one.
 func (c *CSCF) pickUp(r *transaction.Request, m *sipmsg.Message, picker string) bool {
@@ -33,17 +28,13 @@ func (c *CSCF) pickUp(r *transaction.Request, m *sipmsg.Message, picker string) 
 func (c *CSCF) askRinging(o pickup.Order) (all []pickup.Ringing) {
 	ctx, cancel := context.WithTimeout(context.Background(), pickupTimeout)
 	defer cancel()
-	query, replies := append([]byte(pickupPrefix), must(json.Marshal(o))...), map[state.GroupID]*[]pickup.Ringing{}
+	replies := map[state.GroupID]*[]pickup.Ringing{}
 	var wg sync.WaitGroup
 	for _, impi := range o.Users {
 		if g, ok := c.core.State().Assignment(state.SCSCF, impi); ok && replies[g] == nil {
 			found := new([]pickup.Ringing)
 			replies[g] = found
-			wg.Go(func() {
-				if reply, err := c.queryThroughFailover(ctx, g, query); err != nil || json.Unmarshal(reply, found) != nil {
-					*found = nil
-				}
-			})
+			wg.Go(func() { *found, _ = role.Ask(ctx, c.cfg.Query.To(g), pickup.Query, o) })
 		}
 	}
 	wg.Wait()
@@ -53,35 +44,13 @@ func (c *CSCF) askRinging(o pickup.Order) (all []pickup.Ringing) {
 	return all
 }
 
-// queryThroughFailover repeats a query until ctx ends. A node that is unplugged refuses nothing, so
-// each attempt has a part of the time.
-func (c *CSCF) queryThroughFailover(ctx context.Context, g state.GroupID, query []byte) ([]byte, error) {
-	for {
-		attempt, cancel := context.WithTimeout(ctx, pickupTimeout/3)
-		reply, err := c.cfg.Query(attempt, g, query)
-		if cancel(); err == nil {
-			return reply, nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil, err
-		case <-time.After(pickupRetry):
-		}
-	}
-}
-
-func (c *CSCF) respondPickup(query string) ([]byte, error) {
-	var o pickup.Order
-	if err := json.Unmarshal([]byte(query), &o); err != nil {
-		return nil, fmt.Errorf("read the query to pick a call up: %w", err)
-	}
-	var found []pickup.Ringing
+func (c *CSCF) respondPickup(_ context.Context, o pickup.Order) (found []pickup.Ringing, _ error) {
 	for k, ringing := range c.dialogs.ringing(o) {
 		if o.CallID == "" || len(found) == 0 && c.forkToPicker(k, o) {
 			found = append(found, ringing)
 		}
 	}
-	return json.Marshal(found)
+	return found, nil
 }
 
 func (t *dialogTable) ringing(o pickup.Order) map[hash]pickup.Ringing {

@@ -1,6 +1,7 @@
 package scscf
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -22,7 +23,7 @@ import (
 const cancelTimeout = 4 * time.Second
 
 // respondRelease takes a query. It returns when the ends of the calls are stored.
-func (t *dialogTable) respondRelease(q release.Query) (r release.Result, err error) {
+func (t *dialogTable) respondRelease(_ context.Context, q release.Query) (r release.Result, err error) {
 	if len(q.Silent) > 0 {
 		return t.silent(q.Silent, time.Now()), nil
 	}

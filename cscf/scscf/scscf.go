@@ -36,7 +36,6 @@
 package scscf
 
 import (
-	"context"
 	"log/slog"
 	"net/netip"
 	"strings"
@@ -97,7 +96,7 @@ type Config struct {
 
 	// Do and Query are those of role.Env.
 	Do    func(callID string, fn func(*transaction.Layer, error))
-	Query func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
+	Query role.Sender
 
 	Log *slog.Logger
 }

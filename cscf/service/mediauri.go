@@ -42,13 +42,6 @@ func AttendantURI(host, aor string) string {
 	return "sip:" + AttendantUser + "@" + host + ";target=" + escape(aor)
 }
 
-// RoomQuery, before a room's number, asks a voicemail worker whether it has callers in that room.
-// The answer is a JSON boolean.
-const RoomQuery = "room "
-
-// CallQuery, before a Call-ID, asks in the same way whether it has that call.
-const CallQuery = "call "
-
 // RoomURI returns the Request-URI of a conference room.
 func RoomURI(host, number string) string { return "sip:" + ConferencePrefix + number + "@" + host }
 

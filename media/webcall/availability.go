@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/media/webcall/agents"
 )
 
@@ -128,7 +129,7 @@ func (s site) refreshAvailability() {
 	var av availability
 	var err error
 	if proxies := served(s.state()); len(proxies) > 0 {
-		err = ask(ctx, s.query, proxies[0].ID, query{Availability: true}, &av)
+		av, err = role.AskOnce(ctx, s.query.To(proxies[0].ID), AvailabilityQuery, true)
 	} else {
 		av.Outage = errNoProxy.reason
 	}

@@ -94,7 +94,7 @@ func (b *balancer) candidates() map[state.GroupID]*liveness {
 func (b *balancer) load(ctx context.Context, id state.GroupID, l *liveness) (connections int, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
-	err := ask(ctx, b.cluster.Query, id, query{Load: true}, &connections)
+	connections, err := role.AskOnce(ctx, role.Sender(b.cluster.Query).To(id), LoadQuery, true)
 	l.down.Store(err != nil)
 	return connections, err == nil
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"bellwether/cscf/role"
 	sipua "bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/call"
@@ -29,11 +30,13 @@ type bounce struct {
 func (c *chatRouter) bounce(r dialog.Request, b bounce) {
 	contentType, body := dialog.Content(r.Message)
 	if proxies := served(c.State()); len(proxies) > 0 && contentType == "text/plain" && !bytes.Contains(body, []byte(call.BouncePrefix)) {
-		_ = c.ask(c.ctx, proxies[0].ID, query{Bounce: &b}, new(bool)) // the log has the refusal
+		ctx, cancel := context.WithTimeout(c.ctx, queryTimeout)
+		defer cancel()
+		_, _ = role.Ask(ctx, c.Query.To(proxies[0].ID), BounceQuery, b) // the log has the refusal
 	}
 }
 
-// sendBounce answers query.Bounce. Only a sender at the proxy's server is told.
+// sendBounce answers BounceQuery. Only a sender at the proxy's server is told.
 func (n *node) sendBounce(ctx context.Context, b bounce) bool {
 	s := n.sockets.Load()
 	if s == nil || !s.ua.IsServer(b.To.Source) || sipua.UserOf(b.To.URI) == n.cfg.SIP.User || !n.mayBounce(b.To.URI) {

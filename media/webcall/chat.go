@@ -2,7 +2,6 @@ package webcall
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/netip"
 	"slices"
@@ -99,11 +98,9 @@ func (c *chatRouter) deliver(ctx context.Context, from sender, r dialog.Request)
 	if err != nil {
 		return nil, err
 	}
-	var response []byte
-	for c.ask(ctx, to.Proxy, query{Chat: &chat{to.Call, r.Bytes(), doubt}}, &response) != nil {
-		if !sleep(ctx, chatRetry) {
-			return nil, errMoving
-		}
+	response, err := role.Ask(ctx, c.Query.To(to.Proxy), ChatQuery, chat{to.Call, r.Bytes(), doubt})
+	if err != nil {
+		return nil, errMoving
 	}
 	return sipmsg.Parse(response)
 }
@@ -135,12 +132,6 @@ func (c *chatRouter) takeTurn(from sender) (done func()) {
 	}
 }
 
-func (c *chatRouter) ask(ctx context.Context, to state.GroupID, q query, reply any) error {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-	defer cancel()
-	return ask(ctx, c.Query, to, q, reply)
-}
-
 // find returns the only call of a sender. It fails with errMoving if that is not known yet.
 func (c *chatRouter) find(ctx context.Context, from sender) (recipient, call.Doubt, error) {
 	proxies := slices.DeleteFunc(slices.Collect(c.State().Groups()), func(g state.Group) bool { return g.Kind != state.WebCall })
@@ -148,7 +139,11 @@ func (c *chatRouter) find(ctx context.Context, from sender) (recipient, call.Dou
 	var wg sync.WaitGroup
 	for i, g := range proxies {
 		if errs[i] = errMoving; g.Serving != "" {
-			wg.Go(func() { errs[i] = c.ask(ctx, g.ID, query{Sender: &from}, &parts[i]) })
+			wg.Go(func() {
+				ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+				defer cancel()
+				parts[i], errs[i] = role.Ask(ctx, c.Query.To(g.ID), SenderQuery, from)
+			})
 		}
 	}
 	wg.Wait()
@@ -163,12 +158,18 @@ func (c *chatRouter) find(ctx context.Context, from sender) (recipient, call.Dou
 
 // onlyCall reports whether the dispatcher knows of no second call of an agent.
 func (c *chatRouter) onlyCall(ctx context.Context, agent string) bool {
-	proxies, calls := served(c.State()), 0
-	return len(proxies) > 0 && c.ask(ctx, proxies[0].ID, query{CallsOf: agent}, &calls) == nil && calls <= 1
+	proxies := served(c.State())
+	if len(proxies) == 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	calls, err := role.Ask(ctx, c.Query.To(proxies[0].ID), CallsOfQuery, agent)
+	return err == nil && calls <= 1
 }
 
-// receiveChat answers query.Chat.
-func (g *group) receiveChat(c chat) ([]byte, error) {
+// receiveChat answers ChatQuery.
+func (g *group) receiveChat(_ context.Context, c chat) ([]byte, error) {
 	m, err := sipmsg.Parse(c.Message)
 	if err != nil {
 		return nil, err
@@ -186,7 +187,7 @@ func (g *group) receiveChat(c chat) ([]byte, error) {
 	select {
 	case response := <-responses:
 		if response.Status() != 503 && g.ctx.Err() == nil {
-			return json.Marshal(response.Bytes())
+			return response.Bytes(), nil
 		}
 	case <-time.After(queryTimeout):
 	}

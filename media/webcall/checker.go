@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"net/netip"
@@ -37,7 +36,7 @@ type checker struct {
 }
 
 // check answers an api.WebCheckQuery. A second check waits for the first.
-func (g *group) check(q api.WebCheckQuery) ([]byte, error) {
+func (g *group) check(_ context.Context, q api.WebCheckQuery) ([]api.WebFinding, error) {
 	c, sockets := &g.checker, g.node.sockets.Load()
 	if sockets == nil {
 		return nil, errors.New("its ports are not open")
@@ -46,7 +45,7 @@ func (g *group) check(q api.WebCheckQuery) ([]byte, error) {
 	defer c.mu.Unlock()
 	if c.id == q.ID && c.findings != nil {
 		c.stop()
-		return json.Marshal(c.findings)
+		return c.findings, nil
 	}
 	if c.ctx == nil || c.ctx.Err() != nil {
 		c.start(g.ctx, g.newCheck(q, sockets))
@@ -54,7 +53,7 @@ func (g *group) check(q api.WebCheckQuery) ([]byte, error) {
 	if c.id == q.ID {
 		c.abandon.Reset(checkAbandoned)
 	}
-	return json.Marshal(nil)
+	return nil, nil
 }
 
 // start is called with c.mu held.

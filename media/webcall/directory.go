@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
 	"bellwether/media/webcall/agents"
@@ -50,12 +51,12 @@ func (g *group) announce(e agents.Entry) {
 		go func() {
 			ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
 			defer cancel()
-			_ = ask(ctx, g.env.Query, proxy.ID, query{Entry: &e}, new(bool)) // the next call tells it again
+			_, _ = role.Ask(ctx, g.env.Query.To(proxy.ID), EntryQuery, e) // the next call tells it again
 		}()
 	}
 }
 
-// learn answers query.Entry.
+// learn answers EntryQuery.
 func (g *group) learn(e agents.Entry) {
 	g.env.Do(directoryKey, func(_ *transaction.Layer, err error) {
 		g.mu.Lock()

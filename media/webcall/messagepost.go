@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"bellwether/cscf/role"
 )
 
 const (
@@ -101,9 +103,8 @@ func (s site) forwardMessage(ctx context.Context, forwarded *semaphore.Weighted,
 	defer forwarded.Release(1)
 	first := crc32.ChecksumIEEE([]byte(m.Visitor)) % uint32(len(proxies))
 	for _, id := range slices.Concat(proxies[first:], proxies[:first]) {
-		var reply messageReply
 		attempt, cancel := context.WithTimeout(ctx, storeWait)
-		err := ask(attempt, s.query, id, query{Leave: &m}, &reply)
+		reply, err := role.Ask(attempt, s.query.To(id), LeaveQuery, m)
 		if cancel(); err == nil && reply.Code == 0 {
 			return nil
 		} else if err == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/role"
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/webhook"
 )
@@ -93,7 +94,8 @@ func (g *group) handOverEvents() {
 			err := g.webhook.HandOver(inProgress, func(events []webhook.Record) error {
 				ctx, cancel := context.WithTimeout(g.ctx, 5*time.Second)
 				defer cancel()
-				return ask(ctx, g.env.Query, heir, query{Events: events}, new(struct{}))
+				_, err := role.Ask(ctx, g.env.Query.To(heir), EventsQuery, events)
+				return err
 			})
 			if err != nil {
 				g.env.Log.Debug("hand over webhook events", "to", heir, "err", err)

@@ -2,12 +2,12 @@ package webcall
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"sync"
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/media/ua"
 	"bellwether/media/webcall/agents"
 )
@@ -80,8 +80,8 @@ func (g *group) collect() (r agents.Report, waiting map[string]*session) {
 func (g *group) exchange(dispatcher state.GroupID, r agents.Report, waiting map[string]*session) {
 	ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
 	defer cancel()
-	var assignments map[string]agents.Assignment
-	if err := ask(ctx, g.env.Query, dispatcher, query{Report: &r, Readiness: g.readiness()}, &assignments); err != nil {
+	assignments, err := role.AskOnce(ctx, g.env.Query.To(dispatcher), ReportQuery, proxyReport{g.readiness(), &r})
+	if err != nil {
 		g.env.Log.Debug("report to the dispatcher of web calls", "err", err)
 		return
 	}
@@ -92,18 +92,6 @@ func (g *group) exchange(dispatcher state.GroupID, r agents.Report, waiting map[
 		}
 	}
 	wg.Wait()
-}
-
-// ask sends a query to a group and decodes the reply.
-func ask(ctx context.Context, send func(context.Context, state.GroupID, []byte) ([]byte, error), to state.GroupID, q query, reply any) error {
-	b, err := json.Marshal(q)
-	if err == nil {
-		b, err = send(ctx, to, b)
-	}
-	if err == nil {
-		err = json.Unmarshal(b, reply)
-	}
-	return err
 }
 
 // arbiter is the dispatcher of a group, with its presence subscriptions. It is in use

@@ -2,7 +2,7 @@ package webcall
 
 import (
 	"cmp"
-	"encoding/json"
+	"context"
 	"errors"
 	"net/netip"
 	"slices"
@@ -113,8 +113,8 @@ func (g *group) pastRecipients(from sender) (found []recipient) {
 	return found
 }
 
-// recipients answers query.Sender.
-func (g *group) recipients(from sender) ([]byte, error) {
+// recipients answers SenderQuery.
+func (g *group) recipients(_ context.Context, from sender) ([]recipient, error) {
 	var found []recipient
 	var unknown recipient // the latest call that anybody may have answered
 	restored := g.restored.Load()
@@ -138,5 +138,5 @@ func (g *group) recipients(from sender) ([]byte, error) {
 	if unknown.Call != "" {
 		found = append(found, unknown)
 	}
-	return json.Marshal(append(found, g.pastRecipients(from)...))
+	return append(found, g.pastRecipients(from)...), nil
 }

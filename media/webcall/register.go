@@ -29,7 +29,7 @@ func (n *node) register(ctx context.Context, p role.Process, s *sockets) {
 		if st := p.State(); err == nil && !n.cfg.servesGroup(st) && len(served(st)) > 0 {
 			attempt, cancel := context.WithTimeout(ctx, queryTimeout)
 			defer cancel()
-			_ = ask(attempt, p.Query, served(st)[0].ID, query{Register: true}, new(bool)) // else its refresh does
+			_, _ = role.Ask(attempt, p.Query.To(served(st)[0].ID), RegisterQuery, true) // else its refresh does
 		}
 	})
 }

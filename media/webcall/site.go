@@ -17,6 +17,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/media/webcall/protocol"
 	"bellwether/media/webcall/widget"
 )
@@ -28,7 +29,7 @@ type site struct {
 	log    *slog.Logger
 	state  func() *state.State
 	handle func(*conn, protocol.Message)
-	query  func(context.Context, state.GroupID, []byte) ([]byte, error) // for ask
+	query  role.Sender
 
 	pageHide http.Handler // nil at a balancer
 

@@ -1,118 +1,44 @@
 package webcall
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
+	"context"
 	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"bellwether/controller/api"
+	"bellwether/cscf/role"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/call"
-	"bellwether/media/webcall/webhook"
 )
 
-// query is what a group's role is asked, as JSON.
-type query struct {
-	Leave        *admittedMessage `json:"leave,omitempty"`        // for a messageReply
-	Availability bool             `json:"availability,omitempty"` // for an availability
-	Readiness    readiness        `json:"readiness,omitzero"`     // with Report
-
-	Status  bool           `json:"status,omitempty"`   // for an api.WebCallStatus
-	Brief   bool           `json:"brief,omitempty"`    // without calls and agents
-	End     string         `json:"end,omitempty"`      // a Call-ID or api.AllWebCalls; for an api.WebCallStatus of the ended calls
-	Load    bool           `json:"load,omitempty"`     // for the number of the node's calls
-	Report  *agents.Report `json:"report,omitempty"`   // for the assignments
-	CallsOf string         `json:"calls_of,omitempty"` // for the number of an agent's calls in the cluster
-
-	Sender   *sender       `json:"sender,omitempty"` // for the recipients of a MESSAGE
-	Chat     *chat         `json:"chat,omitempty"`   // for the response to it
-	Bounce   *bounce       `json:"bounce,omitempty"`
-	Entry    *agents.Entry `json:"entry,omitempty"`
-	Register bool          `json:"register,omitempty"` // again, now
-
-	Check  *api.WebCheckQuery `json:"check,omitempty"`
-	Events []webhook.Record   `json:"events,omitempty"` // of a drained proxy, to be delivered here
-}
-
-// Respond is role.Responder.Respond.
-func (g *group) Respond(b []byte) ([]byte, error) {
-	var q query
-	if err := json.Unmarshal(b, &q); err != nil {
-		return nil, fmt.Errorf("read the query: %w", err)
-	}
-	switch {
-	case (q.Status || q.End != "") && !g.restored.Load():
-		return nil, errMoving
-	case q.Status:
-		return g.ifServed(g.status(q.Brief))
-	case q.Check != nil:
-		return g.check(*q.Check)
-	case q.Events != nil:
-		return []byte("{}"), g.adoptEvents(q.Events)
-	case q.End != "":
-		return g.end(q.End)
-	case q.Leave != nil:
-		return json.Marshal(g.storeMessage(*q.Leave))
-	case q.Load && g.node.sockets.Load() == nil:
-		return nil, errors.New("the proxy's ports are not open")
-	case q.Load && g.readiness().Outage != "":
-		return nil, errors.New("the proxy's calls do not reach the SIP server")
-	case q.Availability:
-		av, err := g.availability()
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(av)
-	case q.Load:
-		return json.Marshal(g.node.limits.connections())
-	case q.CallsOf != "":
-		g.arbiter.mu.Lock()
-		defer g.arbiter.mu.Unlock()
-		return json.Marshal(g.arbiter.dispatcher.Holds()[agents.Key(q.CallsOf)])
-	case q.Sender != nil:
-		return g.recipients(*q.Sender)
-	case q.Chat != nil:
-		return g.receiveChat(*q.Chat)
-	case q.Entry != nil:
-		g.learn(*q.Entry)
-		return json.Marshal(true)
-	case q.Bounce != nil:
-		return json.Marshal(g.node.sendBounce(g.ctx, *q.Bounce))
-	case q.Register:
-		if sockets := g.node.sockets.Load(); sockets != nil {
-			sockets.ua.Reregister()
-		}
-		return json.Marshal(true)
-	case q.Report != nil:
-		assignments, err := g.dispatch(*q.Report, q.Readiness)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(assignments)
-	}
-	return nil, errors.New("the query is unknown")
-}
-
 // errMoving keeps a part of a group's calls from being taken for all of them.
-var errMoving = errors.New("the proxy's calls are being moved")
+var errMoving = role.ErrMoving
 
-func (g *group) ifServed(status api.WebCallStatus) ([]byte, error) {
-	if g.ctx.Err() != nil {
-		return nil, errMoving
+func (g *group) wholeStatus(brief bool) (api.WebCallStatus, error) {
+	if !g.restored.Load() {
+		return api.WebCallStatus{}, errMoving
 	}
-	return json.Marshal(status)
+	return g.ifServed(g.status(brief))
+}
+
+func (g *group) ifServed(status api.WebCallStatus) (api.WebCallStatus, error) {
+	if g.ctx.Err() != nil {
+		return status, errMoving
+	}
+	return status, nil
 }
 
 // end hangs up the calls with a Call-ID. It returns them as they were, once the standby
 // would not continue them.
-func (g *group) end(callID string) ([]byte, error) {
+func (g *group) end(_ context.Context, callID string) (api.WebCallStatus, error) {
 	// Each attempt has its own Call-ID, and the call may ring the next agent by now.
 	named := func(id string) bool { return call.IDOf(callID) == call.IDOf(id) || callID == api.AllWebCalls }
-	status := g.status(false)
+	status, err := g.wholeStatus(false)
+	if err != nil {
+		return status, err
+	}
 	status.Calls, status.Agents = slices.DeleteFunc(status.Calls, func(c api.WebCall) bool { return !named(c.CallID) }), nil
 	var ends errgroup.Group
 	for _, s := range g.node.allSessions(g) {
@@ -121,7 +47,7 @@ func (g *group) end(callID string) ([]byte, error) {
 		}
 	}
 	if err := ends.Wait(); err != nil {
-		return nil, err
+		return status, err
 	}
 	return g.ifServed(status)
 }

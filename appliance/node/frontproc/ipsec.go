@@ -12,11 +12,12 @@ import (
 	"bellwether/appliance/sys/espdev"
 	"bellwether/controller/api"
 	"bellwether/controller/front/esp"
-	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 	"bellwether/cscf/ipsec"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service"
 )
 
 const (
@@ -91,7 +92,7 @@ func (p *Process) reportSequences(ctx context.Context) {
 	for group, reports := range p.front.SetReports() {
 		wg.Go(func() {
 			for some := range slices.Chunk(reports, reportsPerQuery) {
-				if _, err := p.hub.Query(ctx, group, append([]byte(ipsec.ReportPrefix), rpc.Encode(some)...)); err != nil {
+				if _, err := role.AskOnce(ctx, p.hub.Role(group), service.IPsecQuery, some); err != nil {
 					p.front.KeepReports(some)
 				}
 			}

@@ -34,6 +34,7 @@ type engine struct {
 	entry    byte   // see state.Kind.Entry
 	port     uint16 // at which its process takes messages for it by itself
 	role     role.Role
+	queries  role.Handlers
 	user     transaction.User // the role; nil if it takes no SIP messages
 	found    rpc.Held         // what the group had at the start
 	layerCfg transaction.Config

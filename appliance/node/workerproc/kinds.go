@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
@@ -38,6 +37,9 @@ func (e *engine) startRole(sealer *token.Sealer, addr netip.AddrPort, doubted bo
 		return fmt.Errorf("start the %s of group %d: %w", g.Kind, g.ID, err)
 	}
 	e.role = r
+	if responder, ok := r.(role.Responder); ok {
+		e.queries = responder.Queries()
+	}
 	e.user, _ = r.(transaction.User)
 	if !g.Kind.Is(state.SIPEntry) { // responses find it by the token alone
 		e.layerCfg.SentBy = func(transaction.Peer) string { return string(g.Kind) + ".invalid" }
@@ -72,33 +74,6 @@ func (p *Process) runServe(ctx context.Context, k role.Kind) {
 	wanted := func() bool { return hasWorker(p.State(), p.cfg.Node.Name, k.Name) }
 	view := role.Process{Log: p.log.With("kind", k.Name), State: p.State, Propose: p.propose, Trace: p.trace.Add, Query: p.query, Machine: p.machine}
 	role.RunHook(ctx, view.Log, wanted, func(ctx context.Context) error { return k.Serve(ctx, view) })
-}
-
-// query is role.Env.Query.
-func (p *Process) query(ctx context.Context, g state.GroupID, query []byte) ([]byte, error) {
-	m := rpc.QueryMsg{Group: g, Query: query}
-	if p.engine(g) != nil {
-		return p.respond(ctx, m)
-	}
-	return p.ask(ctx, bySIP, rpc.Query, rpc.Encode(m))
-}
-
-// contextResponder is a role.Responder that has to know when a query is given up, or its link ends.
-type contextResponder interface {
-	RespondContext(ctx context.Context, query []byte) ([]byte, error)
-}
-
-// respond has the role of a group answer a query.
-func (p *Process) respond(ctx context.Context, m rpc.QueryMsg) ([]byte, error) {
-	if e := p.engine(m.Group); e != nil && e.serving() {
-		switch r := e.role.(type) {
-		case contextResponder:
-			return r.RespondContext(ctx, m.Query)
-		case role.Responder:
-			return r.Respond(m.Query)
-		}
-	}
-	return nil, fmt.Errorf("query group %d: %w", m.Group, role.ErrNotServing)
 }
 
 func hasWorker(st *state.State, node string, kind state.Kind) bool {

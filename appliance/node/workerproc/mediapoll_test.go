@@ -14,7 +14,7 @@ import (
 func TestAGatewaysPollEndsWithItsCall(t *testing.T) {
 	in(t, func(t *testing.T, w *world) {
 		p := w.begin(configuration(w.dir))
-		poll := append([]byte(control.QueryPrefix), rpc.Encode(control.Poll{Node: "n1", Wait: time.Minute})...)
+		poll := append([]byte("media "), rpc.Encode(control.Poll{Node: "n1", Wait: time.Minute})...)
 		query := rpc.Encode(rpc.QueryMsg{Group: w.served(p)[state.PCSCF], Query: poll})
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()

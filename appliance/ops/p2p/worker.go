@@ -21,6 +21,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/role"
 	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service/adminquery"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
 )
@@ -212,23 +213,22 @@ func (w *worker) charge(ctx context.Context, records []cdr.Record) error {
 	return nil
 }
 
-// Respond answers an api.RingQuery in JSON with an api.RingReply.
-func (w *worker) Respond(query []byte) ([]byte, error) {
-	var q api.RingQuery
-	if err := json.Unmarshal(query, &q); err != nil {
-		return nil, err
-	}
+// Queries implements role.Responder.
+func (w *worker) Queries() role.Handlers {
+	return role.Handlers{role.Handle(adminquery.Ring, w.askRing)}
+}
+
+func (w *worker) askRing(_ context.Context, q api.RingQuery) (reply api.RingReply, _ error) {
 	p := w.pn.Load()
 	if p == nil {
-		return nil, fmt.Errorf("the PN of node %s is not running; check its log", w.node)
+		return reply, fmt.Errorf("the PN of node %s is not running; check its log", w.node)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), respondTimeout)
 	defer cancel()
-	var reply api.RingReply
 	if result, err := q.Ask(ctx, p); err != nil {
 		reply.Refusal = err.Error()
 	} else {
 		reply.Result, _ = json.Marshal(result) // its types always encode
 	}
-	return json.Marshal(reply)
+	return reply, nil
 }

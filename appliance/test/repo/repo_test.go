@@ -60,23 +60,24 @@ var imports = map[string][]string{
 	},
 
 	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
-		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/rx", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/relay/session"),
-	"controller/monitor/...": running("controller/monitor/...", "controller/vip", "controller/hub", "cscf/diameter", "cscf/ibcf/trunkstatus", "media/relay/session"),
+		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/role", "cscf/rx", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/relay/session"),
+	"controller/monitor/...": running("controller/monitor/...", "controller/vip", "controller/hub", "cscf/diameter", "cscf/ibcf/trunkstatus", "cscf/role", "cscf/service/adminquery", "media/relay/session"),
 	"controller/vip":         running("controller/hub"),
 	"controller/coordinator": running("controller/hub"),
-	"controller/hub":         {"controller/api", "controller/failover/membership", "controller/front", "controller/link/...", "controller/machine/...", "controller/mesh", "controller/state", "cscf/sipmsg", "ha/pair"},
+	"controller/hub":         {"controller/api", "controller/failover/membership", "controller/front", "controller/link/...", "controller/machine/...", "controller/mesh", "controller/state", "cscf/role", "cscf/sipmsg", "ha/pair"},
 
 	"controller/admin":           {"controller/api"},
 	"controller/admin/admintest": {"controller/...", "cscf/ibcf/trunkstatus", "cscf/routing/..."},
 	"controller/consensus":       {"controller/consensus/unary", "controller/failover/membership", "controller/machine/...", "controller/mesh", "controller/state"},
 	"controller/failover/...":    {"controller/failover/...", "controller/api", "controller/mesh", "controller/state"},
 	"controller/front/...":       {"controller/front/...", "controller/link/...", "controller/machine/...", "controller/state", "cscf/eventrouter/...", "cscf/ipsec", "cscf/report/trace", "cscf/routing/home", "cscf/routing/token", "cscf/sipmsg"},
-	"controller/link/...":        {"controller/link", "controller/machine/...", "controller/state", "cscf/diameter", "cscf/eventrouter", "cscf/report/...", "cscf/sipmsg"},
+	"controller/link/...":        {"controller/link", "controller/machine/...", "controller/state", "cscf/diameter", "cscf/eventrouter", "cscf/report/...", "cscf/role", "cscf/sipmsg", "ha"},
 	"controller/machine":         {"ha/lease"},
 	"controller/mesh/...":        {"controller/mesh", "controller/machine/..."},
 
 	"media/webcall/check":          sip("media/webcall/...", "controller/api", "controller/machine/httppost"),
 	"media/mediaserver/filestore":  {"media/mediaserver/kv", "controller/api", "controller/machine/...", "ha"},
+	"cscf/service/adminquery":      {"controller/api", "cscf/role", "cscf/service"},
 	"controller/machine/diskspace": {"controller/machine"},
 
 	"controller/provisioning": {"controller/provisioning/sheet", "controller/api", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
@@ -95,7 +96,7 @@ var imports = map[string][]string{
 	"cscf/role":            sip("controller/machine", "cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
 	"cscf/routing/...":     sip("cscf/routing/..."),
 	"cscf/rx/...":          sip("cscf/diameter", "cscf/report/trace", "cscf/role", "cscf/service/release", "ha", "media/offer"),
-	"cscf/service/...":     sip("cscf/service/...", "cscf/hss", "cscf/report/...", "cscf/routing/home", "ha"),
+	"cscf/service/...":     sip("cscf/service/...", "cscf/hss", "cscf/report/...", "cscf/role", "cscf/routing/home", "ha"),
 	"cscf/sipmsg/...":      {"cscf/sipmsg"},
 	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg"},
 

@@ -23,6 +23,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 )
 
 const (
@@ -65,7 +66,9 @@ type cluster struct {
 
 	syncCalls  bool
 	diameter   config.Diameter
-	replicated atomic.Int64 // writes to partner links of the size of a pending INVITE
+	pairs      []string                // the letters of further workers on n1 and n2
+	editKind   func(*node, *role.Kind) // may be nil
+	replicated atomic.Int64            // writes to partner links of the size of a pending INVITE
 }
 
 func address(host int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(host)}) }
@@ -122,6 +125,11 @@ func (c *cluster) create() {
 		spec.Nodes = append(spec.Nodes, nodeSpec(i))
 		if n := &spec.Nodes[i-1]; c.office != nil && i <= 2 {
 			n.Workers = append(n.Workers, fmt.Sprint("v", i))
+		}
+	}
+	for _, letter := range c.pairs {
+		for i := range 2 {
+			spec.Nodes[i].Workers = append(spec.Nodes[i].Workers, fmt.Sprint(letter, i+1))
 		}
 	}
 	files, err := localcluster.Create(spec)

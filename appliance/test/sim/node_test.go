@@ -25,6 +25,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
+	"bellwether/cscf/role"
 )
 
 // The processes of a node.
@@ -153,10 +154,20 @@ func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual
 
 func (n *node) current() *config.Config { return n.cfg }
 
+func (n *node) kinds() []role.Kind {
+	all := kinds.All(n.current)
+	if n.c.editKind != nil {
+		for i := range all {
+			n.c.editKind(n, &all[i])
+		}
+	}
+	return all
+}
+
 func (n *node) runFront(p *virtual.Process, log *slog.Logger) error {
 	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
 	return frontproc.Run(p.Context(), n.cfg, n.id, frontproc.Options{
-		Machine: machine.Machine{Virtual: p}, Version: version, Log: log, Kinds: kinds.All(n.current), Targets: n.c.pager.targets(),
+		Machine: machine.Machine{Virtual: p}, Version: version, Log: log, Kinds: n.kinds(), Targets: n.c.pager.targets(),
 	})
 }
 
@@ -172,7 +183,7 @@ func (n *node) runWorker(p *virtual.Process, log *slog.Logger) error {
 		return err
 	}
 	return errors.Join(workerproc.Run(p.Context(), n.cfg, workerproc.Options{
-		Machine: mc.Machine, Version: version, ClusterID: n.id.ClusterID, Dialer: m, Membership: members, Log: log, Kinds: n.busy.watch(kinds.All(n.current)),
+		Machine: mc.Machine, Version: version, ClusterID: n.id.ClusterID, Dialer: m, Membership: members, Log: log, Kinds: n.busy.watch(n.kinds()),
 		Fenced: frontproc.Fenced(n.cfg),
 	}), m.Close())
 }

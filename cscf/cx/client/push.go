@@ -8,14 +8,15 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
+	"bellwether/cscf/role"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/release"
 )
 
-// retryPause is the pause between two queries to an S-CSCF that is failing over.
-const retryPause = 50 * time.Millisecond
-
 // releaseTimeout bounds the wait for the end of a removed user's calls. It outlasts a failover.
 const releaseTimeout = 2 * time.Second
+
+var errUnassigned = errors.New("the user has no S-CSCF")
 
 // Handle answers an RTR or a PPR. Neither affects a local subscriber.
 func (c *Client) Handle(ctx context.Context, m *diameter.Message) *diameter.Message {
@@ -57,20 +58,15 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 	if reason == cx.PermanentTermination {
 		event = "rejected"
 	}
-	for {
-		group, assigned := c.cfg.Env.State().Assignment(state.SCSCF, impi)
-		if !assigned {
-			break
+	assignedSCSCF := func(ctx context.Context, query []byte) ([]byte, error) {
+		if group, ok := c.cfg.Env.State().Assignment(state.SCSCF, impi); ok {
+			return c.cfg.Env.Query(ctx, group, query)
 		}
-		_, err := c.cfg.Env.Query(ctx, group, []byte("deregister "+event+" "+impi))
-		if err == nil {
-			break
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(retryPause):
-		}
+		return nil, errUnassigned
+	}
+	_, err := role.Ask(ctx, assignedSCSCF, service.DeregisterQuery, service.Deregistration{Event: event, IMPI: impi})
+	if err != nil && !errors.Is(err, errUnassigned) {
+		return err
 	}
 	if reason == cx.PermanentTermination {
 		c.endCalls(ctx, impi)
@@ -78,7 +74,7 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 	remove := func(permanent bool) error {
 		return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi), Permanent: permanent}})
 	}
-	err := remove(reason == cx.PermanentTermination)
+	err = remove(reason == cx.PermanentTermination)
 	if refusal, ok := errors.AsType[*state.Error](err); ok && refusal.Code == state.Unsupported {
 		return remove(false) // the profile must go, also while a controller that is down holds up the schema
 	}
@@ -89,16 +85,8 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 func (c *Client) endCalls(ctx context.Context, impi string) {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	for {
-		st := c.cfg.Env.State()
-		_, failed := release.Client(c.cfg.Env.Query).End(ctx, st, release.Order{IMPI: impi, Cause: release.SubscriberRemoved})
-		if len(failed) == 0 {
-			return
-		}
-		if ctx.Err() != nil {
-			c.cfg.Log.Warn("end the calls of a removed user: no confirmation", "user", impi, "groups", failed)
-			return
-		}
-		time.Sleep(retryPause)
+	_, failed := release.Client(c.cfg.Env.Query).End(ctx, c.cfg.Env.State(), release.Order{IMPI: impi, Cause: release.SubscriberRemoved})
+	if len(failed) > 0 {
+		c.cfg.Log.Warn("end the calls of a removed user: no confirmation", "user", impi, "groups", failed)
 	}
 }

@@ -188,7 +188,7 @@ func (w *world) startCore(dial func(context.Context, string) (net.Conn, error), 
 func (w *world) query(_ context.Context, g state.GroupID, query []byte) ([]byte, error) {
 	r, _ := w.roles.Load(g)
 	if responder, ok := r.(role.Responder); ok {
-		return responder.Respond(query)
+		return responder.Queries().Respond(context.Background(), query)
 	}
 	return nil, role.ErrNotServing
 }

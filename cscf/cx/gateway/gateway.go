@@ -92,6 +92,11 @@ func (g *Gateway) serve(ctx context.Context, p role.Process) error {
 	cfg.Log, cfg.Handle = p.Log, func(ctx context.Context, peer string, m *diameter.Message) *diameter.Message {
 		return g.handle(ctx, p, hssServer, peer, m)
 	}
+	if cfg.Dial == nil {
+		cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			return p.Machine.Dial(ctx, net.Dialer{}, "tcp", address)
+		}
+	}
 	node := diameter.NewNode(cfg)
 	hssServer = server.New(server.Config{
 		Identity: cfg.Identity, HSS: hss.NewEmbedded(embedded), State: p.State, Log: p.Log,

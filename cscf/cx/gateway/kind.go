@@ -3,6 +3,7 @@ package gateway
 import (
 	"bellwether/cscf/icscf"
 	"bellwether/cscf/role"
+	"bellwether/cscf/service/adminquery"
 )
 
 // ICSCF returns the I-CSCF as a kind of worker that also runs the gateway. Without
@@ -31,4 +32,7 @@ type responder struct {
 	gateway *Gateway
 }
 
-func (r responder) Respond(query []byte) ([]byte, error) { return r.gateway.respond(query) }
+func (r responder) Queries() role.Handlers {
+	g := r.gateway
+	return role.Handlers{role.Handle(RequestQuery, g.forward), role.Handle(adminquery.ProbeHSS, g.probe), role.Handle(adminquery.DeregisterOutside, g.deregister)}
+}

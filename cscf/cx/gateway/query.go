@@ -1,23 +1,24 @@
 package gateway
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 
 	"bellwether/cscf/cx"
 	"bellwether/cscf/cx/client"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
+	"bellwether/cscf/service"
 )
 
 // maxQueries bounds the queries of a process in progress. A link runs 256 calls at a
 // time, and a slow HSS must leave room for the commits of local subscribers.
 const maxQueries = 128
+
+// RequestQuery carries a Diameter request for the HSS. A failure of the HSS is an answer.
+var RequestQuery = role.Query[[]byte, []byte]{Name: "diameter", Encoding: role.BareBytes, Idempotent: true}
 
 // HSS returns the HSS of a role: the embedded one, unless a peer is an HSS.
 func (g *Gateway) HSS(env role.Env) hss.HSS {
@@ -53,33 +54,33 @@ func (g *Gateway) query(ctx context.Context, env role.Env, request []byte) (*dia
 	case <-ctx.Done():
 		return nil, fmt.Errorf("queue a request for the HSS: %w", ctx.Err())
 	}
-	for {
-		answer, err := env.Query(ctx, env.State().DiameterGroup().ID, request)
-		if err == nil {
-			return diameter.Parse(answer)
-		}
-		if !sleep(ctx, leaseInterval) {
-			return nil, fmt.Errorf("reach the cluster's Diameter node: %w", err)
-		}
+	diameterGroup := func(ctx context.Context, query []byte) ([]byte, error) {
+		return env.Query(ctx, env.State().DiameterGroup().ID, query)
 	}
+	answer, err := role.Ask(ctx, diameterGroup, RequestQuery, request)
+	if err != nil {
+		return nil, fmt.Errorf("reach the cluster's Diameter node: %w", err)
+	}
+	return diameter.Parse(answer)
 }
 
-// respond implements role.Responder for the I-CSCF. A query is an encoded request for
-// the HSS, a probe or a de-registration. The caller repeats a query that fails, so a
-// failure of the HSS is an answer.
-func (g *Gateway) respond(query []byte) ([]byte, error) {
+// activeNode returns the Diameter node while this process holds the connections to the HSS.
+func (g *Gateway) activeNode() (*diameter.Node, error) {
 	node := g.node.Load()
-	if args, ok := bytes.CutPrefix(query, []byte("deregister ")); ok && node != nil {
-		return g.deregister(string(args))
-	}
 	switch {
 	case len(g.hssPeers) == 0:
 		return nil, errors.New("diameter.peers of this node lists no HSS")
 	case node == nil || g.active.Load() == nil:
 		return nil, role.ErrNotServing
 	}
-	if identities, ok := bytes.CutPrefix(query, []byte("probe ")); ok {
-		return g.probe(node, string(identities))
+	return node, nil
+}
+
+// forward answers RequestQuery.
+func (g *Gateway) forward(_ context.Context, query []byte) ([]byte, error) {
+	node, err := g.activeNode()
+	if err != nil {
+		return nil, err
 	}
 	m, err := diameter.Parse(query)
 	if err != nil {
@@ -100,16 +101,15 @@ func (g *Gateway) respond(query []byte) ([]byte, error) {
 	return answer, nil
 }
 
-// deregister answers the query "deregister rejected|deactivated IMPI" for a user of another
-// core: "true", or "false" if this process has no connection to the user's S-CSCF.
-func (g *Gateway) deregister(args string) ([]byte, error) {
-	event, impi, _ := strings.Cut(args, " ")
+func (g *Gateway) deregister(_ context.Context, d service.Deregistration) (sent bool, _ error) {
+	if g.node.Load() == nil {
+		return false, role.ErrNotServing
+	}
 	reason := cx.PermanentTermination
-	if event == "deactivated" {
+	if d.Event == "deactivated" {
 		reason = cx.ServerChange
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
-	sent, err := g.server.Load().Deregister(ctx, impi, reason)
-	return strconv.AppendBool(nil, sent), err
+	return g.server.Load().Deregister(ctx, d.IMPI, reason)
 }

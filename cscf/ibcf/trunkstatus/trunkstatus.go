@@ -6,7 +6,12 @@ package trunkstatus
 import (
 	"net/netip"
 	"time"
+
+	"bellwether/cscf/role"
 )
+
+// ReportQuery is answered by the IBCF.
+var ReportQuery = role.Query[Query, Report]{Name: "trunks", Encoding: role.BareJSON, Idempotent: true}
 
 // Query asks for a Report.
 type Query struct {

@@ -3,6 +3,8 @@ package notifier
 import (
 	"fmt"
 	"testing"
+
+	"bellwether/cscf/role"
 )
 
 // Neither benchmark's time may grow with its size.
@@ -35,7 +37,7 @@ func BenchmarkPollAfterOneChange(b *testing.B) {
 			n, q := New(cfg), request{From: 2}
 			defer n.Stop()
 			poll := func() {
-				if _, err := n.Respond(encode(q)); err != nil {
+				if _, err := role.AskOnce(b.Context(), n.Queries().Respond, Query, q); err != nil {
 					b.Fatal(err)
 				}
 				q.Seq, q.Add = q.Seq+1, nil

@@ -1,8 +1,7 @@
 package notifier
 
 import (
-	"bytes"
-	"fmt"
+	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -70,19 +69,14 @@ func (n *Notifier) Changed(impi string, identities ...state.Identity) {
 	}
 }
 
-// Respond answers a query that begins with QueryPrefix.
-func (n *Notifier) Respond(query []byte) ([]byte, error) {
-	var q request
-	if err := decoding.Unmarshal(bytes.TrimPrefix(query, []byte(QueryPrefix)), &q); err != nil {
-		return nil, fmt.Errorf("decode a notifier's query: %w", err)
-	}
+func (n *Notifier) answerPoll(_ context.Context, q request) (reply, error) {
 	if q.Wake {
 		n.wake(q.From)
-		return encode(reply{}), nil
+		return reply{}, nil
 	}
 	f := n.advance(q)
 	if f == nil {
-		return encode(reply{Reset: true}), nil
+		return reply{Reset: true}, nil
 	}
 	out, size := reply{More: true}, 0
 	for i := 0; i < maxBatch && size < maxReplySize; i++ {
@@ -96,7 +90,7 @@ func (n *Notifier) Respond(query []byte) ([]byte, error) {
 			out.Reports, size = append(out.Reports, r), size+len(encode(r))
 		}
 	}
-	return encode(out), nil
+	return out, nil
 }
 
 // advance applies a poll to its feed; nil if the poll is out of sequence.

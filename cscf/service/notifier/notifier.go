@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -45,7 +46,7 @@ type Config struct {
 	State func() *state.State
 	After func(time.Duration, func()) (stop func())
 	Do    func(callID string, fn func(*transaction.Layer, error))
-	Query func(context.Context, state.GroupID, []byte) ([]byte, error)
+	Query role.Sender
 	// Send routes a NOTIFY, and calls done once with the final status.
 	Send func(l *transaction.Layer, m *sipmsg.Message, done func(status int))
 

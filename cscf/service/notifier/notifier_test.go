@@ -63,12 +63,12 @@ func TestStateArrivesDespiteBadQueriesAndThenAllIsIdle(t *testing.T) {
 	for name, fault := range map[string]func(*Notifier, []byte) ([]byte, error){
 		"a query is lost": func(*Notifier, []byte) ([]byte, error) { return nil, errors.New("lost") },
 		"a reply is lost": func(n *Notifier, q []byte) ([]byte, error) {
-			_, _ = n.Respond(q)
+			_, _ = n.Queries().Respond(context.Background(), q)
 			return nil, errors.New("lost")
 		},
 		"a query is delivered twice": func(n *Notifier, q []byte) ([]byte, error) {
-			_, _ = n.Respond(q)
-			return n.Respond(q)
+			_, _ = n.Queries().Respond(context.Background(), q)
+			return n.Queries().Respond(context.Background(), q)
 		},
 	} {
 		t.Run(name, func(t *testing.T) { virtualtime.Test(t, func(t *testing.T) { watchWith(t, fault) }) })
@@ -88,7 +88,7 @@ func watchWith(t *testing.T, fault func(*Notifier, []byte) ([]byte, error)) {
 		if untilFault.Add(-1) == 0 {
 			return fault(groups[g], q)
 		}
-		return groups[g].Respond(q)
+		return groups[g].Queries().Respond(context.Background(), q)
 	}
 	groups[1] = New(cfg)
 	cfg.Group, cfg.Users = 2, calls
@@ -127,7 +127,7 @@ func FuzzRecordsAndQueries(f *testing.F) {
 				_ = n.Load(ha.Record{Key: prefix + "bob", Value: raw, Expires: time.Now().Add(time.Hour)})
 			}
 			n.Start()
-			_, _ = n.Respond(raw)
+			_, _ = n.Queries().Respond(context.Background(), append([]byte("notifier "), raw...))
 			time.Sleep(2 * groupTimeout)
 		})
 	})

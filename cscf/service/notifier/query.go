@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 )
 
 // The polls of a session are numbered, and one is in progress at a time. After a lost or
 // repeated poll, or a failover of either group, the poller begins a new session.
 
-// QueryPrefix begins the queries between notifiers.
-const QueryPrefix = "notifier "
+// Query is the query between notifiers.
+var Query = role.Query[request, reply]{Name: "notifier", Idempotent: true}
 
 const (
 	queryTimeout = time.Second
@@ -38,18 +39,15 @@ type reply struct {
 	Reset   bool     `cbor:"3,keyasint,omitempty"` // the session is not known
 }
 
-func (n *Notifier) query(g state.GroupID, q request) (r reply, err error) {
+// Queries implements role.Responder.
+func (n *Notifier) Queries() role.Handlers { return role.Handlers{role.Handle(Query, n.answerPoll)} }
+
+func (n *Notifier) query(g state.GroupID, q request) (reply, error) {
 	q.From = n.cfg.Group
-	raw := append([]byte(QueryPrefix), encode(q)...)
 	if g == n.cfg.Group {
-		raw, err = n.Respond(raw)
-	} else {
-		ctx, cancel := context.WithTimeout(n.ctx, cmp.Or(n.cfg.QueryTimeout, queryTimeout))
-		defer cancel()
-		raw, err = n.cfg.Query(ctx, g, raw)
+		return role.AskOnce(n.ctx, n.Queries().Respond, Query, q)
 	}
-	if err == nil {
-		err = decoding.Unmarshal(raw, &r)
-	}
-	return r, err
+	ctx, cancel := context.WithTimeout(n.ctx, cmp.Or(n.cfg.QueryTimeout, queryTimeout))
+	defer cancel()
+	return role.AskOnce(ctx, n.cfg.Query.To(g), Query, q)
 }

@@ -18,11 +18,15 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
+
+// Query gives an order to an S-CSCF.
+var Query = role.Query[Order, []Ringing]{Name: "pickup", Encoding: role.JSON, Idempotent: true}
 
 const (
 	anyCode      = "*8"

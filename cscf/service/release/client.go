@@ -2,23 +2,29 @@ package release
 
 import (
 	"context"
-	"encoding/json"
 	"sync"
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 )
 
 const queryTimeout = 4 * time.Second
 
-// Client sends a query to the role of a group, as role.Env.Query does.
-type Client func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
+// Client sends CallsQuery, and waits out a handover.
+type Client role.Sender
 
 // End carries out an order in the whole cluster. The result has each call once. failed are
 // the groups that did not confirm it.
 func (c Client) End(ctx context.Context, st *state.State, o Order) (r Result, failed []state.GroupID) {
 	// The IBCF comes first, or it would try the next route of a call that an S-CSCF cancels.
 	if g, ok := st.TrunkGroup(); ok {
+		timeout := queryTimeout
+		if deadline, ok := ctx.Deadline(); ok { // an IBCF that is down must leave time for the S-CSCFs
+			timeout = time.Until(deadline) * 3 / 4
+		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
 		failed = c.ask(ctx, Query{Order: o}, &r, g.ID)
 	}
 	if o.Trunk == "" {
@@ -75,20 +81,14 @@ func scscfs(st *state.State) (groups []state.GroupID) {
 func (c Client) ask(ctx context.Context, q Query, sum *Result, groups ...state.GroupID) (failed []state.GroupID) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	body, _ := json.Marshal(q) // no field can fail
-	query, replies := append([]byte(queryPrefix), body...), make([][]byte, len(groups))
+	results, errs := make([]Result, len(groups)), make([]error, len(groups))
 	var wg sync.WaitGroup
 	for i, g := range groups {
-		wg.Go(func() {
-			if reply, err := c(ctx, g, query); err == nil {
-				replies[i] = reply
-			}
-		})
+		wg.Go(func() { results[i], errs[i] = role.Ask(ctx, role.Sender(c).To(g), CallsQuery, q) })
 	}
 	wg.Wait()
-	for i, reply := range replies {
-		var r Result
-		if json.Unmarshal(reply, &r) != nil {
+	for i, r := range results {
+		if errs[i] != nil {
 			failed = append(failed, groups[i])
 		}
 		sum.Add(r)

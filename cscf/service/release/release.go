@@ -8,13 +8,11 @@
 package release
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/role"
 )
 
 // The causes, as values of Reason (RFC 3326). The call record repeats them.
@@ -44,6 +42,9 @@ func IsCause(reason string) bool {
 func Listed(callID string) string {
 	return strings.ToValidUTF8(callID[:min(len(callID), cdr.MaxText)], "?")
 }
+
+// CallsQuery is sent by a Client.
+var CallsQuery = role.Query[Query, Result]{Name: "release", Encoding: role.JSON, Idempotent: true}
 
 // Query has an Order, for an S-CSCF or the IBCF, or else Silent, Reconnected, Audit or Users, for an S-CSCF.
 type Query struct {
@@ -116,21 +117,3 @@ const byeStep = 100
 
 // ByeCSeq returns the CSeq of the network's BYE in the name of a party whose last known one is given.
 func ByeCSeq(last uint32) uint32 { return max(last, min(last+byeStep, 1<<31-1)) }
-
-const queryPrefix = "release "
-
-// IsQuery reports whether a query to a role is for Respond.
-func IsQuery(query []byte) bool { return bytes.HasPrefix(query, []byte(queryPrefix)) }
-
-// Respond decodes a query, and encodes what do returns.
-func Respond(query []byte, do func(Query) (Result, error)) ([]byte, error) {
-	var q Query
-	if err := json.Unmarshal(bytes.TrimPrefix(query, []byte(queryPrefix)), &q); err != nil {
-		return nil, fmt.Errorf("read the query to end calls: %w", err)
-	}
-	result, err := do(q)
-	if err != nil {
-		return nil, fmt.Errorf("end calls: %w", err)
-	}
-	return json.Marshal(result)
-}

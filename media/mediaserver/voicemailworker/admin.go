@@ -1,7 +1,6 @@
 package voicemailworker
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,50 +9,45 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/adminquery"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/options"
 	"bellwether/media/mediaserver/voicemail"
 )
 
-const (
-	queryTimeout = 20 * time.Second
-	// verifyQuery comes from the plan of a node that leaves. The answer is a JSON boolean.
-	verifyQuery = "verify audio"
-)
+const queryTimeout = 20 * time.Second
 
-// Respond implements role.Responder: it answers an api.MediaQuery, whose user is
-// canonical, with an api.MediaReply.
-func (g *group) Respond(query []byte) ([]byte, error) {
-	if rest, ok := cutStoreQuery(query); ok {
-		return g.respondStore(rest)
+// Queries implements role.Responder.
+func (g *group) Queries() role.Handlers {
+	return role.Handlers{
+		role.Handle(adminquery.Media, g.respondAdmin),
+		role.Handle(StoreQuery, g.respondStore),
+		role.Handle(adminquery.VerifyAudio, func(context.Context, role.None) (bool, error) {
+			intact := g.store.files == nil || g.store.files.Verified(g.ctx)
+			return intact, g.ctx.Err()
+		}),
+		role.Handle(OptionsQuery, func(context.Context, role.None) (options.Options, error) { return g.store.callOptions(), nil }),
+		role.Handle(service.CallQuery, func(_ context.Context, callID string) (bool, error) { return g.server.Has(callID), nil }),
+		role.Handle(service.RoomQuery, func(_ context.Context, number string) (bool, error) { return g.server.Mixes(number), nil }),
 	}
-	if string(query) == verifyQuery {
-		return json.Marshal(g.store.files == nil || g.store.files.Verified(g.ctx))
-	}
-	if string(query) == optionsQuery {
-		return json.Marshal(g.store.callOptions())
-	}
-	if callID, ok := bytes.CutPrefix(query, []byte(service.CallQuery)); ok {
-		return json.Marshal(g.server.Has(string(callID)))
-	}
-	if number, ok := bytes.CutPrefix(query, []byte(service.RoomQuery)); ok {
-		return json.Marshal(g.server.Mixes(string(number)))
-	}
-	var q api.MediaQuery
-	if err := json.Unmarshal(query, &q); err != nil {
-		return nil, err
-	}
+}
+
+func (g *group) respondAdmin(_ context.Context, q api.MediaQuery) (reply api.MediaReply, _ error) {
 	ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
 	defer cancel()
-	var reply api.MediaReply
 	result, err := g.answer(ctx, q)
 	if err == nil {
 		reply.Result, err = json.Marshal(result)
 	}
+	if err != nil && !g.env.Serving() {
+		return reply, err
+	}
 	if err != nil && !errors.As(err, &reply.Error) {
 		reply.Error = api.Errorf(api.Unavailable, "%v", err)
 	}
-	return json.Marshal(reply)
+	return reply, nil
 }
 
 func (g *group) answer(ctx context.Context, q api.MediaQuery) (result any, err error) {

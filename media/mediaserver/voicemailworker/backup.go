@@ -1,14 +1,11 @@
 package voicemailworker
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
@@ -18,12 +15,11 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
-const (
-	// storePrefix begins a storeQuery. It is CBOR, since JSON would inflate the audio.
-	storePrefix = "store "
-	// storeTries, a second apart, outlast a failover.
-	storeTries = 4
-)
+// StoreQuery is for the group that has the mailboxes.
+var StoreQuery = role.Query[storeQuery, storeReply]{Name: "store", Idempotent: true}
+
+// backupWait is how long a backup or a restore waits for that group. It outlasts a failover.
+const backupWait = 3 * time.Second
 
 // RestoringSetting is set while a restore fills the store. The worker withdraws no mailbox meanwhile.
 const RestoringSetting = restoringSetting
@@ -96,15 +92,24 @@ type diskFull string
 func (e diskFull) Error() string { return string(e) }
 func (diskFull) Unwrap() error   { return kv.ErrDiskFull }
 
-func cutStoreQuery(query []byte) ([]byte, bool) { return bytes.CutPrefix(query, []byte(storePrefix)) }
+// Err is the error that role.Ask returns, or waits out.
+func (r storeReply) Err() (err error) {
+	switch {
+	case r.Incomplete:
+		err = kv.ErrIncomplete
+	case r.DiskFull:
+		err = diskFull(r.Error)
+	case r.Error != "":
+		err = errors.New(r.Error)
+	}
+	if err != nil && r.Deposed {
+		return role.DeliveryError{Err: err, MayHaveRun: true}
+	}
+	return err
+}
 
 // respondStore answers a RemoteStore or a callStore.
-func (g *group) respondStore(query []byte) ([]byte, error) {
-	var q storeQuery
-	err := cbor.Unmarshal(query, &q)
-	if err != nil {
-		return nil, err
-	}
+func (g *group) respondStore(_ context.Context, q storeQuery) (storeReply, error) {
 	ctx, cancel := context.WithTimeout(g.ctx, queryTimeout)
 	defer cancel()
 	r, err := g.doStore(ctx, q)
@@ -114,7 +119,7 @@ func (g *group) respondStore(query []byte) ([]byte, error) {
 			Deposed: errors.Is(err, role.ErrNotServing) || errors.Is(err, ha.ErrNotServing) || !g.env.Serving(),
 		}
 	}
-	return cbor.Marshal(r)
+	return r, nil
 }
 
 func (g *group) doStore(ctx context.Context, q storeQuery) (r storeReply, err error) {
@@ -145,43 +150,14 @@ func (g *group) doStore(ctx context.Context, q storeQuery) (r storeReply, err er
 
 // RemoteStore sends a query to the group that has the mailboxes. It has the methods of
 // kv.Store that a backup and a restore need.
-type RemoteStore func(ctx context.Context, query []byte) ([]byte, error)
+type RemoteStore role.Target
 
 func (s RemoteStore) call(ctx context.Context, q storeQuery) (storeReply, error) {
-	encoded, err := cbor.Marshal(q)
-	if err != nil {
-		return storeReply{}, err
-	}
-	query := append([]byte(storePrefix), encoded...)
-	for try := 1; ; try++ {
-		r, err := s.once(ctx, query)
-		if err == nil || r.Incomplete || try == storeTries {
-			return r, err
-		}
-		select {
-		case <-ctx.Done():
-			return r, ctx.Err()
-		case <-time.After(time.Second):
-		}
-	}
-}
-
-func (s RemoteStore) once(ctx context.Context, query []byte) (r storeReply, err error) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout+time.Second)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout+backupWait)
 	defer cancel()
-	raw, err := s(ctx, query)
-	if err == nil {
-		err = cbor.Unmarshal(raw, &r)
-	}
-	switch {
-	case r.Incomplete:
-		err = kv.ErrIncomplete
-	case r.DiskFull:
-		err = diskFull(r.Error)
-	case r.Error != "":
-		err = errors.New(r.Error)
-	}
-	return r, err
+	query := StoreQuery
+	query.MaxWait = backupWait
+	return role.Ask(ctx, role.Target(s), query, q)
 }
 
 // Keys is that of kv.Store.

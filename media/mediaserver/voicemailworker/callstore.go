@@ -1,48 +1,26 @@
 package voicemailworker
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
+	"bellwether/cscf/role"
 	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/kv"
 )
-
-// failoverPoll is how soon a query follows the mailboxes to their next worker.
-const failoverPoll = 50 * time.Millisecond
 
 func (g *group) hasMailboxes() bool {
 	holder, _ := g.env.State().VoicemailGroup()
 	return holder.ID == g.env.Group.ID
 }
 
-// askMailboxes queries the group with the mailboxes, and gives up when that fails over.
+// askMailboxes is the role.Target of the group with the mailboxes. It fails once g has stopped.
 func (g *group) askMailboxes(ctx context.Context, query []byte) ([]byte, error) {
-	asked, _ := g.env.State().VoicemailGroup()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() {
-		for awaitPoll(ctx) {
-			if now, _ := g.env.State().Group(asked.ID); now.Epoch != asked.Epoch {
-				cancel()
-			}
-		}
-	}()
-	return g.env.Query(ctx, asked.ID, query)
-}
-
-// awaitPoll reports false if ctx ends within failoverPoll.
-func awaitPoll(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(failoverPoll):
-		return true
+	if err := g.ctx.Err(); err != nil {
+		return nil, err
 	}
+	holder, _ := g.env.State().VoicemailGroup()
+	return g.env.Query(ctx, holder.ID, query)
 }
 
 // callStore is the kv.Store of a group's calls: its own if it has the mailboxes, or else that of
@@ -63,19 +41,7 @@ func (s *callStore) do(ctx context.Context, q storeQuery) (storeReply, error) {
 	if s.g.hasMailboxes() {
 		return s.g.doStore(ctx, q)
 	}
-	encoded, _ := cbor.Marshal(q) // its types always encode
-	query := append([]byte(storePrefix), encoded...)
-	var first error // names the cause; the last error may be the timeout
-	for s.g.ctx.Err() == nil {
-		r, err := RemoteStore(s.g.askMailboxes).once(ctx, query)
-		if err == nil || r.Error != "" && !r.Deposed {
-			return r, err
-		}
-		if first = cmp.Or(first, err); !awaitPoll(ctx) {
-			break
-		}
-	}
-	return storeReply{}, fmt.Errorf("ask the worker with the mailboxes: %w", cmp.Or(first, s.g.ctx.Err()))
+	return role.Ask(ctx, s.g.askMailboxes, StoreQuery, q)
 }
 
 // Keys implements kv.Store.

@@ -35,7 +35,7 @@ func newGuest(holder *directory) *callStore {
 	env := holder.env
 	env.Group = state.Group{ID: env.Group.ID + 1}
 	env.Query = func(_ context.Context, _ state.GroupID, query []byte) ([]byte, error) {
-		return twice(query, holder.Respond)
+		return twice(query, func(q []byte) ([]byte, error) { return holder.Queries().Respond(context.Background(), q) })
 	}
 	return newCallStore(&group{env: env, store: loadStore(env, 0), ctx: t.Context()}, newFiles(node, t.TempDir()))
 }

@@ -16,7 +16,7 @@ func TestEveryWorkersCallsHaveTheConfiguredLanguage(t *testing.T) {
 		if down || g != holder.env.Group.ID {
 			return nil, context.DeadlineExceeded
 		}
-		return holder.Respond(query)
+		return holder.Queries().Respond(context.Background(), query)
 	}
 	for _, want := range []string{"fr", "", "it"} {
 		_, err := holder.admin.SetVoicemailSettings(t.Context(), api.VoicemailSettingsChange{Language: &want})

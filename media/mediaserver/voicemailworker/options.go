@@ -2,17 +2,16 @@ package voicemailworker
 
 import (
 	"context"
-	"encoding/json"
 	"time"
 
+	"bellwether/cscf/role"
 	"bellwether/media/mediaserver/options"
 )
 
-const (
-	// optionsQuery is for the group that has the mailboxes. The answer is the JSON of callOptions.
-	optionsQuery   = "options"
-	optionsTimeout = 500 * time.Millisecond
-)
+// OptionsQuery asks the group that has the mailboxes for its callOptions.
+var OptionsQuery = role.Query[role.None, options.Options]{Name: "options", Encoding: role.JSON, Idempotent: true}
+
+const optionsTimeout = 500 * time.Millisecond
 
 // callOptions leaves out the mail server, with its password.
 func (s *store) callOptions() options.Options {
@@ -28,7 +27,7 @@ func (g *group) options() (o options.Options) {
 	}
 	ctx, cancel := context.WithTimeout(g.ctx, optionsTimeout)
 	defer cancel()
-	if reply, err := g.askMailboxes(ctx, []byte(optionsQuery)); err == nil && json.Unmarshal(reply, &o) == nil {
+	if o, err := role.Ask(ctx, g.askMailboxes, OptionsQuery, role.None{}); err == nil {
 		g.lastOptions.Store(o)
 	}
 	o, _ = g.lastOptions.Load().(options.Options)

@@ -16,12 +16,12 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/media/relay/session"
 )
 
-// QueryPrefix begins the query to a P-CSCF that holds a Poll in CBOR. The reply is an
-// Update in CBOR.
-const QueryPrefix = "media "
+// PollQuery is for the ALG of a P-CSCF.
+var PollQuery = role.Query[Poll, Update]{Name: "media", Encoding: role.UnixCBOR, Idempotent: true}
 
 // Position identifies a state of an ALG's sessions.
 type Position struct {

@@ -12,9 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/media/relay/session"
 )
 
@@ -49,9 +48,8 @@ type Config struct {
 	Gateway Gateway
 	State   func() *state.State
 	// Wait returns the first state for which ok holds.
-	Wait func(ctx context.Context, ok func(*state.State) bool) (*state.State, error)
-	// Query calls role.Responder.Respond on the role of a group.
-	Query func(ctx context.Context, g state.GroupID, query []byte) ([]byte, error)
+	Wait  func(ctx context.Context, ok func(*state.State) bool) (*state.State, error)
+	Query role.Sender
 	Bound func() []netip.AddrPort // see BoundPorts
 	Log   *slog.Logger
 }
@@ -164,17 +162,13 @@ func (f *follower) exchange(ctx context.Context) error {
 	keyed := f.Gateway.Keyed()
 	f.urgent, f.keyed = f.urgent || f.keyed != nil && keyed != f.keyed, keyed
 	poll := f.nextPoll(time.Now())
-	query, err := cbor.Marshal(poll)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, poll.Wait+replyTimeout)
 	defer cancel()
 	stop := func() {}
 	if poll.Wait > 0 && len(f.sessions) > 0 {
 		stop = f.interruptForKeys(keyed, cancel)
 	}
-	reply, err := f.Query(ctx, f.group, append([]byte(QueryPrefix), query...))
+	update, err := role.AskOnce(ctx, f.Query.To(f.group), PollQuery, poll)
 	stop()
 	if err != nil && poll.Scanned {
 		f.unsent = &poll.Busy // a host lends no port before it has a scan
@@ -183,10 +177,6 @@ func (f *follower) exchange(ctx context.Context) error {
 		return nil // the next poll takes the keys, without a pause
 	}
 	if err != nil {
-		return err
-	}
-	var update Update
-	if err := cbor.Unmarshal(reply, &update); err != nil {
 		return err
 	}
 	f.urgent = len(update.Unstored) > 0

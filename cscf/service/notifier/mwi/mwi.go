@@ -15,15 +15,16 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/role"
 	"bellwether/cscf/service/notifier/document"
 )
 
 const (
-	// QueryPrefix begins the queries of a Publisher.
-	QueryPrefix = "mwi "
-
 	tickInterval = time.Second
 )
+
+// Query goes from a Publisher to a Replica.
+var Query = role.Query[update, role.None]{Name: "mwi", Idempotent: true}
 
 // update is a query of a Publisher. One is in progress at a time for each group.
 type update struct {

@@ -61,10 +61,10 @@ func TestEachChangeArrivesOnceDespiteABadQuery(t *testing.T) {
 				count.Store(1)
 				p := publish(r, mailboxes, &count, func(q []byte) ([]byte, error) {
 					if queries.Add(1) != at+1 {
-						return r.Respond(q)
+						return r.Queries().Respond(context.Background(), q)
 					}
 					for range deliveries {
-						_, _ = r.Respond(q)
+						_, _ = r.Queries().Respond(context.Background(), q)
 					}
 					return nil, errors.New("failed")
 				})
@@ -89,8 +89,8 @@ func FuzzReplica(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, first, second []byte) {
 		r := newReplica()
 		defer r.Stop()
-		_, _ = r.Respond(first)
-		_, _ = r.Respond(second)
+		_, _ = r.Queries().Respond(context.Background(), append([]byte("mwi "), first...))
+		_, _ = r.Queries().Respond(context.Background(), append([]byte("mwi "), second...))
 	})
 }
 
@@ -101,7 +101,7 @@ func BenchmarkCopy(b *testing.B) {
 	for b.Loop() {
 		r, loaded := newReplica(), make(chan struct{})
 		r.Loaded = func() { close(loaded) }
-		p := publish(r, 100_000, &count, r.Respond)
+		p := publish(r, 100_000, &count, func(q []byte) ([]byte, error) { return r.Queries().Respond(context.Background(), q) })
 		<-loaded
 		p.Stop()
 		r.Stop()

@@ -9,9 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/service/notifier/document"
 )
 
@@ -27,7 +26,7 @@ type Config struct {
 	State   func() *state.State
 	Serving func() bool
 	After   func(time.Duration, func()) (stop func())
-	Query   func(context.Context, state.GroupID, []byte) ([]byte, error)
+	Query   role.Sender
 	// Read returns the summary of a mailbox, and the time until its first message expires; 0: never.
 	Read func(mailbox string) (document.Summary, time.Duration)
 	// Members, if not nil, returns who else may subscribe to a mailbox.
@@ -177,8 +176,7 @@ func (p *Publisher) send(g state.GroupID, s *session) {
 	go func() {
 		ctx, cancel := context.WithTimeout(p.ctx, queryTimeout)
 		defer cancel()
-		raw, _ := cbor.Marshal(u) // its types always encode
-		_, err := p.cfg.Query(ctx, g, append([]byte(QueryPrefix), raw...))
+		_, err := role.AskOnce(ctx, p.cfg.Query.To(g), Query, u)
 		p.sent(g, s, err)
 	}()
 }

@@ -1,21 +1,17 @@
 package mwi
 
 import (
-	"bytes"
+	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"bellwether/controller/state"
+	"bellwether/cscf/role"
 	"bellwether/cscf/service/notifier/document"
 )
-
-var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 
 // Replica is an S-CSCF group's copy of the summaries. It is safe for concurrent use, and holds no
 // lock while it calls Changed and Loaded.
@@ -48,17 +44,15 @@ func (r *Replica) Members(mailbox string) ([]string, bool) {
 	return r.summaries[mailbox].members(), r.summaries != nil
 }
 
-// Respond takes a query that begins with QueryPrefix.
-func (r *Replica) Respond(query []byte) ([]byte, error) {
-	var u update
-	if err := decoding.Unmarshal(bytes.TrimPrefix(query, []byte(QueryPrefix)), &u); err != nil {
-		return nil, fmt.Errorf("decode message summaries: %w", err)
-	}
+// Queries implements role.Responder.
+func (r *Replica) Queries() role.Handlers { return role.Handlers{role.Handle(Query, r.receive)} }
+
+func (r *Replica) receive(_ context.Context, u update) (role.None, error) {
 	changed, first, err := r.apply(u)
 	if r.announce(changed); first {
 		r.Loaded()
 	}
-	return nil, err
+	return role.None{}, err
 }
 
 // apply returns the mailboxes that an update changes, and whether it completes the first copy.
