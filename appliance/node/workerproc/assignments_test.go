@@ -30,19 +30,16 @@ func TestAssignmentsAreBatched(t *testing.T) {
 		name         string
 		users        int
 		apart        time.Duration // 0: all at once
-		oldFront     bool
-		fewest, most uint64 // log entries
+		fewest, most uint64        // log entries
 	}{
-		{"a lone registration is one entry", 5, time.Second, false, 5, 5},
-		{"a second of registrations is at most forty entries", 2500, 400 * time.Microsecond, false, 10, 42},
-		{"a burst is split at the limit of a batch", state.MaxBatch, 0, false, 2, 2},
-		{"a front without batches takes each command alone", 5, 0, true, 10, 10},
+		{"a lone registration is one entry", 5, time.Second, 5, 5},
+		{"a second of registrations is at most forty entries", 2500, 400 * time.Microsecond, 10, 42},
+		{"a burst is split at the limit of a batch", state.MaxBatch, 0, 2, 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			in(t, func(t *testing.T, w *world) {
 				p := w.begin(configuration(w.dir))
 				w.served(p)
-				w.at("n1", func(f *fakeFront) { f.noBatches = tt.oldFront })
 				before := w.state().Index()
 				var wg sync.WaitGroup
 				for i := range tt.users {

@@ -45,8 +45,6 @@ type world struct {
 
 // fakeFront is a front process. Its fields are guarded by world.mu.
 type fakeFront struct {
-	noBatches bool // it does not know rpc.ProposeBatch
-
 	w    *world
 	node string
 
@@ -244,7 +242,7 @@ func (f *fakeFront) CallContext(ctx context.Context, _ *link.Conn, method string
 	if method != rpc.Renew {
 		f.asked++
 	}
-	answer, deposed, batches := f.answer, f.deposed, !f.noBatches
+	answer, deposed := f.answer, f.deposed
 	if f.cut {
 		answer = "never"
 	}
@@ -266,7 +264,7 @@ func (f *fakeFront) CallContext(ctx context.Context, _ *link.Conn, method string
 		w.requests = append(w.requests, cmd)
 		w.mu.Unlock()
 		return rpc.Encode(w.apply(cmd)[0]), nil
-	case method == rpc.ProposeBatch && batches:
+	case method == rpc.ProposeBatch:
 		cmds, err := state.DecodeBatch(payload)
 		if err != nil {
 			return nil, err

@@ -194,7 +194,9 @@ func (c *two) cut(node string) {
 	}
 }
 
-func (c *two) commit(cmds ...state.Command) state.Result {
+func (c *two) commit(cmds ...state.Command) state.Result { return c.commitBatch(cmds)[0] }
+
+func (c *two) commitBatch(cmds []state.Command) []state.Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	next, res := c.st.Apply(c.st.Index()+1, cmds)
@@ -203,7 +205,7 @@ func (c *two) commit(cmds ...state.Command) state.Result {
 		b, err := cmd.Encode()
 		if err != nil {
 			c.t.Error(err)
-			return state.Result{}
+			return res
 		}
 		encoded = append(encoded, b)
 	}
@@ -220,7 +222,7 @@ func (c *two) commit(cmds ...state.Command) state.Result {
 			}
 		}
 	}
-	return res[0]
+	return res
 }
 
 func (c *two) state() *state.State {
@@ -360,6 +362,12 @@ func (h *hub) Call(_ *link.Conn, method string, payload []byte) ([]byte, error) 
 			return nil, err
 		}
 		return rpc.Encode(h.c.commit(cmd)), nil
+	case rpc.ProposeBatch:
+		cmds, err := state.DecodeBatch(payload)
+		if err != nil {
+			return nil, err
+		}
+		return rpc.Encode(h.c.commitBatch(cmds)), nil
 	case rpc.Reserve:
 		m := decoded[rpc.ReserveMsg](h.c.t, payload)
 		g, ok := h.c.state().MinUser(state.Kind(m.Kind), nil)
