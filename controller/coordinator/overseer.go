@@ -403,9 +403,11 @@ func (o *Coordinator) leaves(node string) bool {
 // leaves is called with the coordinator's mu held.
 func (r *reign) leaves(node string) bool {
 	l, ok := r.leaving[node]
-	// A deposed leader whose disk hangs never asks its successor for a lease.
-	holder := r.fronts.Instance(node)
-	return ok && (holder == l.instance || holder == 0)
+	// Only a later front process ends the leave. The leaving one may never have had this leader's
+	// lease: a deposed leader whose disk hangs asks for none, nor does a front that replays its log.
+	age, _ := r.fronts.Age(node, l.since)
+	renewedSince := age < 0
+	return ok && (r.fronts.Instance(node) == l.instance || !renewedSince)
 }
 
 // lost reports whether the worker process of a node that was the given one, 0 if

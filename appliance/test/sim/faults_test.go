@@ -352,10 +352,16 @@ func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
 			s.t.Fatalf("the front process of %v goes on without its disk", n)
 		}
 	})
-	if folder == raftLog && s.story.logged("hand over from a node with an unhealthy disk") {
-		s.t.Fatalf("%v has not handed its groups and addresses over", n)
+	if folder == raftLog {
+		s.wantHandedOver(n)
 	}
 	s.judge("repaired", leaseEnd, func() { n.setDisk(folder, virtual.DiskFault{}) })
+}
+
+func (s *scene) wantHandedOver(n *node) {
+	if s.story.logged("hand over from a node with an unhealthy disk") {
+		s.t.Fatalf("%v has not handed its groups and addresses over", n)
+	}
 }
 
 // slowElection has a ballot take longer than Raft's election timeout.
