@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -67,24 +69,33 @@ func simulate(t *testing.T, name string, s setup, run func(*cluster), options ..
 	t.Run(fmt.Sprintf("%s,seed=%d,nodes=%d,method=%s", name, s.seed, s.nodes, s.method), func(t *testing.T) {
 		t.Parallel()
 		story := &story{active: map[[2]string]string{}}
-		go watch(t, story)
+		var ticks atomic.Int64
+		go watch(t, story, &ticks)
 		virtualtime.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(context.Background())
+			t.Cleanup(cancel) // after the cluster's
+			go func() {
+				for ctx.Err() == nil {
+					sleep(ctx, pace)
+					ticks.Add(1)
+				}
+			}()
 			run(start(t, s, story, options))
 		})
 	})
 }
 
-// watch ends the program if a story does not go on in real time. Virtual time stops while
+// watch ends the program if the virtual clock does not tick. Virtual time stops while
 // a goroutine spins, or waits for the kernel or for a mutex whose holder sleeps.
-func watch(t *testing.T, s *story) {
-	for last := ""; ; {
+func watch(t *testing.T, s *story, ticks *atomic.Int64) {
+	for last := int64(-1); ; {
 		if sleep(t.Context(), soak.HangTimeout); t.Context().Err() != nil {
 			return
 		}
-		now := s.String()
+		now := ticks.Load()
 		if now == last {
 			debug.SetTraceback("all")
-			panic(t.Name() + ": virtual time stands still; look for a goroutine of the bubble whose wait is not durable\n" + now)
+			panic(t.Name() + ": virtual time stands still; look for a goroutine of the bubble whose wait is not durable\n" + s.String())
 		}
 		last = now
 	}
