@@ -11,6 +11,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
@@ -60,7 +61,7 @@ func TestALoneNodeGoesOn(t *testing.T) {
 	n1, n2, n3 := c.Node("n1"), c.Node("n2"), c.Node("n3")
 	users := subscribe(t, c, "lone", 16)
 	phones := phonesAt(t, users, n1)
-	atHome(t, n1)
+	e2e.Settle(t, c.Nodes...)
 	register(t, phones...)
 	users, phones = homeAt(t, n1, "p1", "s1", users, phones)
 	if r := bellwether(t, "", "worker", "serve-alone", "p1", "--yes", "--socket", n1.AdminSocket()); r.code == 0 || !strings.Contains(r.err, "the cluster has a quorum") {

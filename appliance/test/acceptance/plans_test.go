@@ -20,6 +20,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/controller/monitor/notify"
 	"bellwether/packaging/eventually"
@@ -125,7 +126,7 @@ func TestPlansOfAnOperator(t *testing.T) {
 	users := subscribe(t, c, "plans", 6)
 	phones := phonesAt(t, users, n1, n2, n3)
 	register(t, phones...)
-	atHome(t, n3)
+	e2e.Settle(t, c.Nodes...)
 
 	request := api.PlanRequest{Kind: api.WorkerFailover, Target: "p1"}
 	shown, err := n2.Admin.Plan(within(t, 5*time.Second), request)
@@ -254,7 +255,7 @@ func TestADrainedWorkerIsEmptied(t *testing.T) {
 	n1, n2 := c.Node("n1"), c.Node("n2")
 	users := subscribe(t, c, "moving", 8)
 	phones := phonesAt(t, users, n1, n2)
-	atHome(t, n1)
+	e2e.Settle(t, c.Nodes...)
 	register(t, phones...)
 	drained := []string{"p2", "s2"}
 	for _, id := range drained {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
@@ -25,7 +26,7 @@ func TestAMajorityIsLostForGood(t *testing.T) {
 	n1, n2, n3 := c.Node("n1"), c.Node("n2"), c.Node("n3")
 	users := subscribe(t, c, "rescued", 8)
 	phones := phonesAt(t, users, n1)
-	atHome(t, n1)
+	e2e.Settle(t, c.Nodes...)
 	register(t, phones...)
 	recovery := []string{"cluster", "recover", "-c", n1.ConfigFile()}
 	if r := bellwether(t, "", append(recovery, "--yes")...); r.code == 0 || !strings.Contains(r.err, "stop it first") {

@@ -12,8 +12,8 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
-	"bellwether/controller/failover"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
@@ -57,19 +57,6 @@ func servedBy(t testing.TB, n *localcluster.Node, want map[string]string) time.D
 		return ""
 	})
 	return time.Since(began)
-}
-
-// atHome waits until each worker serves its own group. A busy machine can fail one over while the
-// cluster starts, and its giveback takes a minute.
-func atHome(t testing.TB, n *localcluster.Node) {
-	t.Helper()
-	eventually.Empty(t, failover.HoldDown+soak.HangTimeout, func() string {
-		all, err := n.Admin.Workers(within(t, 2*time.Second))
-		if err != nil || slices.ContainsFunc(all, func(w api.Worker) bool { return w.Serving != w.ID }) {
-			return fmt.Sprintf("the workers are %+v, %v", all, err)
-		}
-		return allSynced(t, n)
-	})
 }
 
 // reachAll calls every user once, from the phone of the one before, each call
@@ -157,7 +144,7 @@ func TestWorkersGoOnWithoutAMajority(t *testing.T) {
 	c := start(t, usual, nil)
 	users := subscribe(t, c, "minority", 8)
 	phones := phonesAt(t, users, c.Node("n1"))
-	atHome(t, c.Node("n3"))
+	e2e.Settle(t, c.Nodes...)
 	register(t, phones...)
 	whereabouts(t, c.Node("n1"), users) // a follower learns of an assignment after the phone's 200
 	// What is behind the address of a frozen front cannot be reached.
@@ -242,7 +229,7 @@ func TestAPlannedSwitchCostsNothing(t *testing.T) {
 	c := start(t, usual, nil)
 	users := subscribe(t, c, "planned", 10)
 	phones := phonesAt(t, users, c.Node("n1"), c.Node("n2"), c.Node("n3"))
-	atHome(t, c.Node("n3"))
+	e2e.Settle(t, c.Nodes...)
 	register(t, phones...)
 	stop := make(chan struct{})
 	var wg sync.WaitGroup

@@ -32,13 +32,11 @@ func Create(t testing.TB, spec localcluster.Spec) *localcluster.Cluster {
 	return c
 }
 
-// Start is Create, and returns when every node serves.
+// Start is Create, and returns when every node serves and the cluster has settled.
 func Start(t testing.TB, spec localcluster.Spec) *localcluster.Cluster {
 	t.Helper()
 	c := Create(t, spec)
-	if err := start(c); err != nil {
-		t.Fatal(err)
-	}
+	start(t, c)
 	return c
 }
 
@@ -64,9 +62,7 @@ func (s *Shared) Use(t testing.TB) *localcluster.Cluster {
 		shared.Lock()
 		shared.clusters = append(shared.clusters, c)
 		shared.Unlock()
-		if err := start(c); err != nil {
-			t.Fatal(err)
-		}
+		start(t, c)
 		s.cluster = c
 	})
 	if s.cluster == nil {
@@ -109,13 +105,17 @@ func create(t testing.TB, spec localcluster.Spec) *localcluster.Cluster {
 	return c
 }
 
-func start(c *localcluster.Cluster) error {
+func start(t testing.TB, c *localcluster.Cluster) {
+	t.Helper()
 	if err := c.Start(); err != nil {
-		return err
+		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), soak.Timeout(startTimeout))
 	defer cancel()
-	return c.WaitReady(ctx)
+	if err := c.WaitReady(ctx); err != nil {
+		t.Fatal(err)
+	}
+	Settle(t, c.Nodes...)
 }
 
 func stop(c *localcluster.Cluster) error {

@@ -52,7 +52,6 @@ func newSite(t testing.TB) *site {
 	}
 	s.nodes = e2e.Start(t, spec).Nodes
 	s.set(t, "ha.takeovers_per_hour", "1000")
-	s.awaitStandbys(t)
 	return s
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/echo"
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/lab/localcluster/loopback"
@@ -51,7 +50,7 @@ func TestRegistrationsAndACallOutliveTheirNode(t *testing.T) {
 
 	user, err := n1.Admin.User(hangContext(t), aor("alice"))
 	must(t, err)
-	must(t, crowd.WaitWhole(hangContext(t), n1.Admin))
+	e2e.Settle(t, c.Nodes...)
 	i := slices.IndexFunc(c.Nodes, func(n *localcluster.Node) bool { return slices.Contains(n.Workers, user.SCSCF.Home) })
 	victim, survivor := c.Nodes[i], c.Nodes[(i+1)%len(c.Nodes)]
 	victim.Kill()

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster/loopback"
+	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/watcher"
 	"bellwether/controller/api"
 	"bellwether/packaging/eventually"
@@ -32,7 +32,7 @@ func TestNoBusyLampFreezesWhenANodeIsRemoved(t *testing.T) {
 		lamps = append(lamps, lamp)
 	}
 	staying, cutOff := lamps[:3], lamps[3]
-	must(t, crowd.WaitWhole(hangContext(t), n1.Admin))
+	e2e.Settle(t, c.Nodes...)
 	operate(t, n1, "node remove n3 --force --yes --no-wait")
 	eventually.True(t, soak.HangTimeout, "n3 is removed", func() bool {
 		workers, err := n1.Admin.Workers(t.Context())
