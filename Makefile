@@ -14,7 +14,7 @@ export CGO_ENABLED := 0
 export GOFLAGS += -trimpath -buildvcs=false -gcflags=all=-dwarf=false
 export GO PKG TESTFLAGS
 
-.PHONY: help build install uninstall conformance deb demo test test-all test-integration test-deb soak interop chaos mixed sim lint widget fuzz bench bench-peer bench-ring bench-janus bench-rtpengine docs deps have-go clean
+.PHONY: help build install uninstall conformance deb demo test test-ci test-all test-integration test-starved test-deb soak interop chaos mixed sim lint widget fuzz bench bench-peer bench-ring bench-janus bench-rtpengine docs deps have-go clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -43,24 +43,32 @@ deb: have-go ## build the Debian packages in bin, for ARCH (amd64 arm64)
 	@packaging/amr.sh deb bin
 
 test-deb: have-go ## try the package on three machines under systemd; needs root
-	@packaging/test.sh
+	@packaging/test.sh $(if $(SHORT),-short)
 
 demo: build ## run three nodes and calling phones on this machine
 	bin/bellwether demo $(DEMO)
 
-# packaging/gotest.sh has the parts, and says which test belongs to which.
-test: have-go ## run the tests of PKG (all) that need only Go
-	@packaging/gotest.sh unit smoke
-	@echo "Left to make test-all (root): the race detector, further clusters, and outside programs such as sipp and Chromium."
+# CONTRIBUTING.md says which target runs a test.
+TESTRUN = $(GO) build -o bin/test/ ./packaging/testrun && bin/test/testrun
+
+test: have-go ## run the short tests of PKG (all), which need only Go
+	@$(TESTRUN) test
+	@echo "Left to make test-all (root): long tests, the race detector, further clusters, and outside programs such as sipp and Chromium."
+
+test-ci: have-go deps ## run CI's selection of test-integration, for changes since BASE; root
+	@$(TESTRUN) ci
 
 test-all: have-go deps ## run make test and make test-integration; needs root
-	@packaging/gotest.sh unit smoke race clusters
+	@$(TESTRUN) test integration
 
-test-integration: have-go deps ## run the race detector, all clusters and outside programs; root
-	@packaging/gotest.sh race clusters
+test-integration: have-go deps ## run long tests, the race detector and all clusters; root
+	@$(TESTRUN) integration
 
-soak: have-go deps ## run race-built clusters, random faults, time bounds; root
-	@packaging/gotest.sh soak
+test-starved: have-go ## run make test on a tenth of a core; needs root
+	@$(TESTRUN) starved
+
+soak: have-go deps ## run what CI leaves out, or one PART of it; needs root
+	@$(TESTRUN) soak
 
 # Asterisk comes from Debian sid, which changes daily, so CI does not run this.
 interop: build ## test trunks and web calls with Asterisk, Rx with a PCRF, IPsec with Linux; root

@@ -1,6 +1,7 @@
 #!/bin/sh
 # What make test-deb does: builds the package, twice and as a next version, lints it, scores
 # its units, and has appliance/test/installed try it on three machines under systemd-nspawn.
+# With -short it builds the package once, and ends after the first call.
 set -eu
 cd "$(dirname "$0")/.."
 if [ "$(id -u)" != 0 ]; then
@@ -21,12 +22,15 @@ fi
 
 architecture=$(dpkg --print-architecture)
 deb=$(packaging/deb.sh "$work" "$architecture")
-again=$(TZ=Asia/Tokyo packaging/deb.sh "$work/again" "$architecture")
-sha256sum "$deb" "$again"
-cmp "$deb" "$again"
-next=$(DEBVERSION="$(dpkg-deb --field "$deb" Version)+next" packaging/deb.sh "$work" "$architecture")
-amr=$(packaging/amr.sh deb "$work")
-lintian --allow-root --fail-on error,warning "$deb" "$amr"
+next=$deb
+if [ "${1:-}" != -short ]; then
+	again=$(TZ=Asia/Tokyo packaging/deb.sh "$work/again" "$architecture")
+	sha256sum "$deb" "$again"
+	cmp "$deb" "$again"
+	next=$(DEBVERSION="$(dpkg-deb --field "$deb" Version)+next" packaging/deb.sh "$work" "$architecture")
+	amr=$(packaging/amr.sh deb "$work")
+	lintian --allow-root --fail-on error,warning "$deb" "$amr"
+fi
 size=$(dpkg-deb --field "$deb" Installed-Size)
 echo "installed size: $size kB"
 [ "$size" -le $((75000000 / 1024)) ]
@@ -40,6 +44,6 @@ wait
 [ -d "$bare" ]
 
 # In namespaces of its own, so that no process, mount or interface outlives it.
-TMPDIR=$work CGO_ENABLED=1 go test -race -tags deb -count=1 -json -vet=off -timeout 12m \
+TMPDIR=$work CGO_ENABLED=1 go test -race "$@" -tags deb -count=1 -json -vet=off -timeout 12m \
 	-exec 'unshare --net --pid --fork --kill-child --mount-proc' ./appliance/test/installed -bare "$bare" -deb "$deb" -next "$next" 2>&1 |
-	go run ./packaging/testreport -v
+	go run ./packaging/testrun report

@@ -49,8 +49,9 @@ func TestALifeOfThreeMachines(t *testing.T) {
 		{"lost founder", l.lostFounder}, {"old log", l.oldLog}, {"address twice", l.addressTwice}, {"no helper", l.noHelper},
 		{"grow", l.grow},
 	} {
-		if !t.Run(step.name, step.run) {
-			return
+		passed := t.Run(step.name, step.run)
+		if !passed || testing.Short() && step.name == "first call" {
+			break
 		}
 	}
 }

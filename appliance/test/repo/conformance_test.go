@@ -7,11 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"go/ast"
-	"go/build/constraint"
-	"go/parser"
-	"go/token"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,6 +16,7 @@ import (
 	"testing"
 
 	"bellwether/cscf/sipmsg/torture"
+	"bellwether/packaging/tier"
 )
 
 const (
@@ -62,56 +59,30 @@ func parseClaim(comment string) (c claim, ok bool) {
 	return c, true
 }
 
-// tier returns the first command whose build tags include the file.
-func tier(f *ast.File) (string, error) {
-	for _, group := range f.Comments {
-		for _, c := range group.List {
-			if c.Pos() > f.Package || !constraint.IsGoBuild(c.Text) {
-				continue
-			}
-			expr, err := constraint.Parse(c.Text)
-			if err != nil {
-				return "", err
-			}
-			for _, tier := range []struct{ command, tag string }{
-				{"make test", ""}, {"make test-all", "integration"}, {"make soak", "soak"}, {"make conformance", "conformance"}, {"make test-deb", "deb"},
-			} {
-				if expr.Eval(func(tag string) bool { return tag == tier.tag || tag == "linux" }) {
-					return tier.command, nil
-				}
-			}
-			return "", fmt.Errorf("no make target builds %s", c.Text)
-		}
-	}
-	return "make test", nil
-}
-
 // claims reads the comments of all test functions.
 func claims(t *testing.T) []claim {
 	t.Helper()
 	var all []claim
-	walk(t, func(name string) {
-		if !strings.HasSuffix(name, "_test.go") {
-			return
+	for _, s := range sources(t) {
+		if !s.test {
+			continue
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), name, read(t, name), parser.ParseComments|parser.SkipObjectResolution)
+		tests, err := tier.Tests(s.file)
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("%s: %v", s.name, err)
 		}
-		for _, d := range f.Decls {
+		for _, d := range s.file.Decls {
 			fn, ok := d.(*ast.FuncDecl)
 			if !ok || fn.Doc == nil || fn.Recv != nil || !strings.HasPrefix(fn.Name.Name, "Test") {
 				continue
 			}
 			if c, ok := parseClaim(fn.Doc.Text()); ok {
-				c.test, c.pkg = fn.Name.Name, path.Dir(name)
-				if c.tier, err = tier(f); err != nil {
-					t.Fatalf("%s: %v", name, err)
-				}
+				i := slices.IndexFunc(tests, func(t tier.Test) bool { return t.Name == fn.Name.Name })
+				c.test, c.pkg, c.tier = fn.Name.Name, s.pkg, "make "+string(tests[i].Tier)
 				all = append(all, c)
 			}
 		}
-	})
+	}
 	slices.SortStableFunc(all, func(a, b claim) int {
 		return cmp.Or(cmp.Compare(a.kind, b.kind), a.number-b.number, cmp.Compare(a.pkg, b.pkg), cmp.Compare(a.test, b.test))
 	})
@@ -153,7 +124,7 @@ func document(all []claim) []byte {
 		"The tables below list the behaviour that the tests verify. " +
 		"`make docs` generates them from the comments of the tests.\n\n" +
 		"Tests in `appliance/test/acceptance` run a cluster of the real program, over real sockets. " +
-		"`make test` and `make test-all` check order and outcome; a time limit in a row is checked only by `make soak`. To run one test:\n\n" +
+		"`make test`, `test-ci` and `test-all` check order and outcome; a time limit in a row is checked only by `make soak`. To run one test:\n\n" +
 		"```\ngo test -tags integration -run TestCheck12 ./appliance/test/acceptance\n```\n")
 	table := func(title, intro, head string, rows []string) {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n%s\n", title, intro, head, strings.Join(rows, "\n"))
@@ -227,27 +198,5 @@ func TestCommentsAreReadAsClaims(t *testing.T) {
 				t.Errorf("got %+v, want %+v", got, tt.want)
 			}
 		})
-	}
-}
-
-func TestTheBuildTagGivesTheTier(t *testing.T) {
-	for line, want := range map[string]string{
-		"":                               "make test",
-		"//go:build !race":               "make test",
-		"//go:build !soak":               "make test",
-		"//go:build integration || soak": "make test-all",
-		"//go:build soak":                "make soak",
-		"//go:build linux && soak":       "make soak",
-		"//go:build conformance":         "make conformance",
-		"//go:build deb":                 "make test-deb",
-		"//go:build ignore":              "",
-	} {
-		f, err := parser.ParseFile(token.NewFileSet(), "x_test.go", line+"\n\npackage x\n", parser.ParseComments)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, err := tier(f); got != want || (err != nil) != (want == "") {
-			t.Errorf("%q: got %q, %v, want %q", line, got, err, want)
-		}
 	}
 }

@@ -100,6 +100,8 @@ var imports = map[string][]string{
 	"cscf/sipmsg/...":      {"cscf/sipmsg"},
 	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg"},
 
+	"packaging/testrun": {"packaging/tier"},
+
 	"ha":               {"ha/pair"},
 	"ha/chord/overlay": {"ha", "ha/chord"},
 	"ha/chord/sim":     {"ha/chord"},
@@ -180,12 +182,13 @@ func TestBubblesStartThroughVirtualtime(t *testing.T) {
 }
 
 func TestTheProgramUsesNoTemplates(t *testing.T) {
-	byName := regexp.MustCompile(`"(text|html)/template"|\.Set\w+Template\(|\.MethodByName\(`)
+	imported, called := regexp.MustCompile(`"(text|html)/template"`), regexp.MustCompile(`\.(Set\w+Template|MethodByName)\(`)
 	for _, s := range sources(t) {
 		if s.test {
 			continue
 		}
-		if use := byName.Find(read(t, s.name)); use != nil {
+		text := read(t, s.name)
+		if use := slices.Concat(imported.Find(text), called.Find(text)); use != nil {
 			t.Errorf("%s uses %s, for which the linker keeps megabytes of unused methods", s.name, use)
 		}
 	}
@@ -287,13 +290,14 @@ func TestEveryDependencyIsAccountedFor(t *testing.T) {
 }
 
 func TestNoFileNamesAPathOfAMachine(t *testing.T) {
-	machine := regexp.MustCompile(`(?m)(^|[^A-Za-z0-9_.])/(work|farm|root|home|Users)/\w`)
+	folder := regexp.MustCompile(`/(work|farm|root|home|Users)/\w`) // its literal prefix makes the search quick
+	machine := regexp.MustCompile(`(?m)(^|[^A-Za-z0-9_.])` + folder.String())
 	walk(t, func(name string) {
 		if name == "go.sum" {
 			return
 		}
 		text := read(t, name)
-		if bytes.IndexByte(text, 0) >= 0 {
+		if bytes.IndexByte(text, 0) >= 0 || !folder.Match(text) {
 			return
 		}
 		if at := machine.FindIndex(text); at != nil {
@@ -387,14 +391,20 @@ func walk(t *testing.T, visit func(name string)) {
 	}
 }
 
+// parsed is the tree, once a test has asked for it. No test of this package is parallel.
+var parsed []source
+
 func sources(t *testing.T) []source {
 	t.Helper()
+	if parsed != nil {
+		return parsed
+	}
 	var all []source
 	walk(t, func(name string) {
 		if !strings.HasSuffix(name, ".go") || strings.Contains(name, "/testdata/") {
 			return
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), name, read(t, name), parser.ParseComments)
+		f, err := parser.ParseFile(token.NewFileSet(), name, read(t, name), parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -408,6 +418,7 @@ func sources(t *testing.T) []source {
 		}
 		all = append(all, s)
 	})
+	parsed = all
 	return all
 }
 

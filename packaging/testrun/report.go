@@ -1,17 +1,12 @@
-// Command testreport reads the output of go test -json, and prints a line for each package, the
-// output of what has failed, and a count. Other lines pass through.
-//
-// It fails if a test has failed or was skipped, if none has run, or if a line begins with FAIL.
 package main
 
 import (
 	"bufio"
 	"encoding/json"
-	"flag"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,11 +16,13 @@ import (
 // quietLimit is the silence after which the running packages are named.
 const quietLimit = 30 * time.Second
 
-var verbose = flag.Bool("v", false, "print the output of every test at once")
+// slowTest is the duration from which a test is named below its package.
+const slowTest = 5 * time.Second
 
 // event is that of go doc test2json.
 type event struct {
 	Action, Package, Test, Output string
+	Elapsed                       float64 // seconds
 }
 
 // running is a package that has not ended.
@@ -33,25 +30,29 @@ type running struct {
 	output map[string][]string // by test, until that has passed; "" is the package itself
 	passed int
 	latest string // test
+	cpu    string
+	slow   string // a line for each slow test
 }
 
+// report prints a line for each package, the output of what has failed, and a count.
 type report struct {
+	verbose          bool           // print the output of every test at once
+	ran              map[string]int // in the last read, by package and test: 1, and the levels of its subtests
 	out              io.Writer
 	running          map[string]*running
 	passed, packages int
 	failed           []string
-	printed          time.Time
+	began, printed   time.Time
 }
 
-func main() {
-	flag.Parse()
-	if !summarise(os.Stdin, os.Stdout) {
-		os.Exit(1)
-	}
+func newReport(out io.Writer, verbose bool) *report {
+	return &report{out: out, verbose: verbose, running: map[string]*running{}, began: time.Now(), printed: time.Now()}
 }
 
-func summarise(in io.Reader, out io.Writer) (ok bool) {
-	began, lines := time.Now(), make(chan string)
+// read takes the output of one go test -json. Other lines pass through.
+func (r *report) read(in io.Reader) {
+	r.ran = map[string]int{}
+	lines := make(chan string)
 	go func() {
 		defer close(lines)
 		for reader := bufio.NewReader(in); ; {
@@ -61,12 +62,14 @@ func summarise(in io.Reader, out io.Writer) (ok bool) {
 			}
 		}
 	}()
-	r := report{out: out, running: map[string]*running{}, printed: began}
 	for {
 		select {
 		case line, more := <-lines:
 			if !more {
-				return r.finish(time.Since(began))
+				for name, p := range r.running {
+					r.endPackage(event{Action: "fail", Package: name}, p)
+				}
+				return
 			}
 			r.take(line)
 		case <-time.After(quietLimit - time.Since(r.printed)):
@@ -96,7 +99,9 @@ func (r *report) take(line string) {
 		r.running[e.Package] = &running{output: map[string][]string{}}
 	}
 	switch p := r.running[e.Package]; {
-	case e.Action == "output" && e.Test != "" && *verbose:
+	case e.Test == "" && strings.HasPrefix(e.Output, cpuPrefix):
+		p.cpu = "\t" + strings.TrimSpace(e.Output)
+	case e.Action == "output" && e.Test != "" && r.verbose:
 		r.printf("%s", e.Output)
 	case e.Action == "output":
 		p.output[e.Test] = append(p.output[e.Test], e.Output)
@@ -110,6 +115,9 @@ func (r *report) take(line string) {
 }
 
 func (r *report) endTest(e event, p *running) {
+	levels := strings.Split(e.Test, "/")
+	top := e.Package + " " + levels[0]
+	r.ran[top] = max(r.ran[top], len(levels))
 	if e.Action != "pass" {
 		name := e.Package + " " + e.Test
 		if e.Action == "skip" {
@@ -117,8 +125,11 @@ func (r *report) endTest(e event, p *running) {
 		}
 		r.failed = append(r.failed, name+lastMessages(p.output[e.Test]))
 		r.printf("%s", strings.Join(p.output[e.Test], ""))
-	} else if !strings.Contains(e.Test, "/") {
+	} else if len(levels) == 1 {
 		p.passed++
+		if e.Elapsed >= slowTest.Seconds() {
+			p.slow += fmt.Sprintf("    \t%4.0fs %s\n", e.Elapsed, e.Test)
+		}
 	}
 	delete(p.output, e.Test)
 }
@@ -145,7 +156,7 @@ func (r *report) endPackage(e event, p *running) {
 		}
 	case p.passed > 0 && len(own) > 0:
 		r.packages++
-		r.printf("%s", own[len(own)-1])
+		r.printf("%s%s\n%s", strings.TrimSpace(own[len(own)-1]), p.cpu, p.slow)
 	}
 }
 
@@ -156,16 +167,23 @@ func (r *report) showRunning() {
 	}
 }
 
-func (r *report) finish(took time.Duration) bool {
-	for name, p := range r.running {
-		r.endPackage(event{Action: "fail", Package: name}, p)
+// check records the error of a step.
+func (r *report) check(step string, err error) {
+	if err != nil {
+		r.failed = append(r.failed, step+": "+err.Error())
 	}
+}
+
+func (r *report) finish() error {
 	if r.passed == 0 && r.failed == nil {
 		r.failed = []string{"no test has run; CONTRIBUTING.md says which target runs a test"}
 	}
-	r.printf("== %d tests passed in %d packages, in %v\n", r.passed, r.packages, took.Round(time.Second))
+	r.printf("== %d tests passed in %d packages, in %v\n", r.passed, r.packages, time.Since(r.began).Round(time.Second))
 	for _, name := range r.failed {
 		r.printf("== FAILED: %s\n", name)
 	}
-	return r.failed == nil
+	if r.failed != nil {
+		return errors.New("the tests have failed")
+	}
+	return nil
 }

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"hash/crc32"
+
+	"bellwether/packaging/tier"
+)
+
+// part is a part of the soak.
+type part struct {
+	dirs []string // a test belongs to the longest that it is in; parts that name the same one share its tests
+	make []string // arguments of a make that follows the tests
+}
+
+// parts are to take at most 30 minutes each, on two cores.
+var parts = []part{
+	{dirs: []string{"controller", "ha", "media", "packaging", "tui"}},
+	{dirs: []string{"cscf"}},
+	{dirs: []string{"appliance"}},
+	{dirs: []string{e2e + "sim"}},
+	{dirs: []string{e2e + "sim"}},
+	{make: []string{"sim", "FAULTS=300", "CHANGES=50", "test-deb"}},
+	{dirs: []string{acceptance}},
+	{dirs: []string{e2e + "chaos"}},
+	{dirs: []string{e2e + "chaos"}},
+	{dirs: []string{e2e + "release", e2e + "seam"}},
+	{dirs: []string{e2e + "phones", e2e + "ring"}},
+	{dirs: []string{e2e + "webcall", e2e + "reconnect"}},
+	{dirs: []string{"appliance/test"}},
+	{make: []string{"interop"}},
+}
+
+// shard gives a name one of n numbers, which other names do not change.
+func shard(name string, n int) int { return int(crc32.ChecksumIEEE([]byte(name)) % uint32(n)) }
+
+// inPart reports whether a test belongs to the part with this index.
+func inPart(t test, index int) bool {
+	longest, sharing := "", map[string][]int{}
+	for i, p := range parts {
+		for _, dir := range p.dirs {
+			if t.in(dir) {
+				longest, sharing[dir] = max(longest, dir), append(sharing[dir], i)
+			}
+		}
+	}
+	among := sharing[longest]
+	return len(among) > 0 && among[shard(t.Name, len(among))] == index
+}
+
+// soakSteps are the tests of a part, and its share of a starved make test.
+func soakSteps(index int) []step {
+	all := step{tag: "soak", race: true, selects: everything}.only(func(t test) bool {
+		return inPart(t, index) && (t.pkg.concurrent || t.pkg.soaks || t.Tier == tier.All)
+	})
+	untimed := all.only(func(t test) bool { return !isTimed(t) })
+	untimed.name, untimed.packages = "race detector", busy
+	timed := all.only(isTimed)
+	timed.name, timed.packages, timed.parallel = "real-time bounds", 1, 1
+	steps := []step{untimed, timed}
+	for _, s := range quickSteps(true) {
+		steps = append(steps, s.only(func(t test) bool { return shard(t.pkg.dir, len(parts)) == index }))
+	}
+	return steps
+}
+
+// isTimed reports whether a test may bound real time, and so has to run alone.
+func isTimed(t test) bool { return t.pkg.nodes || t.pkg.soaks && !t.in(e2e+"sim") }
