@@ -17,6 +17,8 @@ limit=$(cat /proc/meminfo /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory
 	/^[0-9]+$/ && $1 / 1048576 < mib { mib = $1 / 1048576 }
 	END { mib /= 2 * (cores + 1); printf "%d", (mib > 1500 ? 1500 : mib) }')
 [ "$limit" -lt 400 ] || export GOGC=off GOMEMLIMIT="${limit}MiB"
+# Two cores are kept busy by two compilers, whose own threads would only cost CPU time.
+[ "$(nproc)" != 2 ] || export GOMAXPROCS=1 GOFLAGS="-p=2 ${GOFLAGS:-}"
 
 # With -v, go names each package that it compiles.
 { "$go" list -export -v "$@" 2>&1 >/dev/null || echo "compiling $what failed"; } | {
