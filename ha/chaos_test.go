@@ -101,6 +101,8 @@ func (w *world) verify(when string, r *Replicated, group uint32, l *ledger, vola
 // next: after any crash of one process, with a network that loses, repeats,
 // reorders and is cut, also one way, with disks that lose what was not
 // synced, and while the cluster state cannot be changed.
+//
+//test:long -run ^seed_1$
 func TestPromisesOutliveEveryFault(t *testing.T) {
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
 		t.Run(fmt.Sprintf("seed %d", s), func(t *testing.T) {

@@ -180,6 +180,8 @@ func compactsWhenThereIsRoom(t *testing.T) {
 
 // A power cut or a disk error at each single call to the disk: what was
 // promised is there afterwards, and what is there is a prefix of the history.
+//
+//test:long
 func TestPowerCutAtEveryCall(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	for _, cut := range []bool{true, false} {

@@ -15,6 +15,8 @@ import (
 
 // Bad input (a damaged journal): a journal or snapshot that is truncated or altered at any byte
 // opens with its readable records, reports the damage, and fetches the rest from the partner.
+//
+//test:long
 func TestDamageAnywhereIsFetchedFromThePartner(t *testing.T) {
 	d := newFakeDisk()
 	server := mustOpen(t, "s", Options{fs: newFakeDisk()})
@@ -73,6 +75,7 @@ func TestDamageAnywhereIsFetchedFromThePartner(t *testing.T) {
 	}
 }
 
+//test:long
 func TestEveryFlippedByteIsNoticed(t *testing.T) {
 	s := newSmall(t)
 	for name, d := range map[string]*fakeDisk{"closed": s.closed, "unclosed": s.unclosed} {

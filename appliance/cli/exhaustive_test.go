@@ -9,13 +9,22 @@ import (
 )
 
 // TestThePaletteAnswersEveryCommand: what is new has a screen, or is in the list above.
+//
+//test:long -short
 func TestThePaletteAnswersEveryCommand(t *testing.T) {
 	m, left := window(t), slices.Clone(inShell)
 	before := pictured(m)
 	if !strings.Contains(before, "> p1") {
 		t.Fatalf("this is not the page of a worker:\n%s", before)
 	}
-	for _, c := range CommandLine().Commands {
+	for n, c := range CommandLine().Commands {
+		i := slices.Index(left, c.Words)
+		if i >= 0 {
+			left = slices.Delete(left, i, i+1)
+		}
+		if testing.Short() && n%25 != 0 {
+			continue
+		}
 		line := c.Words
 		switch {
 		case strings.HasPrefix(c.Takes, "ID"), strings.HasPrefix(c.Takes, "[ID"):
@@ -28,10 +37,6 @@ func TestThePaletteAnswersEveryCommand(t *testing.T) {
 		after := pictured(keys(m, ":"+line+"\n"))
 		if after == before || strings.Contains(after, "─ command ─") {
 			t.Errorf("nothing answers %q:\n%s", line, after)
-		}
-		i := slices.Index(left, c.Words)
-		if i >= 0 {
-			left = slices.Delete(left, i, i+1)
 		}
 		if got, want := strings.Contains(after, "Run it in a shell: bellwether "+c.Words), i >= 0; got != want {
 			t.Errorf("%q is to be run in a shell: %v, want %v\n%s", line, got, want, after)

@@ -58,6 +58,8 @@ func keys(m tea.Model, text string) tea.Model {
 func pictured(m tea.Model) string { return draw.Plain(m.View().Content) }
 
 // TestThePaletteHasTheGrammarOfTheCommandLine, and is more patient.
+//
+//test:long
 func TestThePaletteHasTheGrammarOfTheCommandLine(t *testing.T) {
 	m := window(t)
 	for line, want := range map[string]string{

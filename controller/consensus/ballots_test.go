@@ -73,6 +73,8 @@ func BenchmarkElection(b *testing.B) {
 }
 
 // When the others come back, it may be the only one whose log can win.
+//
+//test:long
 func TestACandidateThatIsLeftAloneAsksOftenAgain(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)

@@ -12,6 +12,8 @@ import (
 )
 
 // A ballot then takes longer than the time after which a leader is missed.
+//
+//test:long
 func TestALeaderIsChosenWhereDisksAreSlow(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {

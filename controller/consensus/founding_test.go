@@ -102,6 +102,8 @@ func TestAMemberThatLostItsDiskComesBack(t *testing.T) {
 
 // A member forgot that it agreed to something. If it voted, those who know
 // less than it did would lose that.
+//
+//test:long
 func TestAForgottenVoteIsNotGivenAgain(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)

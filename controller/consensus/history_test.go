@@ -22,6 +22,8 @@ func TestOfTwoHistoriesNeverBothYield(t *testing.T) {
 // Bad input (a restore or a recovery beside controllers that keep their logs): the two histories
 // never mix; a controller that meets a running cluster with another history exits, and can rejoin
 // without its log.
+//
+//test:long
 func TestHistoriesDoNotMix(t *testing.T) {
 	for _, way := range []string{"restored, and the others run", "restored", "recovered"} {
 		t.Run(way, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"bellwether/packaging/eventually"
 )
 
+//test:long
 func TestAnOldPeerIsRefusedUntilItIsUpgraded(t *testing.T) {
 	for _, version := range []int{unreportedVersion, MinPeerVersion - 1} {
 		t.Run(fmt.Sprint("schema ", version), func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"bellwether/controller/state"
 )
 
+//test:long
 func TestOneOfThreeGoesOnAloneAndTheOthersComeBack(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)

@@ -55,6 +55,7 @@ func TestANewWorkerProcessSeesNoStateOfTheReplay(t *testing.T) {
 	}
 }
 
+//test:long
 func TestWithoutALeaderANewWorkerProcessGetsTheSnapshot(t *testing.T) {
 	t.Parallel()
 	c := stoppedAfterSnapshot(t)

@@ -424,10 +424,15 @@ func (w *world) run() {
 // At no moment do two processes serve a group, nor does one in an epoch older
 // than what was served before, whatever fails; and when everything is well
 // again, each group is served.
+//
+//test:long -short
 func TestNoGroupIsEverServedTwice(t *testing.T) {
 	s := apply(t, three(t), state.Command{Set: &state.Set{Name: state.TakeoversSetting, Value: "1000"}})
-	takeovers := 0
-	for seed := range uint64(60) {
+	takeovers, seeds := 0, 60
+	if testing.Short() {
+		seeds = 15
+	}
+	for seed := range uint64(seeds) {
 		rnd := rand.New(rand.NewPCG(seed, 4))
 		w := &world{t: t, rnd: rnd, seed: seed, state: s, epoch: map[state.GroupID]uint64{}}
 		for i := range 3 {
@@ -441,7 +446,7 @@ func TestNoGroupIsEverServedTwice(t *testing.T) {
 			}
 		}
 	}
-	if takeovers < 200 {
+	if takeovers < 200*seeds/60 {
 		t.Errorf("only %d takeovers happened", takeovers)
 	}
 }

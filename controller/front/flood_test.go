@@ -72,6 +72,8 @@ func TestGarbageFloodDoesNotDisturb(t *testing.T) {
 // TestJunkSourcesCostNoMemory has 100,000 sources in 127/8, each with a
 // stranger's request, a guess at a user or junk. The first come over the wire,
 // the others, to save time, only as what a reader has read.
+//
+//test:long
 func TestJunkSourcesCostNoMemory(t *testing.T) {
 	const sources, real, window = 100_000, 2000, 100
 	f := newFront(t, newCluster(t))

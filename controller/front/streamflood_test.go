@@ -24,6 +24,8 @@ import (
 
 // TestHalfOpenConnectionsAreBounded opens 10,000 connections that say nothing,
 // from 500 addresses. A phone goes on meanwhile, and another one still gets in.
+//
+//test:long
 func TestHalfOpenConnectionsAreBounded(t *testing.T) {
 	const n, unbound = 10_000, 1000
 	f, _ := newStreamFront(t, Streams{Unbound: unbound, PerSource: 100})

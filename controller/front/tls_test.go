@@ -14,6 +14,7 @@ import (
 	"bellwether/packaging/eventually"
 )
 
+//test:long
 func TestSIPOverTLS(t *testing.T) {
 	lender := httptest.NewTLSServer(nil) // of a certificate
 	lender.Close()

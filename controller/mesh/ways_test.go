@@ -243,6 +243,8 @@ func isTimeout(err error) bool {
 
 // TestAProcessWithoutAPortGoesRound once that of its node says which way, and
 // directly again when it says so.
+//
+//test:long
 func TestAProcessWithoutAPortGoesRound(t *testing.T) {
 	tr := newTriangle(t)
 	cfg := tr.ca.Config(t, "a", "127.0.0.21:0") // the other process of that node

@@ -48,6 +48,7 @@ func viaSnapshot(t *testing.T, s *State) *State {
 	return s
 }
 
+//test:long
 func TestListedServicesMigrateAndLoseTheirLimit(t *testing.T) {
 	users := func(n int) map[string]UserServices {
 		all := map[string]UserServices{}

@@ -45,6 +45,7 @@ func TestTheGatewayFollows(t *testing.T) {
 	})
 }
 
+//test:long -run ^silence_ends_it,_and_packets_do_not$
 func TestTheEndOfASession(t *testing.T) {
 	run(t, "silence ends it, and packets do not", func(w *world) {
 		w.establish()

@@ -14,6 +14,8 @@ import (
 )
 
 // Whatever one message of a flow suffers on its way, the flow ends as it should.
+//
+//test:long -run ^a_call_that_the_caller_ends,_one_message_lost$
 func TestOneMessageIsHarmed(t *testing.T) {
 	for _, f := range append(flows(), glare()) {
 		for _, h := range harms {
@@ -41,6 +43,8 @@ func TestOneMessageIsHarmed(t *testing.T) {
 // Whoever dies, at whatever message: a flow ends as it should, and as it would
 // have. Phones on TCP, which only their P-CSCFs see, do not hear again what they
 // have answered, though they forget it at once.
+//
+//test:long -run ^a_call_that_the_caller_ends,_the_P-CSCF_of_the_caller_dies$
 func TestAServerDiesAtAnyMessage(t *testing.T) {
 	for _, f := range flows() {
 		for _, v := range victims {
@@ -78,6 +82,7 @@ func TestAServerDiesAtAnyMessage(t *testing.T) {
 	}
 }
 
+//test:long -run ^outgoing,_a_call_that_the_caller_ends,_groups_\[1\]_die$
 func TestATrunkCallSurvivesAFaultAtAnyMessage(t *testing.T) {
 	sweep := func(t *testing.T, s *stage, arm func(at int) (messages *int)) {
 		for at, total, want := 0, 0, ""; at <= total && !t.Failed(); at++ {
@@ -117,12 +122,17 @@ func TestATrunkCallSurvivesAFaultAtAnyMessage(t *testing.T) {
 	}
 }
 
+//test:soak -short
 func TestNothingIsLeftOfManyTrunkCalls(t *testing.T) {
+	calls := 10_000
+	if testing.Short() {
+		calls = 100
+	}
 	runTrunks(t, "answered and refused", func(t *testing.T, c *ims) {
 		alice, provider := c.alice(), c.trunk(1, state.Trunk{MaxCalls: 1, Relay: state.RelayAlways})
 		alice.Register("Expires: 600000")
 		c.incoming(state.Route{Users: []string{alice.AOR}})
-		for i := range 10_000 {
+		for i := range calls {
 			caller, callee, uri := alice, provider, outside
 			if i%2 == 1 {
 				caller, callee, uri = provider, alice, "tel:"+mainNumber
@@ -136,13 +146,14 @@ func TestNothingIsLeftOfManyTrunkCalls(t *testing.T) {
 			}
 			c.Sleep(time.Second)
 		}
-		if c.Sleep(time.Minute); len(c.takeRecords()) != 10_000 {
+		if c.Sleep(time.Minute); len(c.takeRecords()) != calls {
 			t.Error("not one record for each call")
 		}
 		c.wantNoTrunkCalls(t)
 	})
 }
 
+//test:long -run ^a_call_that_the_caller_ends,_the_node_of_the_caller_dies$
 func TestAnSCSCFDiesInTheMiddleOfAChain(t *testing.T) {
 	for _, f := range flows() {
 		for _, v := range victims {
@@ -187,6 +198,8 @@ func TestAnSCSCFDiesInTheMiddleOfAChain(t *testing.T) {
 
 // Whatever comes together, a flow ends as it should; see
 // [TestAServerDiesAtAnyMessage].
+//
+//test:long -run ^a_call_that_the_caller_ends,_over_UDP$
 func TestStorms(t *testing.T) {
 	for _, f := range append(flows(), glare()) {
 		for _, transport := range []sipmsg.Transport{sipmsg.UDP, sipmsg.TCP} {

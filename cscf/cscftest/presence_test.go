@@ -92,6 +92,8 @@ func TestBusyLamps(t *testing.T) {
 
 // RFC 6665 (§4.2.1): a subscription is refreshed, ended and expires; an unauthorised or malformed
 // SUBSCRIBE is refused.
+//
+//test:long -run ^it_is_refreshed,_and_expires$
 func TestLifeOfASubscription(t *testing.T) {
 	test := func(name string, f func(t *testing.T, c *ims, w *watcher)) {
 		run(t, name, func(t *testing.T, c *ims) {

@@ -89,6 +89,7 @@ func (c *ims) wantNoTrunkCalls(t *testing.T) {
 	})
 }
 
+//test:long -run ^message_0$
 func TestATrunkTransferSurvivesAFailoverAtAnyMessage(t *testing.T) {
 	for at, total := 0, 0; at <= total; at++ {
 		runRelayed(t, fmt.Sprint("message ", at), func(t *testing.T, c *ims, caller, server *Phone) {

@@ -237,6 +237,7 @@ func sweepTransfer(t *testing.T, name, want string, prepare func(*border) string
 	}
 }
 
+//test:long -run ^a_recall,_message_0$
 func TestBorderTransfersSurviveAFailover(t *testing.T) {
 	sweepTransfer(t, "a recall", "[[INVITE] []]", func(b *border) string { return b.bob.AOR })
 	for _, id := range []string{"a", "b"} {

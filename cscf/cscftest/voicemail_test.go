@@ -251,6 +251,8 @@ func TestRequestsForTheMediaServer(t *testing.T) {
 }
 
 // At whatever message the node of the callee's S-CSCF dies, the mailbox gets the call once.
+//
+//test:long -run ^declined$
 func TestAServerDiesOnTheWayToTheMailbox(t *testing.T) {
 	declines := func(b *agent) { party(b, []int{180}, 603, false) }
 	rings := func(b *agent) { b.request = func(m *sipmsg.Message) { b.answer(m, 180) } }

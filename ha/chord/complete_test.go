@@ -11,6 +11,8 @@ import (
 
 // While a split heals, a peer that serves a key without its records must not call itself
 // complete: a PN would refuse the right password for good.
+//
+//test:long -run ^\{peers:5_cutOff:1_vnodes:64_r:8_messagesPerTick:2000\},_seed_0$
 func TestAPeerIsCompleteOnlyWithTheRecords(t *testing.T) {
 	for _, c := range []struct{ peers, cutOff, vnodes, r, messagesPerTick int }{
 		{5, 1, 64, 8, 2000}, {5, 1, 8, 8, 150}, {5, 2, 8, 8, 150}, {6, 3, 8, 8, 200}, {12, 1, 8, 4, 400}, {12, 6, 8, 4, 400},

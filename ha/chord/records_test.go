@@ -108,6 +108,8 @@ func successor(p *sim.Peer, of chord.VNode) chord.Peer {
 
 // Between any two messages of a join or a leave, a peer that serves a key must have its
 // last acknowledged value.
+//
+//test:long -run ^1_virtual_nodes,_seed_0$
 func TestReadsStayCurrentWhilePeersJoinAndLeave(t *testing.T) {
 	for _, vnodes := range []int{1, 16} {
 		seeds(t, fmt.Sprint(vnodes, " virtual nodes"), 10, func(t *testing.T, seed uint64) {
@@ -257,6 +259,8 @@ func TestAPeerThatWasCutOffBringsNoOldRecordBack(t *testing.T) {
 }
 
 // Once its successor has stopped serving its keys, a peer that is back must have what was written.
+//
+//test:long -run ^one_virtual_node,_seed_0$
 func TestAPeerThatComesBackServesNothingStale(t *testing.T) {
 	seeds(t, "one virtual node", 10, func(t *testing.T, seed uint64) {
 		w := ring(t, 4, 1, 8, seed)

@@ -44,6 +44,7 @@ func seeds(t *testing.T, name string, n int, test func(t *testing.T, seed uint64
 	}
 }
 
+//test:long -run ^\{start:3_vnodes:1_r:2_seeds:10\},_seed_0$
 func TestInvariantsHoldUnderChurn(t *testing.T) {
 	for _, c := range []struct{ start, vnodes, r, seeds int }{{3, 1, 2, 10}, {4, 1, 3, 10}, {5, 1, 4, 10}, {1, 1, 3, 10}, {1, 4, 3, 5}} {
 		seeds(t, fmt.Sprintf("%+v", c), c.seeds, func(t *testing.T, seed uint64) {
@@ -61,6 +62,7 @@ func TestInvariantsHoldUnderChurn(t *testing.T) {
 	}
 }
 
+//test:long -run ^\{peers:2_vnodes:1_r:2_sides:2_seeds:5\},_seed_0$
 func TestSplitRingsMerge(t *testing.T) {
 	for _, c := range []struct{ peers, vnodes, r, sides, seeds int }{{2, 1, 2, 2, 5}, {12, 1, 3, 2, 20}, {40, 1, 4, 3, 10}, {5, 64, 8, 2, 2}, {12, 8, 4, 3, 5}} {
 		seeds(t, fmt.Sprintf("%+v", c), c.seeds, func(t *testing.T, seed uint64) {

@@ -95,6 +95,7 @@ func mostUsers(w *sim.Network) (most int) {
 	return most
 }
 
+//test:long -run ^all_super_nodes_overloaded,_seed_0$
 func TestOverloadPromotesOneNodeAtATimeUntilItEnds(t *testing.T) {
 	const limit = 55
 	seeds(t, "all super nodes overloaded", 2, func(t *testing.T, seed uint64) {

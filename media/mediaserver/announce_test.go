@@ -18,6 +18,7 @@ func TestAnAnnouncementIsFollowedByItsDigits(t *testing.T) {
 	})
 }
 
+//test:long
 func TestAnAnnouncementEndsTheCall(t *testing.T) {
 	p := startProxy(t, Config{})
 	p.expectStatus(404, service.AnnouncementURI(domain, "other", ""))

@@ -177,6 +177,7 @@ func TestAMessageIsRecorded(t *testing.T) {
 	p.expectMessage()
 }
 
+//test:long
 func TestCloseKeepsARecordingThatBeganAtTheAttendant(t *testing.T) {
 	p := startProxy(t, Config{})
 	must(p.admin.SetAttendant(t.Context(), "1000", api.AttendantChange{Menu: []byte(menu), Files: map[string][]byte{"a.wav": greeting}}))

@@ -13,6 +13,7 @@ import (
 
 var transfers = api.AttendantChange{Menu: []byte("menus: {main: {extensions: 'xx, xxx, 0xxxxxxxxx', keys: {'*': transfer +4930123456}}}")}
 
+//test:long
 func TestOnlyTheOperatorsTargetsAreMarkedAsConfigured(t *testing.T) {
 	for keys, want := range map[string]string{"*": ";configured\r\n", "60#": "\r\n"} {
 		t.Run(keys, func(t *testing.T) {

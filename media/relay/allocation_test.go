@@ -69,6 +69,7 @@ func TestSplicingDoesNotAllocate(t *testing.T) {
 	}), 0)
 }
 
+//test:long
 func TestNothingStaysAllocatedAfter10000Sessions(t *testing.T) {
 	n := newNode(t)
 	s, stream, a, b := newSession(t)

@@ -26,6 +26,8 @@ import (
 // FuzzWindow lets anything happen to the UI: whatever comes, in whatever order, and
 // whatever the node answers, no line is wider than the window and no picture higher,
 // and nothing panics.
+//
+//test:long -run ^seed#0$
 func FuzzWindow(f *testing.F) {
 	f.Add([]byte("\x00\x01F\x02\x03\x04\x05"), "alice")
 	f.Add([]byte("\x07w4\x00\x00?\x01:\x01wor\x01\x1b"), "\x1b]8;;http://x\x07click\x1b[31m\u202eevil\t\r\n")

@@ -13,6 +13,8 @@ import (
 )
 
 // TestALineOfThePaletteOpensItsScreen with what is written behind the words.
+//
+//test:long
 func TestALineOfThePaletteOpensItsScreen(t *testing.T) {
 	for line, want := range map[string]string{
 		"`call trace Ab-7@x` `enter`":                  "call Ab-7@x",

@@ -107,6 +107,7 @@ func TestAViewerRequestsNoTrace(t *testing.T) {
 	st.detail().shows("overload of P-CSCF p2", "require the operator role")
 }
 
+//test:long
 func TestOddNamesStayInsideTheDetails(t *testing.T) {
 	odd := strings.Join(viewtest.Odd, " ")
 	trace := laddertest.Call(true)

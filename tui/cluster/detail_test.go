@@ -100,6 +100,7 @@ func TestAClickSelectsAWorkerOnThePageOfItsNode(t *testing.T) {
 	}
 }
 
+//test:long
 func TestOddNamesStayTextInTheDetails(t *testing.T) {
 	for _, odd := range []string{strings.Join(viewtest.Odd, ""), viewtest.Odd[1]} {
 		c := viewtest.Small()

@@ -33,6 +33,8 @@ func TestCleanTextControlsNothing(t *testing.T) {
 
 // TestTerminalsAgreeOnTheWidthOfText: some count each character, as tmux and xterm do,
 // others what they are joined to.
+//
+//test:long
 func TestTerminalsAgreeOnTheWidthOfText(t *testing.T) {
 	for r := range rune(0x20000) {
 		if unicode.Is(unicode.Han, r) { // they are all the same in this

@@ -18,6 +18,7 @@ func text(s view.Screen, c view.Context) string {
 	return strings.Join(viewtest.Lines(s, c, viewtest.Size{Width: c.Width, Height: c.Height}), "\n")
 }
 
+//test:long
 func TestPictures(t *testing.T) {
 	troubled := viewtest.Troubled()
 	troubled.Events = Changes(viewtest.Small().Status, troubled.Status, viewtest.Now)
@@ -42,6 +43,7 @@ func TestPanelsFillTheRoom(t *testing.T) {
 	}
 }
 
+//test:long
 func TestNamesFromTheWireAreHarmless(t *testing.T) {
 	for _, odd := range viewtest.Odd {
 		c := viewtest.Troubled()

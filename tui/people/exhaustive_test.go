@@ -13,6 +13,7 @@ import (
 	"bellwether/tui/viewtest"
 )
 
+//test:long
 func TestNamesOfAnEnemyStayInTheirCells(t *testing.T) {
 	src := &admintest.Source{}
 	for _, odd := range viewtest.Odd {
@@ -33,6 +34,7 @@ func TestNamesOfAnEnemyStayInTheirCells(t *testing.T) {
 	}
 }
 
+//test:long
 func TestOddNamesStayInsideTheDetail(t *testing.T) {
 	odd := strings.Join(viewtest.Odd, " ")
 	p := person{

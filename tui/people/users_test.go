@@ -28,6 +28,7 @@ func TestUsersAreListedAndOneIsOpened(t *testing.T) {
 	}
 }
 
+//test:long
 func TestWhyNobodyIsRegistered(t *testing.T) {
 	src := &admintest.Source{}
 	if err := src.AddSubscriber(t.Context(), provisioned("carol", "tel:+4930"), false); err != nil {

@@ -150,6 +150,7 @@ func (d *desk) shows(want ...string) {
 	}
 }
 
+//test:long
 func TestAWindowGoesThroughALongListAndKeepsLittleOfIt(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		b := book(1500)

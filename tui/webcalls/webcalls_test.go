@@ -86,6 +86,7 @@ func TestPictures(t *testing.T) {
 	viewtest.Golden(t, "troubled", s, c)
 }
 
+//test:long
 func TestOddTextStaysText(t *testing.T) {
 	c, src := viewtest.Small(), &admintest.Source{}
 	for _, odd := range viewtest.Odd {

@@ -42,6 +42,7 @@ func checkReference(t *testing.T, s Scenario, m Method, what string, got, want f
 	}
 }
 
+//test:long -run ^3_servers_are_30_%_busy$
 func TestOneBalancerMeetsTheReferenceVariances(t *testing.T) {
 	for _, tt := range []struct {
 		servers  int

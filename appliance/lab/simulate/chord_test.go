@@ -7,6 +7,8 @@ import (
 )
 
 // The means are those of Stoica et al.: (log2 N - log2 r) / 2 + 1, and log2 N / 2.
+//
+//test:long
 func TestChord(t *testing.T) {
 	s := ChordSetup{Nodes: 128, LargeNodes: 256, Steps: 5000, Lookups: 2000, Seed: 1}
 	r, err := Chord(s)

@@ -17,6 +17,8 @@ import (
 
 // TestWhatCannotStartSaysWhy, leaves nothing running, and starts when the
 // reason is gone.
+//
+//test:long
 func TestWhatCannotStartSaysWhy(t *testing.T) {
 	n := prepare(t)
 	udp := func(port uint16) func() (func() error, error) {

@@ -87,6 +87,8 @@ func hasCode(err error, code api.Code) bool {
 }
 
 // TestACertificateGivesItsRole: at every call, whatever its holder says of itself.
+//
+//test:long
 func TestACertificateGivesItsRole(t *testing.T) {
 	n := start(t, Options{})
 	addr := n.cfg.Cluster.Address.String()

@@ -16,6 +16,7 @@ import (
 	"bellwether/cscf/transaction"
 )
 
+//test:long
 func TestACallStaysAtItsICSCF(t *testing.T) {
 	in(t, func(t *testing.T, w *world) {
 		p, i1, i2 := twoNodes(w)
@@ -53,6 +54,8 @@ func TestACallStaysAtItsICSCF(t *testing.T) {
 
 // Bad input (a flood of one kind, or with forged To tags and tokens): other senders and established
 // calls are served without delay, and the process keeps its lease.
+//
+//test:long -run ^subscriptions$
 func TestAFloodOfStrangersLeavesOthersServed(t *testing.T) {
 	tagged := func(s *link.SIP) *link.SIP {
 		s.Raw = bytes.Replace(s.Raw, []byte("To: <sip:alice@ims.test>"), []byte("To: <sip:alice@ims.test>;tag=b"), 1)

@@ -158,6 +158,8 @@ func TestRecordsOfAFormerPartnerLeaveAfterARestart(t *testing.T) {
 
 // Whatever the moment at which a worker process is cut off: who was told that he
 // is registered is reached through its partner.
+//
+//test:long -run ^0$
 func TestARegistrationThatWasAnsweredIsNeverLost(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

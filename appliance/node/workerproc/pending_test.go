@@ -28,6 +28,8 @@ func branchOf(m *sipmsg.Message) string {
 
 // A call that rings ends as the callee decides, or the caller, whichever worker
 // process dies meanwhile: that of the caller, or that of the callee.
+//
+//test:long -run ^answered,_the_caller's_dies$
 func TestACallThatRingsSurvivesAWorkerProcess(t *testing.T) {
 	for _, c := range []struct {
 		name   string

@@ -15,6 +15,8 @@ import (
 
 // Bad input (a damaged backup): a backup that is truncated or altered anywhere is refused as a
 // whole.
+//
+//test:long
 func TestADamagedBackupIsRefused(t *testing.T) {
 	path, _ := made(t)
 	whole, err := os.ReadFile(path)
@@ -36,6 +38,7 @@ func TestADamagedBackupIsRefused(t *testing.T) {
 	refused("longer than", len(whole), append(bytes.Clone(whole), 0))
 }
 
+//test:long
 func TestFourteenNightsHoldTheAudioOnceAndEachRestores(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		o := newOffice(t)

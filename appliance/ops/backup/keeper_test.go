@@ -177,6 +177,7 @@ func alone(t *testing.T, file string) string {
 	return to
 }
 
+//test:long -run ^call_records_of_n3$
 func TestIncompleteBackupsSaySoAndKeepTheLastCompleteOne(t *testing.T) {
 	for lacks, fault := range map[string]func(*office){
 		"mailboxes and attendants: down": func(o *office) { o.store.Fail(errors.New("down"), nil) },

@@ -65,6 +65,7 @@ func awaitStatus(t *testing.T, c *api.Client, want string) (st api.Status) {
 	return st
 }
 
+//test:long
 func TestSubscribersAreManagedByTheAdminAPI(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		// Not parallel: the import takes all processors, and other rings would miss their heartbeats.

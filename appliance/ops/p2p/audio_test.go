@@ -56,6 +56,7 @@ func (g greetings) await(t *testing.T, ring ...*node) {
 	})
 }
 
+//test:long
 func TestAudioFollowsItsRecordsThroughTheRing(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		founder, g := newRing(t, 1)[0], greetings{}

@@ -122,6 +122,7 @@ func simulateAlarms(t *testing.T, nodes int, run func(*cluster)) {
 	})
 }
 
+//test:long
 func TestADeadLeaderPagesOnceAndIsOneIncident(t *testing.T) {
 	simulateAlarms(t, 3, func(c *cluster) {
 		dead := c.leader()
@@ -150,6 +151,7 @@ func TestADeadLeaderPagesOnceAndIsOneIncident(t *testing.T) {
 	})
 }
 
+//test:long
 func TestMaintenancePagesOnlyForALossOfService(t *testing.T) {
 	simulateAlarms(t, 3, func(c *cluster) {
 		n := c.leader()
@@ -238,6 +240,7 @@ func TestASingleNodeRemembersItsPast(t *testing.T) {
 	})
 }
 
+//test:long
 func TestTheVoteOfTwoMachinesMovesWithoutPages(t *testing.T) {
 	t.Parallel()
 	simulateTwo(t, "alarms of two", 1, func(s *scene) {

@@ -97,6 +97,7 @@ func (g greetings) remove(n *node, want int) {
 	}
 }
 
+//test:long
 func TestTheAudioOfMailboxesIsSpreadOverTheNodes(t *testing.T) {
 	cases := []struct {
 		name string

@@ -128,6 +128,8 @@ func (c *cluster) unregistered() []string {
 }
 
 // The groups of n1 have their standbys on n2.
+//
+//test:long
 func TestTheBetterCopyComesLate(t *testing.T) {
 	for name, tt := range map[string]struct {
 		damage        damage

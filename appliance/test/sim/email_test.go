@@ -18,6 +18,7 @@ import (
 	"bellwether/media/mediaserver/ivr/ivrtest"
 )
 
+//test:long
 func TestAMessageIsMailedAfterItsNodeHasDied(t *testing.T) {
 	simulate(t, "the mail server is down at first", setup{3, 3, methods[0]}, func(c *cluster) {
 		ctx, admin, o := c.t.Context(), c.all[2].admin, c.office

@@ -8,6 +8,7 @@ import (
 	"time"
 )
 
+//test:soak
 func TestFaultsOnTheFastPath(t *testing.T) {
 	ofProcesses := regexp.MustCompile(`^(worker|front) (killed|frozen|overloaded)$|node cut|drained`)
 	for i, f := range possible(t, 3) {

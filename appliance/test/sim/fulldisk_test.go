@@ -101,6 +101,7 @@ func (o smallOffice) connects() {
 	o.must(errors.Join(o.call(o.alice, "bob", time.Second), o.call(o.alice, "112", time.Second), o.call(o.newcomer, "112", time.Second)))
 }
 
+//test:long
 func TestAFullDiskWithNobodyToHandOverTo(t *testing.T) {
 	everybody := func(c *cluster) (full, up []*node) { return c.all, c.all }
 	voterOfTwo := func(c *cluster) (full, up []*node) {
@@ -193,6 +194,7 @@ func TestAFullDiskWithNobodyToHandOverTo(t *testing.T) {
 	}
 }
 
+//test:long
 func TestASingleNodeRestartsOnAFullDisk(t *testing.T) {
 	simulate(t, "restarts", setup{1, 1, methods[0]}, func(c *cluster) {
 		ctx, o, n := c.t.Context(), c.openSmallOffice(), c.all[0]
@@ -218,6 +220,7 @@ func TestASingleNodeRestartsOnAFullDisk(t *testing.T) {
 	})
 }
 
+//test:long
 func TestANodeWithAFullDiskHandsOverAndKeepsItsVote(t *testing.T) {
 	simulate(t, "leader", setup{1, 3, methods[0]}, func(c *cluster) {
 		c.suffer(fault{name: "disk full", run: func(s *scene) {

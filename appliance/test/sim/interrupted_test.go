@@ -12,6 +12,8 @@ import (
 )
 
 // At the start of the log, n1 is the only voter.
+//
+//test:long
 func TestANewNodeWithTheFoundersNameDoesNotElectItself(t *testing.T) {
 	simulateChanges(t, "cut off", setup{1, 1, methods[0]}, func(c *cluster) {
 		for i := range 300 {
@@ -40,6 +42,8 @@ func TestANewNodeWithTheFoundersNameDoesNotElectItself(t *testing.T) {
 }
 
 // Until the group has another standby, the drained worker has its only other copy.
+//
+//test:long -run ^for_good,
 func TestAGroupReturnsToADrainedWorkerWhoseSuccessorLosesPower(t *testing.T) {
 	interruptDrain(t, "for good", (*node).powerOff)
 	interruptDrain(t, "for less than its lease", func(n *node) {

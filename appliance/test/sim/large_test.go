@@ -9,6 +9,8 @@ import (
 )
 
 // Beyond five nodes, paths and links between followers are idle until calls use them.
+//
+//test:soak
 func TestALargeClusterKeepsTheBoundsOnOutages(t *testing.T) {
 	for _, method := range methods {
 		simulate(t, "six nodes", setup{number(t, "SIM_SEED", 1), 5, method}, func(c *cluster) {

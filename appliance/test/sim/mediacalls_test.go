@@ -86,6 +86,7 @@ func (c *cluster) expectMessage(k *officeCall, mostLost time.Duration) {
 	})
 }
 
+//test:long
 func TestVoicemailCallsAreSpreadOverTheNodes(t *testing.T) {
 	simulateMailbox(t, "a fourth joins", func(c *cluster, o *office) {
 		n4 := c.newMachine(c.freeName(), pki.Controller)
@@ -112,6 +113,7 @@ func TestVoicemailCallsAreSpreadOverTheNodes(t *testing.T) {
 	})
 }
 
+//test:long -run ^the_node_with_the_mailboxes_dies_as_the_caller_hangs_up,
 func TestARecordingAwayFromItsMailboxBecomesAMessage(t *testing.T) {
 	cases := []struct {
 		name     string

@@ -18,6 +18,8 @@ import (
 )
 
 // TestEachChange runs each change of the membership, without and with a fault in its middle.
+//
+//test:long
 func TestEachChange(t *testing.T) {
 	seed := number(t, "SIM_SEED", 1)
 	for _, row := range []struct {
@@ -39,6 +41,7 @@ func TestEachChange(t *testing.T) {
 	}
 }
 
+//test:long
 func TestANewcomerThatNeverCatchesUpIsRemoved(t *testing.T) {
 	simulate(t, "never started", setup{number(t, "SIM_SEED", 1), 1, methods[0]}, func(c *cluster) {
 		c.suffer(fault{name: "join abandoned", run: func(s *scene) {

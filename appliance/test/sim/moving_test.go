@@ -11,6 +11,8 @@ import (
 )
 
 // A user leaves a drained node with the next REGISTER. Requests meet each step of that.
+//
+//test:long
 func TestAUserIsReachedWhileMoving(t *testing.T) {
 	for i, method := range methods {
 		simulate(t, "drained", setup{number(t, "SIM_SEED", 1) + uint64(i), 3, method}, func(c *cluster) {

@@ -11,6 +11,7 @@ import (
 	"bellwether/ha/pair"
 )
 
+//test:long
 func TestPartnersReplicateDirectlyAlsoAfterARestart(t *testing.T) {
 	simulate(t, "calls", setup{1, 3, state.MethodOne}, func(c *cluster) {
 		for _, n := range c.all {

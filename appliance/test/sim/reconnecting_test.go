@@ -33,6 +33,7 @@ func TestAFrontThatIsSlowToCatchUpLosesItsAddress(t *testing.T) {
 	})
 }
 
+//test:long
 func TestMailboxesCanBeReadWhileALinkReturnsFromItsRelay(t *testing.T) {
 	simulateMailbox(t, "restored", func(c *cluster, _ *office) {
 		n1, n2 := c.all[0], c.all[1]

@@ -21,6 +21,7 @@ func (o *officeCalls) expectMessages(most time.Duration) {
 	})
 }
 
+//test:long
 func TestCallersWhoGiveUpWhileAllNodesAreDownHaveLeftTheirMessages(t *testing.T) {
 	simulate(t, "power cut", setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
 		calls := c.office.begin()

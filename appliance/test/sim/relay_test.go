@@ -8,6 +8,8 @@ import (
 )
 
 // The third node still relays its own traffic for 2 s after its link has returned.
+//
+//test:long
 func TestANodeRelaysOverALinkThatHasJustReturned(t *testing.T) {
 	simulate(t, "worker cut from a front", setup{1, 3, methods[0]}, func(c *cluster) {
 		c.suffer(fault{name: "the cut moves", run: func(s *scene) {
@@ -23,6 +25,8 @@ func TestANodeRelaysOverALinkThatHasJustReturned(t *testing.T) {
 }
 
 // The end of a relay breaks no connection, so no node is given time to reconnect.
+//
+//test:long
 func TestARestoredLinkDelaysNoFailover(t *testing.T) {
 	simulate(t, "worker frozen", setup{1, 3, methods[0]}, func(c *cluster) {
 		c.suffer(fault{name: "worker frozen as a relay ends", run: func(s *scene) {
@@ -45,6 +49,8 @@ func TestARestoredLinkDelaysNoFailover(t *testing.T) {
 }
 
 // A relayed link returns to the direct way after a minute or two, but not while that is cut.
+//
+//test:long
 func TestALastingCutCostsOneOutage(t *testing.T) {
 	simulate(t, "worker cut from a front", setup{1, 3, methods[0]}, func(c *cluster) {
 		c.suffer(fault{name: "the cut lasts", run: func(s *scene) {

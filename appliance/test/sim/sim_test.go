@@ -35,6 +35,8 @@ var methods = []string{state.MethodOne, state.MethodTwo}
 
 // TestEachFault lets each fault happen to a new cluster. The faults take turns at the
 // routing methods; the next seed gives each fault the other one.
+//
+//test:long -run ^(worker_killed|leader_killed|node_frozen|link_cut|journal_full),.*nodes=3
 func TestEachFault(t *testing.T) {
 	seed := number(t, "SIM_SEED", 1)
 	for _, nodes := range []int{3, 1} {

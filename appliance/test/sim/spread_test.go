@@ -22,6 +22,8 @@ import (
 const spreadExpires = 90 * time.Second
 
 // Users move to new workers in the middle of their calls, and the leader's node fails halfway.
+//
+//test:long
 func TestUsersSpreadToNewWorkers(t *testing.T) {
 	seed := number(t, "SIM_SEED", 1) &^ byArrival // that policy would leave so few users where they are
 	simulate(t, "spread", setup{seed, 3, methods[seed%2]}, func(c *cluster) {

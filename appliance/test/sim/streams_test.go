@@ -34,6 +34,8 @@ func habitsFor(f fault) []phone.Habit {
 }
 
 // Each phone comes back by itself and gets its BYE, with the default settings.
+//
+//test:long
 func TestEveryHabitOutlastsAPowerCut(t *testing.T) {
 	seed := number(t, "SIM_SEED", 1)
 	simulate(t, "every habit", setup{seed, 3, methods[seed%2]}, func(c *cluster) {

@@ -103,6 +103,7 @@ func (s *scene) rejoin(n *node) {
 	})
 }
 
+//test:long
 func TestEitherOfTwoMachinesCanBeRebooted(t *testing.T) {
 	for _, from := range []int{1, 3} {
 		simulateTwo(t, "two rebooted", from, func(s *scene) {
@@ -128,6 +129,7 @@ func TestEitherOfTwoMachinesCanBeRebooted(t *testing.T) {
 	}
 }
 
+//test:long
 func TestTheSurvivorOfTwoMachinesTakesOver(t *testing.T) {
 	for _, from := range []int{1, 3} {
 		simulateTwo(t, "two, one lost", from, func(s *scene) {
@@ -157,6 +159,7 @@ func TestTheSurvivorOfTwoMachinesTakesOver(t *testing.T) {
 	}
 }
 
+//test:long
 func TestADrainedOneOfTwoMachinesCanTakeOver(t *testing.T) {
 	simulateTwo(t, "two, one drained", 1, func(s *scene) {
 		s.judge("drained", detour, func() { s.must(s.b.carryOut(api.NodeDrain, s.a.name)) })
@@ -171,6 +174,7 @@ func TestADrainedOneOfTwoMachinesCanTakeOver(t *testing.T) {
 	})
 }
 
+//test:long
 func TestAMachineThatWasNotOffYieldsToTheTakeover(t *testing.T) {
 	simulateTwo(t, "two, one cut off", 1, func(s *scene) {
 		s.cut(s.a.host, s.b.host)
@@ -188,6 +192,7 @@ func TestAMachineThatWasNotOffYieldsToTheTakeover(t *testing.T) {
 	})
 }
 
+//test:long
 func TestTheVoterOfTwoMachinesAsksBeforeItServes(t *testing.T) {
 	simulateTwo(t, "two, one starts", 1, func(s *scene) {
 		startsAlone := func(n *node, serves bool) {

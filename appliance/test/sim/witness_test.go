@@ -78,6 +78,7 @@ func witnessFaults(t *testing.T, leader string) {
 	})
 }
 
+//test:long
 func TestAPairWithAWitnessBearsEachFault(t *testing.T) {
 	witnessFaults(t, "n3")
 	if soak.Enabled {
@@ -85,6 +86,7 @@ func TestAPairWithAWitnessBearsEachFault(t *testing.T) {
 	}
 }
 
+//test:long
 func TestAWitnessOnlyVotes(t *testing.T) {
 	withWitness(t, "plans", func(c *cluster, witness *node) {
 		n1 := c.all[0]

@@ -215,6 +215,7 @@ func TestJoiningIsRefused(t *testing.T) {
 	}
 }
 
+//test:long
 func TestAFounderThatIsNotThere(t *testing.T) {
 	f := found(t)
 	token := f.token(t, time.Minute, time.Now())

@@ -95,6 +95,8 @@ func TestOnlyNodesOfTheClusterRenew(t *testing.T) {
 }
 
 // With certificates that live for seconds, a node renews before each runs out.
+//
+//test:long
 func TestANodeRenewsByItself(t *testing.T) {
 	f := found(t)
 	if err := os.WriteFile(filepath.Join(f.book.Dir, pki.LifetimeFile), []byte("4s"), 0o600); err != nil {

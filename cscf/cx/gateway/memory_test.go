@@ -17,6 +17,8 @@ import (
 
 // Bad input (many PPRs at once, each with megabytes of compiled regular expressions): All are
 // answered, in the memory of a few.
+//
+//test:long
 func TestAllocationOfConcurrentPPRs(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(48)) // as on a large machine
 	var profile []byte

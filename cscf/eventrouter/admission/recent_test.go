@@ -18,6 +18,7 @@ func request(method string, call, number int) *sipmsg.Message {
 	return m
 }
 
+//test:long
 func TestEveryRepeatIsKnownAndFewOthersAreTakenForOne(t *testing.T) {
 	const n = 150_000 // as two cores let in
 	r := new(Recent)

@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/state"
 )
 
+//test:long
 func TestEveryRegionReadsEachFormatFromEachTrunk(t *testing.T) {
 	for region := range phonenumbers.GetSupportedRegions() {
 		c, empty := countryByRegion(region), cluster(t, region)

@@ -11,6 +11,7 @@ import (
 	"bellwether/ha/chord"
 )
 
+//test:long
 func TestARingSpansContinents(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		w.latency = 100 * time.Millisecond
@@ -34,6 +35,8 @@ func TestARingSpansContinents(t *testing.T) {
 
 // The queue of the link takes whatever is sent, so its length is also the memory of a transfer.
 // The ring has 3.6 MB of audio and 0.8 MB of users, and one of its four hosts a link of 2 Mbit/s.
+//
+//test:long
 func TestRegistrationsDoNotWaitForBulkTransfers(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		first, slow := w.ring(1)[0], w.hosts[3]
@@ -174,6 +177,7 @@ func TestEveryKeyIsServedSoonAfterTwoOfFiveAreUnplugged(t *testing.T) {
 	})
 }
 
+//test:long
 func TestRingsMergeThoughEveryPeerRestartedInThePartition(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(4)
@@ -193,6 +197,8 @@ func TestRingsMergeThoughEveryPeerRestartedInThePartition(t *testing.T) {
 }
 
 // Bad input (P2P ring): a peer that flaps every 5 s loses no record, and one line is logged.
+//
+//test:long
 func TestAPeerThatFlapsLosesNothing(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(4)

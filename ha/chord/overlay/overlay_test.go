@@ -41,6 +41,7 @@ func TestAPartitionHeals(t *testing.T) {
 	})
 }
 
+//test:long
 func TestRestarts(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		ring := w.ring(5)

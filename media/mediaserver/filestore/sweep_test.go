@@ -48,6 +48,7 @@ func everyStep(t *testing.T, story func(w *world, step int)) {
 	}
 }
 
+//test:long
 func TestAKillAtEveryStepOfTheMigrationLosesNothing(t *testing.T) {
 	for _, tt := range []struct {
 		victims, survivor string
@@ -87,6 +88,7 @@ func TestAKillAtEveryStepOfTheMigrationLosesNothing(t *testing.T) {
 	}
 }
 
+//test:long
 func TestADiskThatFillsAtEveryStepOfTheMigrationLosesNothing(t *testing.T) {
 	for _, full := range []string{"a", "b"} {
 		t.Run(full, func(t *testing.T) {
@@ -124,6 +126,7 @@ func TestChunksStayUntilEachFileReadsBack(t *testing.T) {
 	})
 }
 
+//test:long
 func TestFilesOutliveTheirRecordsByAWeek(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.runs["c"].kill()

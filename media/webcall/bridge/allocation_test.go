@@ -34,6 +34,7 @@ func exchange(t testing.TB, profile dtls.SRTPProtectionProfile) func() {
 	}
 }
 
+//test:long
 func TestForwardingDoesNotAllocate(t *testing.T) {
 	equal(t, "allocations with GCM", testing.AllocsPerRun(500, exchange(t, gcm)), 0)
 	equal(t, "allocations with AES-CM", testing.AllocsPerRun(500, exchange(t, dtls.SRTP_AES128_CM_HMAC_SHA1_80)), 0)

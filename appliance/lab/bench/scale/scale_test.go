@@ -31,6 +31,8 @@ func again(ctx context.Context, dir string) *exec.Cmd {
 
 // TestAUserTakesLittle measures few users, so the buffers of the store count much. Their size
 // depends on the scheduler, by about 25 bytes a user.
+//
+//test:long
 func TestAUserTakesLittle(t *testing.T) {
 	dir := t.TempDir()
 	r, err := Run(t.Context(), Options{Users: 12000, Dir: dir, Restart: again, Say: t.Logf})

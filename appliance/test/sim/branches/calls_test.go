@@ -115,6 +115,7 @@ func (f *firm) listsRecords(at *branch, limit time.Duration, want ...string) (pa
 	return page
 }
 
+//test:long -run ^a_super_node$
 func TestAnyPNListsTracesAndEndsACall(t *testing.T) {
 	tiers(t, 2, func(f *firm, hq, b *branch) {
 		other := f.branches[1]
@@ -201,6 +202,7 @@ func TestTheCallOfARemovedSubscriberEndsAtTheHeal(t *testing.T) {
 	})
 }
 
+//test:long
 func TestACallEndsWhenItsBYEPassesAPNBy(t *testing.T) {
 	simulate(t, 3, 0, 1, func(f *firm) {
 		a, b, c := f.branches[0], f.branches[1], f.branches[2]

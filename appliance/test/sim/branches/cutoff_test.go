@@ -14,6 +14,7 @@ import (
 	"bellwether/packaging/soak"
 )
 
+//test:long
 func TestTenBranchesServeTheirPhonesWhenAllAreCutOff(t *testing.T) {
 	simulate(t, 8, 2, desksOfTen, func(f *firm) {
 		for _, b := range f.branches {
@@ -37,6 +38,7 @@ func TestTenBranchesServeTheirPhonesWhenAllAreCutOff(t *testing.T) {
 	})
 }
 
+//test:long
 func TestASlowWANDelaysNoCallWithinABranch(t *testing.T) {
 	const roundTrip = 600 * time.Millisecond
 	simulate(t, 9, 1, 2, func(f *firm) {
@@ -74,6 +76,8 @@ func TestASlowWANDelaysNoCallWithinABranch(t *testing.T) {
 
 // TestRandomCutsHealsAndRestarts: whatever happens to the WAN, also in one direction, the phones of
 // a branch register and call each other. In the end all branches call each other again.
+//
+//test:long
 func TestRandomCutsHealsAndRestarts(t *testing.T) {
 	random := rand.New(rand.NewPCG(soak.Seed(t), 0))
 	simulate(t, 8, 2, 2, func(f *firm) {
@@ -130,6 +134,7 @@ func tiers(t *testing.T, desks int, run func(f *firm, hq, b *branch)) {
 	}
 }
 
+//test:long -run ^a_super_node$
 func TestChangesDuringACutTakeEffectAtTheHeal(t *testing.T) {
 	tiers(t, 4, func(f *firm, hq, b *branch) {
 		changed, removed, travelling, caller := b.desks[0], b.desks[1], b.desks[2], b.desks[3]

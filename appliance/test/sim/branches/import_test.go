@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/provisioning"
 )
 
+//test:long
 func TestThousandsOfRowsAreImportedOverASlowWAN(t *testing.T) {
 	simulate(t, 4, 1, 0, func(f *firm) {
 		var source *pnadmin.Source // of the ordinary node

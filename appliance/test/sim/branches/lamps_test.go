@@ -97,6 +97,7 @@ func (l *lamp) shows(limit time.Duration, texts ...string) {
 
 const dark, early, lit = "<state>terminated<", "<state>early<", "<state>confirmed<"
 
+//test:long -run ^a_super_node$
 func TestLampsWorkInABranchThatIsCutOffAndShowTheTruthAfterTheHeal(t *testing.T) {
 	tiers(t, 3, func(f *firm, hq, b *branch) {
 		caller, callee := b.desks[0], b.desks[1]

@@ -52,6 +52,7 @@ func (b *branch) sentToPhones(at *branch, callID string) (all []string) {
 	return all
 }
 
+//test:long
 func TestSpokesOfALargeRingTalkThroughTheirHub(t *testing.T) {
 	simulate(t, 1, 0, 0, func(f *firm) {
 		f.addSpokes(65)

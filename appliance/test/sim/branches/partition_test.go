@@ -12,6 +12,8 @@ import (
 
 // TestAPNServesItsPhonesThroughoutAPartition: each side has several PNs, so a user's new owner may be
 // one that has none of its records.
+//
+//test:long
 func TestAPNServesItsPhonesThroughoutAPartition(t *testing.T) {
 	simulate(t, 7, 1, 0, func(f *firm) {
 		side := f.branches[5:]

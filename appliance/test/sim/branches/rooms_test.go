@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/state"
 )
 
+//test:long -run ^a_super_node$
 func TestCallersOfTwoBranchesMeetInARoom(t *testing.T) {
 	tiers(t, 1, func(f *firm, hq, b *branch) {
 		_, sites := hq.DialPlan()

@@ -37,6 +37,7 @@ func (b *branch) messages(user string, want int) error {
 	return nil
 }
 
+//test:long
 func TestMailboxesAndAttendantsWorkInABranchThatIsCutOff(t *testing.T) {
 	tiers(t, 2, func(f *firm, hq, b *branch) {
 		const attendant, greeting = "sip:500@" + domain, 2 * time.Second

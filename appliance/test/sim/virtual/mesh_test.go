@@ -92,6 +92,7 @@ func TestOnlyPathsInUseArePingedAtTheFullRate(t *testing.T) {
 	})
 }
 
+//test:long -run ^in_a_small_cluster$
 func TestACutPathIsRelayed(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
