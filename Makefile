@@ -142,7 +142,7 @@ bench-janus: build ## compare CPU of web calls with Janus's (JANUS="-calls 50")
 		ip addr add 192.0.2.1/24 dev v0; exec bin/bench/janus -address 192.0.2.1 $(JANUS)'
 
 # With RELEASE, that commit's gateway is measured too, at the addresses of the veth.
-bench-rtpengine: have-go ## compare CPU and delay of relayed calls with rtpengine's (RTPENGINE=-json RELEASE=8ff2034); root
+bench-rtpengine: have-go ## compare CPU and delay of relayed calls with rtpengine's (RTPENGINE=-json RELEASE=COMMIT); root
 	@packaging/deps.sh rtpengine:rtpengine-daemon ip:iproute2
 	$(GO) build -o bin/bench/rtpengine ./appliance/lab/bench/rtpengine
 	$(if $(RELEASE),d=$$(mktemp -d) && trap 'rm -r "$$d"' EXIT && git archive $(RELEASE) | tar -xC "$$d" && cd "$$d/appliance/lab/bench/rtpengine" && \

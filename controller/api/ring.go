@@ -99,7 +99,7 @@ type PN struct {
 	Replicas    int            `json:"replicas"`             // users of other owners
 	CallRecords int            `json:"waiting_call_records"` // on its disk, for the cluster
 
-	Storage *VoicemailStorage `json:"voicemail_storage,omitempty"` // none in version 0.1.0
+	Storage *VoicemailStorage `json:"voicemail_storage,omitempty"`
 }
 
 // VirtualNode is one place of a PN on the circle.

@@ -36,7 +36,7 @@ type RingTrustChange struct {
 // RingTrust is who belongs to a ring, as one PN knows it.
 type RingTrust struct {
 	Self string `json:"self"`
-	// CA is the fingerprint; "": the ring has the CA of version 0.1.0, which every PN derives.
+	// CA is the fingerprint; "": the ring has the derived CA.
 	CA        string          `json:"ca"`
 	Replacing bool            `json:"replacing"` // the CA before it is still trusted
 	Exposed   bool            `json:"exposed"`   // a removed PN has held the CA's key

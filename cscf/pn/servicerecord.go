@@ -114,7 +114,7 @@ func (p *PN) changeOwner(ctx context.Context, a account, next state.Owner) (r kv
 		r.Value, _ = cbor.Marshal(next) // its types always encode
 	}
 	last := cmp.Or(voicemail.OwnerOf(a.records), clusterOwner(a.records))
-	if last == nobody && a.password != nil { // of version 0.1.0, or the cluster takes a user of the ring over
+	if last == nobody && a.password != nil { // from a directory of format 1, or the cluster takes a user of the ring over
 		last = next
 	}
 	if last.Keeps(next) {

@@ -22,7 +22,7 @@ import (
 // The CA of a ring beside a cluster is derived from the cluster's secret, which no other PN
 // knows, and from a setting. So each pn worker is a holder, also on an empty disk.
 const (
-	// caSetting has the CA's number, and behind a space a random text. A ring of version 0.1.0 has none.
+	// caSetting has the CA's number, and behind a space a random text. A ring with the derived CA has none.
 	caSetting = "pn.ca"
 	// finishedSetting has the value of caSetting once no earlier CA is trusted.
 	finishedSetting = "pn.ca-finished"
@@ -49,7 +49,7 @@ func caOf(st *state.State) (ca clusterCA) {
 	return ca
 }
 
-// endsDerived reports whether the CA of version 0.1.0 may have been given up.
+// endsDerived reports whether the derived CA may have been given up.
 func (ca clusterCA) endsDerived() bool { return ca.finished || ca.number > 1 }
 
 func (ca clusterCA) seed(st *state.State) []byte {

@@ -4,7 +4,7 @@
 // It knows nothing of a cluster, and installs no service.
 //
 // Invariants: package ringca says who belongs to the ring. The ring's secret admits a PN only
-// in a ring of version 0.1.0, until that has a CA of its own. Only the local socket changes who
+// in a ring with the derived CA, until that has a CA of its own. Only the local socket changes who
 // belongs, never another PN. Only its owner can read the directory, and one that has a PN is
 // never given another.
 //
@@ -30,7 +30,7 @@ import (
 
 const secretSize = 32
 
-// Ring is what all PNs of a ring share. Its JSON is stored, and in tokens of version 0.1.0.
+// Ring is what all PNs of a ring share. Its JSON is stored, and in the tokens of the derived CA.
 type Ring struct {
 	Domain  string   `json:"domain"`
 	Aliases []string `json:"aliases,omitempty"`
@@ -85,7 +85,7 @@ func (in invitation) text(prefix string) string {
 	return prefix + base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
 }
 
-// Token returns what lets a machine join a ring of version 0.1.0 by way of the bootstrap peers.
+// Token returns what lets a machine join a ring with the derived CA by way of the bootstrap peers.
 func (r Ring) Token(bootstrap string) string {
 	return invitation{Domain: r.Domain, Aliases: r.Aliases, Secret: r.Secret, Cluster: r.Cluster, Bootstrap: bootstrap}.text(secretPrefix)
 }

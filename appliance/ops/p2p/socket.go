@@ -105,7 +105,7 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 	<-ctx.Done() // phones are served without it
 }
 
-// Admin returns a client of the PN's admin API. It fails with api.Unsupported if the PN is of version 0.1.0.
+// Admin returns a client of the PN's admin API. It fails with api.Unsupported if the PN is too old to have one.
 func (c Client) Admin(ctx context.Context) (*api.Client, error) {
 	client := api.Over(c.Socket(), func(ctx context.Context) (net.Conn, error) {
 		conn, err := c.dial(ctx)

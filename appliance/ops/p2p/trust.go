@@ -92,7 +92,7 @@ func CheckKeyring(dir string, s Settings) error {
 	return err
 }
 
-// openTrust reads the PN's keyring. A directory of version 0.1.0 gets one.
+// openTrust reads the PN's keyring. A directory of format 1 gets one.
 func (n Node) openTrust(s Settings, dial dialer) (*trust, error) {
 	t := &trust{node: n, settings: s, dial: dial, wake: make(chan struct{}, 1), linked: map[chord.Peer]bool{}}
 	k, stored, err := readKeyring(n.Dir, s)
@@ -166,7 +166,7 @@ func (t *trust) apply(fn keyringChange, mustSave bool) error {
 	return nil
 }
 
-// save also keeps version 0.1.0, and a PN that has lost its keyring, from trusting the ring's secret again.
+// save also keeps a program without keyrings, and a PN that has lost its keyring, from trusting the ring's secret again.
 func (t *trust) save(k *ringca.Keyring) error {
 	if err := t.node.saveKeyring(k); err != nil || !k.HasCA() {
 		return err

@@ -35,7 +35,7 @@ type Token struct {
 	Founders    []netip.AddrPort // where it can be used
 	Fingerprint [sha256.Size]byte
 	Setting     Setting
-	Mobile      []MobilePeer // follows packed, so other tokens keep the form of version 0.1.0
+	Mobile      []MobilePeer // follows packed, so other tokens keep their form
 	secret      [secretSize]byte
 }
 

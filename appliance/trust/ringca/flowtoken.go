@@ -26,8 +26,8 @@ func (k *Keyring) mac(message, signature []byte) []byte {
 	return h.Sum(nil)[:macSize]
 }
 
-// Signed reports whether a PN of the ring has signed a flow token. While the CA of version
-// 0.1.0 is trusted, a token needs no signature.
+// Signed reports whether a PN of the ring has signed a flow token. While the derived CA
+// is trusted, a token needs no signature.
 func (k *Keyring) Signed(peer chord.Peer, token, signature []byte) bool {
 	if k.derived || len(signature) < ed25519.SignatureSize {
 		return k.derived

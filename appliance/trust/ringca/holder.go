@@ -12,7 +12,7 @@ import (
 	"bellwether/ha/chord"
 )
 
-// ErrNoCA means that a PN has no CA but that of version 0.1.0, or has lost its keyring.
+// ErrNoCA means that a PN has no CA but the derived CA, or has lost its keyring.
 var ErrNoCA = errors.New("this PN has no CA of the ring's own; make one with bellwether pn ca replace, or install the ring's with bellwether pn ca install")
 
 // NeedHolder returns an error that says where to go, unless this PN has the CA's key.

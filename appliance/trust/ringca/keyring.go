@@ -27,7 +27,7 @@ const (
 type PN struct {
 	Peer   chord.Peer
 	Domain string
-	// Derived is the seed of the CA of version 0.1.0, which every PN derives from the ring's secret.
+	// Derived is the seed of the derived CA, which every PN computes from the ring's secret.
 	Derived []byte
 }
 
@@ -36,7 +36,7 @@ type Keyring struct {
 	pn      PN
 	key     ed25519.PrivateKey
 	cas     []authority // the newest first; more than one while it is being replaced
-	derived bool        // the CA of version 0.1.0 is trusted, too
+	derived bool        // the derived CA is trusted, too
 
 	certificate tls.Certificate
 	signers     map[chord.Peer][]Key
@@ -53,7 +53,7 @@ func newKey() ed25519.PrivateKey {
 	return key
 }
 
-// New returns a keyring with a new key. It trusts the CA of version 0.1.0, or none.
+// New returns a keyring with a new key. It trusts the derived CA, or none.
 func New(pn PN, derived bool) *Keyring {
 	return Keyring{pn: pn, key: newKey(), derived: derived}.settled()
 }
@@ -64,7 +64,7 @@ func (k Keyring) settled() *Keyring {
 		k.cas, k.derived = k.cas[:at+1], false
 	}
 	k.cas = slices.Clone(k.cas[:min(len(k.cas), maxCAs)])
-	// A PN presents a certificate of each CA, all for one key. Version 0.1.0 reads the first.
+	// A PN presents a certificate of each CA, all for one key.
 	k.certificate, k.signers = tls.Certificate{PrivateKey: k.key}, map[chord.Peer][]Key{}
 	self := Member{Peer: k.pn.Peer, Key: k.Key()}
 	if k.derived {
@@ -172,10 +172,10 @@ func (k *Keyring) Log() *Log {
 	return k.cas[0].log
 }
 
-// HasCA reports whether a CA is trusted that is not that of version 0.1.0.
+// HasCA reports whether a CA is trusted that is not the derived CA.
 func (k *Keyring) HasCA() bool { return len(k.cas) > 0 }
 
-// Derived reports whether the CA of version 0.1.0 is trusted.
+// Derived reports whether the derived CA is trusted.
 func (k *Keyring) Derived() bool { return k.derived }
 
 // Holder reports whether this PN has the CA's key.

@@ -16,7 +16,7 @@ const (
 	chunkName = "chunk"
 )
 
-// Chunks reads and deletes audio in the form of version 0.1.0: in records, and so in memory.
+// Chunks reads and deletes audio in its first form: in records, and so in memory.
 type Chunks struct{ Records Records }
 
 func (b Blob) key(offset int) string { return fmt.Sprint(BlobPrefix, b.ID, "/", offset/chunkSize) }

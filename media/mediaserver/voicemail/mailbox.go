@@ -52,7 +52,7 @@ type Settings struct {
 	RetentionDays int `json:"retention_days"`
 }
 
-// firstID is the ID of a mailbox of version 0.1.0.
+// firstID is the ID of a mailbox of the first form.
 const firstID = "0"
 
 var defaults = Settings{RingSeconds: 20, MaxMessages: 20, RetentionDays: 30}

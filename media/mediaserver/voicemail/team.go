@@ -11,8 +11,7 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
-// Who gets a mailbox's messages beside its user. These are records of their own, which a node of
-// version 0.1.0 leaves alone.
+// Who gets a mailbox's messages beside its user. These are records of their own.
 const (
 	// MembersName is that of the record with the members.
 	MembersName   = Prefix + "members"

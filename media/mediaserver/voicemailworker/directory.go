@@ -33,7 +33,7 @@ const (
 )
 
 // owner returns whose the mailbox among the records of an identity is, and false if that user
-// has lost the identity. The state knows the owner of a mailbox of version 0.1.0.
+// has lost the identity. The state knows the owner of a mailbox of the first form.
 func owner(st *state.State, identity string, records []kv.Record, outsideHSS bool) (state.Owner, bool) {
 	stored, published, current := voicemail.OwnerOf(records), st.UserServices(identity), st.OwnerOf(identity)
 	if stored == state.UnknownOwner {

@@ -161,7 +161,7 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 		c.State = Established
 		c.addLeg(c.Leg)
 		c.Leg.session.Restore(ua.State{Dialog: c.Leg.Dialog, Phase: phase, Caller: !c.Leg.Incoming, Timer: c.Leg.Timer, Party: c.Leg.Party})
-		c.Leg.Since = cmp.Or(c.Leg.Since, c.Answer) // 0.1.0 stored none
+		c.Leg.Since = cmp.Or(c.Leg.Since, c.Answer) // an old record has none
 		if c.Leg.restored = true; c.Leg.Incoming {
 			env.Route(c.Leg.Dialog.CallID)
 		}
