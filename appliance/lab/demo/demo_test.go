@@ -91,6 +91,7 @@ func left(t *testing.T, tmp string) []string {
 	return out
 }
 
+//test:soak
 func TestAnInterruptedDemoLeavesNothing(t *testing.T) {
 	for _, tt := range []struct {
 		name, word string
@@ -154,6 +155,8 @@ func TestADemoThatCannotBeginLeavesNothing(t *testing.T) {
 }
 
 // TestAKeptDemoGoesOnAndCanBeStopped as it says.
+//
+//test:soak
 func TestAKeptDemoGoesOnAndCanBeStopped(t *testing.T) {
 	o, tmp, out, said := options(t)
 	o.Keep, o.For = true, 100*time.Millisecond

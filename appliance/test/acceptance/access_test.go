@@ -58,6 +58,8 @@ func TestRemoteAccessAsThePageSays(t *testing.T) {
 }
 
 // TestAViewerFromOutsideChangesNothing: what is refused is refused by the nodes.
+//
+//test:soak
 func TestAViewerFromOutsideChangesNothing(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)

@@ -113,6 +113,8 @@ func talkWith(t testing.TB, caller *phone.Phone, callee string, heard <-chan pho
 // TS 33.102 §6.3.5: a SIM that has accepted later challenges, as after a loss
 // of the network's memory, sends AUTS, and is in step from then on at every
 // node.
+//
+//test:soak
 func TestSIMThatIsAheadIsResynchronised(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -142,6 +144,8 @@ func TestSIMThatIsAheadIsResynchronised(t *testing.T) {
 
 // RFC 3310: a SIM with another key refuses the network's challenge, and is
 // refused.
+//
+//test:soak
 func TestSIMWithAnotherKeyIsRefused(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -162,6 +166,8 @@ func TestSIMWithAnotherKeyIsRefused(t *testing.T) {
 
 // RFC 3310: a subscriber who has a SIM and a password registers a phone with
 // either.
+//
+//test:soak
 func TestSubscriberWithASIMAndAPassword(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -189,6 +195,8 @@ var akaNonce = regexp.MustCompile(`nonce="([^"]+)"`)
 
 // RFC 3310: the challenge holds RAND and AUTN, and the keys CK and IK stay in
 // the network (TS 24.229 §5.2.2.2).
+//
+//test:soak
 func TestCKAndIKDoNotReachThePhone(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -217,6 +225,8 @@ func TestCKAndIKDoNotReachThePhone(t *testing.T) {
 
 // TestUSIMKeysAreStoredByTheCommandLine: keys come by standard input, and no
 // command shows them.
+//
+//test:soak
 func TestUSIMKeysAreStoredByTheCommandLine(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)

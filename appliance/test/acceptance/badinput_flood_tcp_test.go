@@ -49,6 +49,8 @@ func (s *assault) ended(t testing.TB, cause string) float64 {
 
 // Bad input (10,000 half-open TCP connections): 100 sources each send only the start of a request;
 // the oldest connections are closed, and a phone on TCP registers and calls meanwhile.
+//
+//test:soak
 func TestBadInputHalfOpenConnections(t *testing.T) {
 	const connections = 10_000
 	files := syscall.Rlimit{Cur: connections + 5000, Max: connections + 5000}
@@ -101,6 +103,8 @@ func TestBadInputHalfOpenConnections(t *testing.T) {
 }
 
 // Bad input (slow senders): three hundred connections that send a header byte by byte are closed after ten seconds; a phone on TCP registers and calls meanwhile.
+//
+//test:soak
 func TestBadInputSlowSenders(t *testing.T) {
 	t.Parallel() // it mostly waits
 	const senders = 300
@@ -141,6 +145,8 @@ func TestBadInputSlowSenders(t *testing.T) {
 }
 
 // Bad input (a flood of connections): one source that opens connections without end is limited and then banned; others connect.
+//
+//test:soak
 func TestBadInputConnectionFlood(t *testing.T) {
 	s := beset(t, "conns")
 	s.overTCP(t, "conns")
@@ -172,6 +178,8 @@ func TestBadInputConnectionFlood(t *testing.T) {
 
 // Bad input (clients that do not read): connections that keep sending pings and never read the
 // pongs are closed; their send queues stay bounded.
+//
+//test:soak
 func TestBadInputReadersThatDoNotRead(t *testing.T) {
 	const readers = 50
 	s := beset(t, "deaf")

@@ -192,6 +192,8 @@ func (a *army) message(i int, method, user string) string {
 
 // Bad input (100,000 junk sources): each source sends a call, a guessed user or junk; tables and
 // memory do not grow, and a registered phone re-registers and calls meanwhile.
+//
+//test:soak
 func TestBadInputFloodOf100000Sources(t *testing.T) {
 	const sources = 100_000
 	s := beset(t, "junk")
@@ -222,6 +224,8 @@ func TestBadInputFloodOf100000Sources(t *testing.T) {
 }
 
 // Bad input (REGISTER flood without credentials): known and unknown users from thousands of sources; nobody is assigned and the cluster state does not change.
+//
+//test:soak
 func TestBadInputRegisterFlood(t *testing.T) {
 	s := beset(t, "regfl")
 	victims := subscribe(t, s.c, "victim", 500)
@@ -245,6 +249,8 @@ func TestBadInputRegisterFlood(t *testing.T) {
 // Bad input (INVITE flood without credentials): the INVITEs use registered and other users' names,
 // from few and from many sources; the cluster state does not change, and the few sources are
 // banned.
+//
+//test:soak
 func TestBadInputInviteFlood(t *testing.T) {
 	s := beset(t, "invfl")
 	a := s.army(t)
@@ -274,6 +280,8 @@ func TestBadInputInviteFlood(t *testing.T) {
 
 // Bad input (a flood of invented dialogs): requests carry made-up To tags and forged routing tokens
 // in a registered user's name; that user and others register and call meanwhile.
+//
+//test:soak
 func TestBadInputFloodOfInventedDialogs(t *testing.T) {
 	s := beset(t, "dlgfl")
 	a := s.army(t)
@@ -381,6 +389,8 @@ func (s *assault) bans(t testing.TB, n *localcluster.Node) []api.Ban {
 
 // Bad input (a flood from a registered phone): only its own flow is limited; another phone behind
 // the same address is served, and so is the phone itself when it stops.
+//
+//test:soak
 func TestBadInputFloodOfARegisteredPhone(t *testing.T) {
 	s := beset(t, "phone")
 	users := subscribe(t, s.c, "mad", 2)

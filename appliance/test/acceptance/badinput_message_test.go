@@ -126,6 +126,8 @@ func recovers(t *testing.T, w *wire) {
 
 // Bad input (header bombs): 64 kB of one header, 10,000 headers and 59 kB of
 // parameters are answered 400 at once, cost no memory and reach nobody.
+//
+//test:soak
 func TestBadInputHeaderBombs(t *testing.T) {
 	s := besiege(t, "bomb")
 	with := func(more string) func(w *wire) string {
@@ -162,6 +164,8 @@ func TestBadInputHeaderBombs(t *testing.T) {
 
 // Bad input (line ends): a bare LF, a bare CR or a NUL in the request line or the headers is
 // answered 400 or dropped, and reaches no phone.
+//
+//test:soak
 func TestBadInputLineEndsAndNUL(t *testing.T) {
 	s := besiege(t, "ends")
 	change := func(old, new string) func(w *wire) string {
@@ -194,6 +198,8 @@ func TestBadInputLineEndsAndNUL(t *testing.T) {
 
 // Bad input (two lengths): a second Content-Length, equal or not, is answered 400, and a message
 // smuggled after the body reaches no phone.
+//
+//test:soak
 func TestBadInputTwoLengths(t *testing.T) {
 	s := besiege(t, "lens")
 	hidden := "INVITE " + s.peer + " SIP/2.0\r\nVia: SIP/2.0/UDP 192.0.2.1;branch=z9hG4bKhidden\r\nFrom: <sip:evil@" + domain + ">;tag=1\r\nTo: <" + s.peer + ">\r\nCall-ID: hidden\r\nCSeq: 1 INVITE\r\nContent-Length: 0\r\n\r\n"
@@ -247,6 +253,8 @@ func TestBadInputForgedTokens(t *testing.T) {
 
 // Bad input (loops): a request whose Routes or Vias name the core itself, once or a hundred times,
 // terminates: it is answered, with 482 or 483 for a loop, or dropped.
+//
+//test:soak
 func TestBadInputRouteAndViaLoops(t *testing.T) {
 	s := besiege(t, "loop")
 	self := "<sip:" + s.n.P().String() + ";lr>"
@@ -334,6 +342,8 @@ func TestBadInputSpoofedIdentity(t *testing.T) {
 
 // Bad input (schemes): a request with a tel URI or an unknown scheme in place of an address is
 // answered, without a lookup or forwarding.
+//
+//test:soak
 func TestBadInputSchemes(t *testing.T) {
 	s := besiege(t, "scheme")
 	uris := []string{
@@ -377,6 +387,8 @@ func TestBadInputSchemes(t *testing.T) {
 
 // Bad input (SDP bombs): an SDP body of 60 kB with thousands of lines, streams or attributes costs
 // no more than its size, and reaches the phone unchanged.
+//
+//test:soak
 func TestBadInputSDPBombs(t *testing.T) {
 	s := besiege(t, "sdp")
 	bodies := []string{

@@ -170,6 +170,8 @@ func forge(route string) string {
 
 // TestServiceGoesOnDuringAFlood sends what the network may send, as fast as the
 // node takes it, and registers and calls meanwhile. No process grows by it.
+//
+//test:soak
 func TestServiceGoesOnDuringAFlood(t *testing.T) {
 	const (
 		sources = 4

@@ -41,6 +41,8 @@ func forgeToken(t testing.TB, token string, change func(body []byte)) string {
 // Bad input (forged join tokens): 500 forged tokens, garbage, huge lengths and silent connections
 // at the founder's cluster port obtain no certificate, are counted, and use bounded memory; calls,
 // renewals and the leader are unaffected.
+//
+//test:soak
 func TestBadInputForgedJoinTokens(t *testing.T) {
 	c := start(t, usual, nil) // a flood, so not parallel
 	synced(t, c.Nodes[0])

@@ -15,6 +15,8 @@ import (
 // Bug class 20 (Asterisk CVE-2018-12227): responses do not reveal subscribers: status, headers and
 // challenges are the same for a registered, an unregistered and an unknown user, for REGISTER with
 // or without a wrong password and for other requests.
+//
+//test:soak
 func TestBugClass20Enumeration(t *testing.T) {
 	// Not parallel: the challenges of strangers change when other tests add subscribers.
 	p := newParties(t, "bug20", "UDP", "UDP", always(200))

@@ -33,6 +33,8 @@ func (p *parties) closedByPeer(t *testing.T, raw string, piece int) string {
 
 // Bug class 2 (sipgo GHSA-pg59-5vwg-4jxq): a Content-Length of 4 GB on a stream
 // reserves no memory: it is answered 400 or 513 and the connection is closed.
+//
+//test:soak
 func TestBugClass02ContentLengthOf4GB(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug02", "TCP", "TCP", always(200))
@@ -70,6 +72,8 @@ func TestBugClass03WebSocketFrames(t *testing.T) {
 
 // Bug class 12 (OpenSIPS CVE-2023-28097): a huge Content-Length with an odd
 // Request-URI is answered 400 over UDP, and over TCP the connection is closed.
+//
+//test:soak
 func TestBugClass12HugeLengthAndOddURI(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug12", "UDP", "UDP", always(200))
@@ -89,6 +93,8 @@ func TestBugClass12HugeLengthAndOddURI(t *testing.T) {
 
 // Bug class 18 (Asterisk CVE-2018-7286): many connections that are reset in the middle of a request
 // or a response do not affect other connections.
+//
+//test:soak
 func TestBugClass18AbruptCloses(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug18", "TCP", "TCP", always(200))
@@ -121,6 +127,8 @@ func TestBugClass18AbruptCloses(t *testing.T) {
 
 // Bug class 19 (Asterisk CVE-2018-17281): a WebSocket upgrade with crafted headers closes the
 // connection at the SIP port, and is not performed at the metrics port.
+//
+//test:soak
 func TestBugClass19WebSocketUpgrades(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug19", "TCP", "UDP", always(200))
@@ -153,6 +161,8 @@ func TestBugClass19WebSocketUpgrades(t *testing.T) {
 // registered over it: a user whose Contact names another user's connection is still reached over
 // its own flow. The test uses TCP; the core opens no TLS connections to phones, so it has none to
 // reuse.
+//
+//test:soak
 func TestBugClass26ConnectionOfAnother(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug26", "UDP", "UDP", always(200))
@@ -186,6 +196,8 @@ func TestBugClass26ConnectionOfAnother(t *testing.T) {
 // Bug class 32 (drachtio CVE-2022-47515, resiprocate CVE-2018-12584): a huge message on a stream,
 // in large or small pieces, with or without an end of headers, closes the connection; any response
 // is 400, 413 or 513.
+//
+//test:soak
 func TestBugClass32GiantStreamMessages(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug32", "TCP", "TCP", always(200))
@@ -222,6 +234,8 @@ func TestBugClass32GiantStreamMessages(t *testing.T) {
 // Bug class 33 (FreeSWITCH CVE-2021-41145): a flood of requests, responses and connections from
 // many sources neither exhausts memory nor stops the service. TestServiceGoesOnDuringAFlood and the
 // tests of bad input measure this for longer.
+//
+//test:soak
 func TestBugClass33FloodsExhaustNoMemory(t *testing.T) {
 	s := besiege(t, "bug33")
 	s.endure(t,

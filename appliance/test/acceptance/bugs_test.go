@@ -72,6 +72,8 @@ func (p *parties) variants(t *testing.T, method, uri string, at int, lines []str
 }
 
 // Bug class 1 (sipgo CVE-2025-68274): a request without To is answered 400.
+//
+//test:soak
 func TestBugClass01NoTo(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug01", "UDP", "UDP", always(200))
@@ -87,6 +89,8 @@ func TestBugClass01NoTo(t *testing.T) {
 
 // Bug class 4 (Kamailio CVE-2018-14767): two To headers, an empty To, and a To
 // with an empty tag are answered 400 and reach nobody.
+//
+//test:soak
 func TestBugClass04TwoTosAndAnEmptyTag(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug04", "UDP", "UDP", always(200))
@@ -99,6 +103,8 @@ func TestBugClass04TwoTosAndAnEmptyTag(t *testing.T) {
 
 // Bug class 5 (Kamailio CVE-2018-16657): an invalid Via is answered 400 if a return address can be
 // read from it, and is dropped otherwise.
+//
+//test:soak
 func TestBugClass05InvalidVia(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug05", "UDP", "UDP", always(200))
@@ -113,6 +119,8 @@ func TestBugClass05InvalidVia(t *testing.T) {
 
 // Bug class 6 (Kamailio CVE-2018-8828): a REGISTER with a malformed branch or From tag is answered,
 // and neither value is misinterpreted.
+//
+//test:soak
 func TestBugClass06MalformedBranchAndTag(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug06", "UDP", "UDP", always(200))
@@ -142,6 +150,8 @@ func TestBugClass06MalformedBranchAndTag(t *testing.T) {
 
 // Bug class 7 (Kamailio CVE-2020-27507): duplicated fields with an overlong tag
 // are answered 400.
+//
+//test:soak
 func TestBugClass07DuplicatesWithAnOverlongTag(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug07", "UDP", "UDP", always(200))
@@ -153,6 +163,8 @@ func TestBugClass07DuplicatesWithAnOverlongTag(t *testing.T) {
 
 // Bug class 8 (Kamailio CVE-2020-28361, Asterisk 2016-9938): white space or a control character
 // before the colon, folding, letter case and duplication do not let a header escape removal.
+//
+//test:soak
 func TestBugClass08HeadersThatEvadeRemoval(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug08", "UDP", "UDP", always(200))
@@ -184,6 +196,8 @@ func TestBugClass08HeadersThatEvadeRemoval(t *testing.T) {
 
 // Bug class 9 (Kamailio #4204): valid requests with bytes randomly changed, removed, duplicated or
 // moved do no harm.
+//
+//test:soak
 func TestBugClass09MutatedMessages(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug09", "UDP", "UDP", always(486))
@@ -230,6 +244,8 @@ func TestBugClass09MutatedMessages(t *testing.T) {
 
 // Bug class 10 (OpenSIPS CVE-2023-27598): Vias below the first that are
 // malformed are answered 400.
+//
+//test:soak
 func TestBugClass10MalformedLowerVia(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug10", "UDP", "UDP", always(200))
@@ -242,6 +258,8 @@ func TestBugClass10MalformedLowerVia(t *testing.T) {
 }
 
 // Bug class 11 (OpenSIPS CVE-2023-27599): a malformed To is answered 400.
+//
+//test:soak
 func TestBugClass11MalformedTo(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug11", "UDP", "UDP", always(200))
@@ -254,6 +272,8 @@ func TestBugClass11MalformedTo(t *testing.T) {
 
 // Bug class 13 (OpenSIPS CVE-2023-28098): a crafted Authorization registers
 // nobody: it is answered 400, 401 or 403.
+//
+//test:soak
 func TestBugClass13CraftedAuthorization(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug13", "UDP", "UDP", always(200))
@@ -280,6 +300,8 @@ func TestBugClass13CraftedAuthorization(t *testing.T) {
 
 // Bug class 14 (OpenSIPS CVE-2023-27596): malformed SDP bodies are forwarded unchanged to the
 // called phone.
+//
+//test:soak
 func TestBugClass14BrokenSDP(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug14", "UDP", "UDP", always(488))
@@ -326,6 +348,8 @@ func TestBugClass15TamperedRouteTokens(t *testing.T) {
 
 // Bug class 16 (OpenSIPS CVE-2026-45538): the admin API returns valid JSON for a registration that
 // contains control characters, quotes and invalid UTF-8.
+//
+//test:soak
 func TestBugClass16TextThatBreaksJSON(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug16", "UDP", "UDP", always(200))
@@ -351,6 +375,8 @@ func TestBugClass16TextThatBreaksJSON(t *testing.T) {
 
 // Bug class 17 (Asterisk CVE-2018-7284): many Accept headers are forwarded up to the limit on
 // headers, and answered 400 above it.
+//
+//test:soak
 func TestBugClass17ManyAcceptHeaders(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug17", "UDP", "UDP", always(200))

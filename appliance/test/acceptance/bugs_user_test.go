@@ -41,6 +41,8 @@ func TestBugClass21UnauthenticatedRebinding(t *testing.T) {
 // Bug class 22 (Asterisk CVE-2020-28242): challenges cannot loop. The core answers none itself: a
 // called phone's challenge is forwarded to the caller once, and each wrong credential is answered
 // once.
+//
+//test:soak
 func TestBugClass22EndlessChallenges(t *testing.T) {
 	t.Parallel()
 	challenge := func(m *sipmsg.Message) []int {
@@ -76,6 +78,8 @@ func TestBugClass22EndlessChallenges(t *testing.T) {
 
 // Bug class 23 (Asterisk CVE-2024-42491): an invalid host such as .1 in Contact, Via, Route or
 // Record-Route is refused or forwarded, but never resolved.
+//
+//test:soak
 func TestBugClass23HostsThatAreNone(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug23", "UDP", "UDP", always(200))
@@ -121,6 +125,8 @@ func TestBugClass24FromIsNotTheSender(t *testing.T) {
 
 // Bug class 25 (Asterisk CVE-2025-57767): credentials for a realm that was not challenged are
 // ignored: a REGISTER is challenged, and other requests are forwarded.
+//
+//test:soak
 func TestBugClass25CredentialsForAnotherRealm(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug25", "UDP", "UDP", always(200))
@@ -138,6 +144,8 @@ func TestBugClass25CredentialsForAnotherRealm(t *testing.T) {
 
 // Bug class 27 (pjsip CVE-2022-21723): a broken multipart body comes to the
 // phone byte for byte.
+//
+//test:soak
 func TestBugClass27BrokenMultipart(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug27", "UDP", "UDP", always(200))
@@ -154,6 +162,8 @@ func TestBugClass27BrokenMultipart(t *testing.T) {
 
 // Bug class 28 (pjsip CVE-2022-23608): two phones of a user answer a call at
 // once: both answers reach the caller, and each dialog is ended on its own.
+//
+//test:soak
 func TestBugClass28ForkedDialogs(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug28", "UDP", "UDP", always(180, 200))
@@ -232,6 +242,8 @@ func (w *wire) inDialog(a *answer, method string) string {
 
 // Bug class 29 (pjsip CVE-2022-24754): oversized values in credentials and in a
 // phone's challenge register nobody and break nothing.
+//
+//test:soak
 func TestBugClass29OversizedDigest(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug29", "UDP", "UDP", always(200))
@@ -255,6 +267,8 @@ func TestBugClass29OversizedDigest(t *testing.T) {
 
 // Bug class 30 (pjsip CVE-2026-28799): a SUBSCRIBE with Expires 0, whether initial, a refresh,
 // repeated or in an ended dialog, is answered by the phone or the core and does no harm.
+//
+//test:soak
 func TestBugClass30SubscribeWithExpires0(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug30", "UDP", "UDP", always(200))
@@ -279,6 +293,8 @@ func TestBugClass30SubscribeWithExpires0(t *testing.T) {
 
 // Bug class 31 (Sofia CVE-2022-31002, CVE-2022-31003): a URI that ends in a percent sign or a
 // truncated escape is refused where the core interprets it; a truncated SDP body is forwarded.
+//
+//test:soak
 func TestBugClass31TruncatedEscapesAndSDP(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug31", "UDP", "UDP", always(488))
@@ -301,6 +317,8 @@ func TestBugClass31TruncatedEscapesAndSDP(t *testing.T) {
 
 // Bug class 34 (FreeSWITCH CVE-2021-37624, CVE-2021-41157): MESSAGE, SUBSCRIBE and other requests
 // from an unregistered source are challenged, whatever their From, and reach no phone.
+//
+//test:soak
 func TestBugClass34UnauthenticatedMessages(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "bug34", "UDP", "UDP", always(200))

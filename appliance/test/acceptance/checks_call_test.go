@@ -27,6 +27,8 @@ func overBoth(t *testing.T, test func(t *testing.T, transport string)) {
 }
 
 // Check 27 (RFC 3261 §17.2.1): an INVITE is answered 100 within 200 ms.
+//
+//test:soak
 func TestCheck27TryingInTime(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -48,6 +50,8 @@ func TestCheck27TryingInTime(t *testing.T) {
 
 // Check 28 (RFC 4320 §4.1, §4.2): a non-INVITE request gets neither 100 nor 408, only the called
 // phone's response, or 480 before the client times out.
+//
+//test:soak
 func TestCheck28NonInvite(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -67,6 +71,8 @@ func TestCheck28NonInvite(t *testing.T) {
 
 // Check 29 (RFC 3261 §17.2.1): a non-2xx final response to an INVITE is retransmitted over UDP at
 // growing intervals until the ACK, for at most 64*T1; over TCP it is sent once.
+//
+//test:soak
 func TestCheck29FinalRepeated(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -115,6 +121,8 @@ func TestCheck29FinalRepeated(t *testing.T) {
 
 // Check 30 (RFC 3261 §17.1.1.3): a non-2xx response is acknowledged hop by hop: the called phone
 // gets an ACK with the branch of its INVITE, never the caller's ACK.
+//
+//test:soak
 func TestCheck30AckOfRefusal(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -141,6 +149,8 @@ func TestCheck30AckOfRefusal(t *testing.T) {
 
 // Check 31 (RFC 3261 §13.2.2.4): each ACK of a 2xx follows the route set to the phone that
 // answered, as its own transaction, and gets no response.
+//
+//test:soak
 func TestCheck31AckOfSuccess(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -174,6 +184,8 @@ func TestCheck31AckOfSuccess(t *testing.T) {
 
 // Check 32 (RFC 6026 §7.1, §8.3): after a 2xx, its retransmissions reach the caller,
 // retransmissions of the INVITE are absorbed, and a later failure response is dropped.
+//
+//test:soak
 func TestCheck32AfterSuccess(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil) // who took over from somebody lets pass for a while what it does not know
@@ -210,6 +222,8 @@ func TestCheck32AfterSuccess(t *testing.T) {
 }
 
 // Check 33 (RFC 3261 §16.7 step 5): the 2xx of two branches both reach the caller, who acknowledges and ends each as a dialog of its own.
+//
+//test:soak
 func TestCheck33TwoSuccesses(t *testing.T) {
 	t.Parallel()
 	caller, first, second := twoPhones(t, sharedCluster(t), "c33-", "UDP")
@@ -272,6 +286,8 @@ func TestCheck34BestResponse(t *testing.T) {
 }
 
 // Check 35 (RFC 3261 §16.7 step 6): a 503 that is the only response reaches the caller as 500.
+//
+//test:soak
 func TestCheck35LoneServiceUnavailable(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -317,6 +333,8 @@ func TestCheck36Cancel(t *testing.T) {
 }
 
 // Check 37 (RFC 3261 §9.1): a CANCEL waits for the first provisional response of the phone, and then reaches it.
+//
+//test:soak
 func TestCheck37CancelHeld(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -340,6 +358,8 @@ func TestCheck37CancelHeld(t *testing.T) {
 }
 
 // Check 38 (RFC 3261 §9.2): a CANCEL that matches no transaction is answered 481; it matches by its branch, whatever the method, and has no effect on other methods than INVITE.
+//
+//test:soak
 func TestCheck38CancelOfNothing(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -369,6 +389,8 @@ func TestCheck38CancelOfNothing(t *testing.T) {
 }
 
 // Check 39 (RFC 3261 §16.7 steps 5 and 10): when one phone answers 2xx or 6xx the others are cancelled.
+//
+//test:soak
 func TestCheck39OthersCancelled(t *testing.T) {
 	t.Parallel()
 	for _, status := range []int{200, 603} {
@@ -407,6 +429,8 @@ func TestCheck39OthersCancelled(t *testing.T) {
 // Check 41 (RFC 3261 §16.4, §16.6 step 6): a request from a strict router gets its Request-URI back
 // from the last Route entry; towards a next hop without lr, Request-URI and Route are rewritten for
 // strict routing.
+//
+//test:soak
 func TestCheck41StrictRouters(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {
@@ -447,6 +471,8 @@ func TestCheck41StrictRouters(t *testing.T) {
 
 // Check 42 (RFC 3261 §16.4, RFC 5658): the core removes its own Route entry under any of its names,
 // addresses, ports and transports, and one entry at a time if a call passes the same proxy twice.
+//
+//test:soak
 func TestCheck42OwnRoutes(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, transport string) {

@@ -93,6 +93,8 @@ func TestCheck04LoopIsAnswered482AndSpiralPasses(t *testing.T) {
 
 // Check 05 (RFC 5393 §5): a request whose Max-Breadth is exhausted is answered 440; the branches of
 // a fork share the remaining breadth.
+//
+//test:soak
 func TestCheck05ExhaustedBreadthIsAnswered440(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk05", "UDP", "UDP", always(180))

@@ -15,6 +15,8 @@ import (
 
 // Check 01 (RFC 3261 §16.3): a request whose Max-Forwards reaches 0, at the first hop or a later
 // one, is answered 483 with a To tag and reaches no phone.
+//
+//test:soak
 func TestCheck01NoHopLeftIsAnswered483(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk01", "UDP", "UDP", always(200))
@@ -36,6 +38,8 @@ func TestCheck01NoHopLeftIsAnswered483(t *testing.T) {
 }
 
 // Check 02 (RFC 3261 §16.6): a hop that receives Max-Forwards 1 forwards the request with 0.
+//
+//test:soak
 func TestCheck02LastHopIsForwardedWithZero(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk02", "UDP", "UDP", always(200))
@@ -49,6 +53,8 @@ func TestCheck02LastHopIsForwardedWithZero(t *testing.T) {
 
 // Check 03 (RFC 3261 §16.6): the first hop adds Max-Forwards 70 where there is
 // none; the other hops count it down.
+//
+//test:soak
 func TestCheck03MissingMaxForwardsIsAdded(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk03", "UDP", "UDP", always(200))
@@ -60,6 +66,8 @@ func TestCheck03MissingMaxForwardsIsAdded(t *testing.T) {
 
 // Check 06 (RFC 3261 §16.3): an unknown option in Proxy-Require is answered 420 and listed in
 // Unsupported; Require is left to the called phone.
+//
+//test:soak
 func TestCheck06ProxyRequireIsOursAndRequireIsNot(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk06", "UDP", "UDP", always(200))
@@ -79,6 +87,8 @@ func TestCheck06ProxyRequireIsOursAndRequireIsNot(t *testing.T) {
 }
 
 // Check 07 (RFC 3261 §16.3): a Request-URI of an unknown scheme is answered 416.
+//
+//test:soak
 func TestCheck07UnknownSchemeIsAnswered416(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk07", "UDP", "UDP", always(200))
@@ -91,6 +101,8 @@ func TestCheck07UnknownSchemeIsAnswered416(t *testing.T) {
 
 // Check 08 (RFC 3261 §21.5.6): a request of another version than SIP/2.0 is
 // answered 505, in SIP/2.0.
+//
+//test:soak
 func TestCheck08UnknownVersionIsAnswered505(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk08", "UDP", "UDP", always(200))
@@ -106,6 +118,8 @@ func TestCheck08UnknownVersionIsAnswered505(t *testing.T) {
 
 // Check 09 (RFC 3261 §8.1.1): a request that lacks From, To, Call-ID, CSeq or all of them is
 // answered 400, and the core keeps serving.
+//
+//test:soak
 func TestCheck09MissingHeaderIsAnswered400(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk09", "UDP", "UDP", always(200))
@@ -125,6 +139,8 @@ func TestCheck09MissingHeaderIsAnswered400(t *testing.T) {
 
 // Check 10 (RFC 3261 §8.1.1.5): a request whose CSeq names another method is
 // answered 400.
+//
+//test:soak
 func TestCheck10OtherMethodInCSeqIsAnswered400(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk10", "UDP", "UDP", always(200))
@@ -138,6 +154,8 @@ func TestCheck10OtherMethodInCSeqIsAnswered400(t *testing.T) {
 
 // Check 11 (RFC 3261 §7.3.1): a second From, To, Call-ID or CSeq is answered 400, also in compact
 // form or with the same value.
+//
+//test:soak
 func TestCheck11SecondFromToCallIDOrCSeqIsAnswered400(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk11", "UDP", "UDP", always(200))
@@ -153,6 +171,8 @@ func TestCheck11SecondFromToCallIDOrCSeqIsAnswered400(t *testing.T) {
 
 // Check 12 (RFC 3261 §18.3): in a datagram, a Content-Length that is too large is answered 400, a
 // smaller one truncates the body, and without one the body extends to the end.
+//
+//test:soak
 func TestCheck12ContentLengthOfADatagram(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk12", "UDP", "UDP", always(200))
@@ -177,6 +197,8 @@ func TestCheck12ContentLengthOfADatagram(t *testing.T) {
 
 // Check 14 (RFC 3261 §7.3): a header name is recognised in any letter case, in compact form and
 // with white space before the colon, also when the core removes the header.
+//
+//test:soak
 func TestCheck14NamesOfHeaders(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk14", "UDP", "UDP", always(200))
@@ -221,6 +243,8 @@ func TestCheck14NamesOfHeaders(t *testing.T) {
 
 // Check 15 (RFC 3261 §25.1): white space around ; = , and /, and folded lines,
 // change no meaning.
+//
+//test:soak
 func TestCheck15WhiteSpaceAndFolding(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk15", "UDP", "UDP", always(200))
@@ -252,6 +276,8 @@ func TestCheck15WhiteSpaceAndFolding(t *testing.T) {
 
 // Check 16 (RFC 3261 §7.1): methods are case-sensitive and an unknown one is forwarded unchanged;
 // INVITE in another letter case is answered 501.
+//
+//test:soak
 func TestCheck16UnknownMethodIsForwarded(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk16", "UDP", "UDP", always(200))
@@ -292,6 +318,8 @@ func TestCheck17UnknownHeadersAndBodyAreUntouched(t *testing.T) {
 
 // Check 18 (RFC 3261 §19.1.4): contacts are compared as URIs: escapes, the case of the host and the
 // order of parameters do not matter; the port, the transport and the case of the user do.
+//
+//test:soak
 func TestCheck18URIsOfBindingsAreCompared(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -326,6 +354,8 @@ func (w *wire) via(sentBy string, more string) string {
 
 // Check 19 (RFC 3261 §18.2.1): the top Via gets a received parameter if its sent-by differs from
 // the source address, in responses and in the forwarded request.
+//
+//test:soak
 func TestCheck19ReceivedIsAdded(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk19", "UDP", "UDP", always(200))
@@ -353,6 +383,8 @@ func TestCheck19ReceivedIsAdded(t *testing.T) {
 
 // Check 20 (RFC 3581 §4): rport and received are filled in, and the response goes to the request's
 // source port from the socket that received it.
+//
+//test:soak
 func TestCheck20RportIsFilled(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk20", "UDP", "UDP", always(200))
@@ -379,6 +411,8 @@ func TestCheck20RportIsFilled(t *testing.T) {
 
 // Check 21 (RFC 3261 §18.2.2): without rport, a response goes to the received address and the Via's
 // port (default 5060); if the Via has another address, as behind a NAT, it goes to the source port.
+//
+//test:soak
 func TestCheck21AnswerGoesToTheViaPort(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk21", "UDP", "UDP", always(200))
@@ -406,6 +440,8 @@ func TestCheck21AnswerGoesToTheViaPort(t *testing.T) {
 
 // Check 22 (RFC 3261 §18.1.2): a response whose top Via is not the core's is
 // discarded, whoever sends it.
+//
+//test:soak
 func TestCheck22ForeignResponseIsDiscarded(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk22", "UDP", "UDP", always(200))
@@ -430,6 +466,8 @@ func TestCheck22ForeignResponseIsDiscarded(t *testing.T) {
 
 // Check 24 (RFC 3261 §18.1.1): a request of the maximum datagram size is handled, and is forwarded
 // if the result still fits into a datagram.
+//
+//test:soak
 func TestCheck24RequestsOf65kB(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk24", "UDP", "UDP", always(200))

@@ -118,6 +118,8 @@ func TestCheck44PathAndServiceRoute(t *testing.T) {
 // Check 45 (RFC 3261 §10.3 step 7): the expires parameter overrides the Expires header; an interval
 // below the minimum is answered 423 with Min-Expires and changes nothing, and one above the maximum
 // is shortened.
+//
+//test:soak
 func TestCheck45Intervals(t *testing.T) {
 	t.Parallel()
 	p := visitor(t, quickCluster(t), "c45") // 60, 600 and 7200 s
@@ -156,6 +158,8 @@ func TestCheck45Intervals(t *testing.T) {
 
 // Check 46 (RFC 3261 §10.3 step 6): "Contact: *" removes all contacts if it stands alone with
 // Expires 0; otherwise it is answered 400 and removes nothing.
+//
+//test:soak
 func TestCheck46Star(t *testing.T) {
 	t.Parallel()
 	p := visitor(t, sharedCluster(t), "c46")
@@ -175,6 +179,8 @@ func TestCheck46Star(t *testing.T) {
 }
 
 // Check 47 (RFC 3261 §10.3 step 7): a REGISTER with the Call-ID of a binding and a lower or equal CSeq changes nothing, a retransmission is answered as before, and another Call-ID updates the binding.
+//
+//test:soak
 func TestCheck47Order(t *testing.T) {
 	t.Parallel()
 	p := visitor(t, sharedCluster(t), "c47")
@@ -206,6 +212,8 @@ func TestCheck47Order(t *testing.T) {
 }
 
 // Check 48 (RFC 3261 §10.3): several contacts of one REGISTER take effect together or not at all; the 200 lists all with their q values, a call tries the phones in the order of q, and a call goes on when its phones end their registrations.
+//
+//test:soak
 func TestCheck48Contacts(t *testing.T) {
 	t.Parallel()
 	t.Run("all or none", func(t *testing.T) {
@@ -380,6 +388,8 @@ func TestCheck49Digest(t *testing.T) {
 
 // Check 50 (RFC 3261 §22.1): ACK and CANCEL are never challenged; a REGISTER is challenged in the
 // same way whether or not its user exists, also after a wrong password.
+//
+//test:soak
 func TestCheck50NeverChallenged(t *testing.T) {
 	t.Parallel()
 	c := quickCluster(t) // whose subscribers all have the same kinds of secrets

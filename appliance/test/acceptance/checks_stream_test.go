@@ -12,6 +12,8 @@ import (
 
 // Check 13 (RFC 3261 §18.3): on a stream, a negative, malformed, missing or conflicting
 // Content-Length is answered 400 and closes the connection; the bytes after it are not parsed.
+//
+//test:soak
 func TestCheck13ContentLengthOfAStream(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk13", "UDP", "UDP", always(200))
@@ -40,6 +42,8 @@ func TestCheck13ContentLengthOfAStream(t *testing.T) {
 // Check 23 (RFC 3261 §18.1.1): a request above 1,300 bytes uses TCP, also in its Via, towards a
 // phone registered over TCP, and the registered flow towards a phone on UDP. A response to a UDP
 // request stays on UDP at any size. A phone registered over UDP may send a large request over TCP.
+//
+//test:soak
 func TestCheck23LargeRequests(t *testing.T) {
 	t.Parallel()
 	big := strings.Repeat("x", 2500)
@@ -86,6 +90,8 @@ func TestCheck23LargeRequests(t *testing.T) {
 
 // Check 25 (RFC 5626 §4.4.1): a double CRLF on a connection is answered by one
 // CRLF, whether it comes in one piece, split, or together with a request.
+//
+//test:soak
 func TestCheck25PingsAreAnswered(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "chk25", "TCP", "UDP", always(200))

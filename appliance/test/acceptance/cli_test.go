@@ -79,6 +79,7 @@ func read[T any](t testing.TB, text string) (v T) {
 	return v
 }
 
+//test:soak
 func TestProfilesOfTheProcessesOfANode(t *testing.T) {
 	t.Parallel()
 	n := sharedCluster(t).Node("n1")
@@ -192,6 +193,7 @@ func TestCommandLineOverARunningCluster(t *testing.T) {
 	cli(t, n, "call", "list")
 }
 
+//test:soak
 func TestSubscribersByCommandLine(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -278,6 +280,7 @@ func TestSubscribersByCommandLine(t *testing.T) {
 	}
 }
 
+//test:soak
 func TestAChangeWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	n := written(t, usual).Node("n1")

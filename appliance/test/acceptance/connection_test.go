@@ -13,6 +13,8 @@ import (
 // RFC 5626 §5.3: a call to a phone whose connection ended fails at once; where
 // no NAT is between, a connection to its contact is opened; once it has
 // registered again it is reached over the new connection.
+//
+//test:soak
 func TestConnectionThatEnded(t *testing.T) {
 	t.Parallel()
 	p := newParties(t, "gone", "UDP", "TCP", always(200))

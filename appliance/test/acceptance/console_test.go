@@ -205,6 +205,8 @@ func TestTheConsoleBySSH(t *testing.T) {
 }
 
 // TestTheConsoleInTheOneProcessOfANode begins where its port is taken.
+//
+//test:soak
 func TestTheConsoleInTheOneProcessOfANode(t *testing.T) {
 	t.Parallel()
 	var taken net.Listener

@@ -19,6 +19,8 @@ import (
 
 // Phones on TCP dial all the time while the node that they are connected to is
 // drained and resumed. The address does not move while one of their calls rings.
+//
+//test:soak
 func TestDrainCostsNoCallThatIsBeingDialled(t *testing.T) {
 	t.Parallel()
 	const dialers = 3

@@ -163,6 +163,8 @@ func lead(t *testing.T, c *localcluster.Cluster) {
 // TestLeaderKilledDuringRegistrations: the first node leads and serves no
 // user; its death costs a new user nothing but some of the time that its
 // phone's own retransmissions bridge.
+//
+//test:soak
 func TestLeaderKilledDuringRegistrations(t *testing.T) {
 	const (
 		phones = 120
@@ -216,6 +218,7 @@ func TestLeaderKilledDuringRegistrations(t *testing.T) {
 	talk(t, all[0], users[phones-1])
 }
 
+//test:soak
 func TestWorkerProcessKilled(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil)
@@ -249,6 +252,7 @@ func TestWorkerProcessKilled(t *testing.T) {
 	talkInARing(t, phones, users)
 }
 
+//test:soak
 func TestFrontProcessKilled(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil)
@@ -365,6 +369,7 @@ func TestWholeClusterRestarts(t *testing.T) {
 	}
 }
 
+//test:soak
 func TestFollowerCatchesUp(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil)

@@ -40,6 +40,7 @@ func TestPhonesOfImportedFilesRegister(t *testing.T) {
 	}
 }
 
+//test:soak
 func TestASecondImportKeepsTheSIMAndTheNumber(t *testing.T) {
 	t.Parallel()
 	n := sharedCluster(t).Node("n1")
@@ -54,6 +55,7 @@ func TestASecondImportKeepsTheSIMAndTheNumber(t *testing.T) {
 	}
 }
 
+//test:soak
 func TestAnImportOfSeveralBatchesIsAllOrNothing(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)

@@ -17,6 +17,8 @@ import (
 // RFC 5118: the forms of sections 4.1 to 4.10 pass from IPv6 phones, over UDP and TCP, to an IPv4
 // phone. A bracketed reference is accepted in Request-URI, Via, Contact and SDP; an address without
 // brackets or with an extra colon is answered 400.
+//
+//test:soak
 func TestIPv6FormsThroughTheCore(t *testing.T) {
 	t.Parallel()
 	c := start(t, alone, func(s *localcluster.Spec) {

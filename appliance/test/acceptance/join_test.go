@@ -168,6 +168,8 @@ func TestAClusterIsBuiltByTokens(t *testing.T) {
 
 // TestJoiningIsRefusedInWords: what can be wrong with a token, a founder or a
 // machine is said, with what to do, and leaves nothing behind.
+//
+//test:soak
 func TestJoiningIsRefusedInWords(t *testing.T) {
 	t.Parallel()
 	c := bare(t, workersOf{"n1": {"p1", "i1", "s1"}, "n2": nil, "n3": nil})
@@ -237,6 +239,8 @@ func TestJoiningIsRefusedInWords(t *testing.T) {
 
 // TestSplitListsDoNotBegin: nodes that do not list the same controllers found
 // nothing, say which lists differ, and go on once they agree.
+//
+//test:soak
 func TestSplitListsDoNotBegin(t *testing.T) {
 	t.Parallel()
 	c := bare(t, workersOf{"n1": {"p1", "i1", "s1"}, "n2": nil, "n3": nil})
@@ -299,6 +303,8 @@ func TestSplitListsDoNotBegin(t *testing.T) {
 // TestCertificatesRotateUnderTraffic: with certificates that live for seconds,
 // phones register and call for longer than that, and nothing fails. When the
 // CA key is gone for long, a node says what is about to happen.
+//
+//test:soak
 func TestCertificatesRotateUnderTraffic(t *testing.T) {
 	t.Parallel()
 	const lifetime = 12 * time.Second

@@ -20,6 +20,8 @@ import (
 // TestRegistrationsLostWithADisk: where a node lost the journal of its workers,
 // the lists soon tell who is still registered, an alarm says how many are not,
 // and their phones register anew and are called.
+//
+//test:soak
 func TestRegistrationsLostWithADisk(t *testing.T) {
 	t.Parallel()
 	// Its only S-CSCF has no partner who would hold them, too.

@@ -13,6 +13,8 @@ import (
 
 // TestBench loads real clusters for a second: everything that is offered is done
 // and counted once.
+//
+//test:soak
 func TestBench(t *testing.T) {
 	const rate = 10
 	for _, o := range []bench.Options{
@@ -42,6 +44,8 @@ func TestBench(t *testing.T) {
 }
 
 // TestBenchFront fails where a message does not come back through either process.
+//
+//test:soak
 func TestBenchFront(t *testing.T) {
 	ran := bellwether(t, "", "bench", "front", "--messages", "500", "--json")
 	if ran.code != 0 {

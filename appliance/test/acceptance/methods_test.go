@@ -92,6 +92,8 @@ func straight(all []datagram, callID, worker string, own netip.AddrPort) (out []
 // with a challenge, with one kind of worker on each node: hops inside a worker process
 // reach no wire. By method two the front has the INVITE, 100, 180 and 200 of the
 // caller, and the requests and answers of a phone that registers.
+//
+//test:soak
 func TestWhatFrontsRelayByEachMethod(t *testing.T) {
 	c := start(t, workersOf{"n1": {"p1"}, "n2": {"i1"}, "n3": {"s1"}}, nil)
 	at := freshNet()

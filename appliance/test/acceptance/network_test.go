@@ -21,6 +21,8 @@ func overTCP(c *phone.Config) { c.Transport = sipmsg.TCP }
 
 // RFC 3261 §18: a phone over TCP calls, and is called by, phones over UDP and
 // TCP at other nodes, and long messages pass both ways.
+//
+//test:soak
 func TestPhonesOverTCP(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -75,6 +77,8 @@ func freePorts(t testing.TB, s *localcluster.Spec) {
 
 // TestPhonesOverIPv6 has phones of both address families, over UDP and TCP, at
 // a node of both and at one that has IPv6 only.
+//
+//test:soak
 func TestPhonesOverIPv6(t *testing.T) {
 	t.Parallel()
 	loopback6 := netip.IPv6Loopback()
@@ -180,6 +184,8 @@ func TestDualStackNode(t *testing.T) {
 }
 
 // TestConnectionsOutliveTheWorkerProcess, which finds the phones by them again.
+//
+//test:soak
 func TestConnectionsOutliveTheWorkerProcess(t *testing.T) {
 	t.Parallel()
 	c := start(t, alone, nil)

@@ -38,6 +38,7 @@ func within(t testing.TB, d time.Duration) context.Context {
 	return ctx
 }
 
+//test:soak
 func TestBuiltInPhonesCallAcrossNodes(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)

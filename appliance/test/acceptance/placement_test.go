@@ -13,6 +13,7 @@ import (
 	"bellwether/packaging/soak"
 )
 
+//test:soak
 func TestTwoPhonesThatRegisterAtTwoNodesAtOnceShareAnSCSCF(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)

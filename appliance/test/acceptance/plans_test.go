@@ -249,6 +249,8 @@ func TestPlansOfAnOperator(t *testing.T) {
 // TestADrainedWorkerIsEmptied follows the users of drained workers: each is
 // assigned elsewhere when one of its phones registers, is reached there, and what
 // is empty can be removed.
+//
+//test:soak
 func TestADrainedWorkerIsEmptied(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil)
@@ -312,6 +314,8 @@ func spoilLog(t testing.TB, n *localcluster.Node) {
 
 // TestABackupIsBroughtBack restores a backup on a node: not while it runs, not
 // a damaged one; what was changed after it was made is undone.
+//
+//test:soak
 func TestABackupIsBroughtBack(t *testing.T) {
 	t.Parallel()
 	c := start(t, workersOf{"n1": {"p1", "i1", "s1"}}, nil)

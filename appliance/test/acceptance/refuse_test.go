@@ -155,6 +155,7 @@ func TestWrongConfigurationsAreRefused(t *testing.T) {
 	t.Run("no file", func(t *testing.T) { refuses(t, "/nowhere/at/all.yaml", "/nowhere/at/all.yaml") })
 }
 
+//test:soak
 func TestMissingCertificatesAreNamed(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -184,6 +185,8 @@ func TestMissingCertificatesAreNamed(t *testing.T) {
 
 // TestForeignDataDirectoriesAreLeftAlone: what another node, or a node of
 // another cluster, has written is neither used nor touched.
+//
+//test:soak
 func TestForeignDataDirectoriesAreLeftAlone(t *testing.T) {
 	t.Parallel()
 	ran := start(t, alone, nil)
@@ -268,6 +271,8 @@ func TestForeignDataDirectoriesAreLeftAlone(t *testing.T) {
 
 // TestSecondNodeIsRefused: whoever comes second, with the directories, sockets
 // or ports of a node that runs, says so and goes; the first does not notice.
+//
+//test:soak
 func TestSecondNodeIsRefused(t *testing.T) {
 	t.Parallel()
 	c := start(t, alone, nil)
@@ -344,6 +349,7 @@ func TestSecondNodeIsRefused(t *testing.T) {
 	talk(t, phones[0], users[1])
 }
 
+//test:soak
 func TestFoundingTwiceIsRefused(t *testing.T) {
 	t.Parallel()
 	n := written(t, alone).Nodes[0]

@@ -78,6 +78,7 @@ func stopsAsRemoved(t *testing.T, n *localcluster.Node) {
 	}
 }
 
+//test:soak
 func TestTheLeaderIsRemovedUnderCalls(t *testing.T) {
 	t.Parallel()
 	c := start(t, threeAlike, nil)

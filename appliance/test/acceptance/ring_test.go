@@ -61,6 +61,7 @@ func (b *branch) awaitSubscriber(user string, want bool) {
 	})
 }
 
+//test:soak
 func TestARingBesideACluster(t *testing.T) {
 	t.Parallel()
 	c := start(t, workersOf{"n1": {"p1", "i1", "s1", "r1"}, "n2": {"r2"}, "n3": nil}, nil)

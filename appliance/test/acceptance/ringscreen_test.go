@@ -10,6 +10,8 @@ import (
 )
 
 // The demo may kill its two PNs at any step, so no step depends on them.
+//
+//test:soak
 func TestTheScreenOfADemoRing(t *testing.T) {
 	dir := e2e.Dir(t)
 	c := sit(t, dir, fmt.Sprintf(`LANG=C.UTF-8 TMPDIR=$PWD %s demo --p2p; echo ended with $?; cat`, e2e.Binary(t)))

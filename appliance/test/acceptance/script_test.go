@@ -27,6 +27,8 @@ func consoleOf(t testing.TB) (*localcluster.Node, person) {
 //	login        open the screens
 //	press KEY... by the names that tmux has for them
 //	sees REGEXP...
+//
+//test:soak
 func TestScriptsBySSH(t *testing.T) {
 	type seat struct {
 		*console

@@ -17,6 +17,8 @@ import (
 
 // TestShortNamesWorkWhileANodeIsDown adds subscribers with the default settings, one
 // of them with a controller down, and registers them with sipp under both user names.
+//
+//test:soak
 func TestShortNamesWorkWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil)

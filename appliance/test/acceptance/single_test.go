@@ -16,6 +16,8 @@ import (
 
 // TestShapesOfClusters registers, calls and cuts the power in every shape that a
 // cluster may have besides the usual one.
+//
+//test:soak
 func TestShapesOfClusters(t *testing.T) {
 	// Not parallel: beside the shared clusters, five race-built nodes starve on two slow cores.
 	for _, tt := range []struct {

@@ -127,6 +127,7 @@ func (d desk) calls(scenario string, callees []string, rate int, replace map[str
 	return s
 }
 
+//test:soak
 func TestSippRegistersAThousandUsersWhoCallEachOther(t *testing.T) {
 	// Alone on the machine: the other tests run when it has ended.
 	const desks, each = 8, 125
@@ -273,6 +274,7 @@ func TestSippCalls(t *testing.T) {
 	}
 }
 
+//test:soak
 func TestSippRefreshesAndRemovesRegistrations(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -320,6 +322,7 @@ func TestSippRefreshesAndRemovesRegistrations(t *testing.T) {
 	callee.calls("refused_uac.xml", caller.users, 1, map[string]string{"STATUS": "407"}).start(t).finish(t)
 }
 
+//test:soak
 func TestSippStrangersAreNotRegistered(t *testing.T) {
 	// Not parallel: once other tests have added SIMs, a stranger may be offered AKA alone.
 	c := sharedCluster(t)

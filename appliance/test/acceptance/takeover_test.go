@@ -105,6 +105,8 @@ func TestAWorkerProcessIsTakenOver(t *testing.T) {
 // TestAWorkerProcessStandsStill freezes the worker process of a node for five
 // seconds, in which messages gather at it. When it goes on, nothing of what it
 // has leaves it: others have served its users in the meantime.
+//
+//test:soak
 func TestAWorkerProcessStandsStill(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil)
@@ -139,6 +141,8 @@ func TestAWorkerProcessStandsStill(t *testing.T) {
 
 // TestWorkersGoOnWithoutAMajority freezes two of three front processes: no
 // controller can grant anything, and the partners let each other serve on.
+//
+//test:soak
 func TestWorkersGoOnWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil)
@@ -224,6 +228,8 @@ func tookEffect(t testing.TB, n *localcluster.Node, r api.PlanRequest) bool {
 
 // TestAPlannedSwitchCostsNothing moves every group of a node to its partner and
 // back, twice, while phones call each other and register again.
+//
+//test:soak
 func TestAPlannedSwitchCostsNothing(t *testing.T) {
 	t.Parallel()
 	c := start(t, usual, nil)

@@ -100,6 +100,8 @@ func (m torment) discarded(t testing.TB, w *wire) {
 // RFC 4475: our own message for each of its 49 classes, over UDP from a sender
 // that is not registered, gets the response that the RFC requires or allows, or
 // is discarded, and the core keeps serving.
+//
+//test:soak
 func TestTortureFromAStranger(t *testing.T) {
 	t.Parallel()
 	tortureFromAStranger(t, torture.Own())
@@ -132,6 +134,8 @@ func tortureFromAStranger(t *testing.T, messages []torture.Message) {
 // RFC 4475: our own message for each of its 49 classes, over a TCP connection
 // of its own, is answered on that connection; where the start of the next
 // message cannot be known, the connection is closed.
+//
+//test:soak
 func TestTortureOverTCP(t *testing.T) {
 	t.Parallel()
 	tortureOverTCP(t, torture.Own())

@@ -148,6 +148,7 @@ func phoneEnds(t *testing.T, trace api.Trace) (first, last string) {
 	return first, last
 }
 
+//test:soak
 func TestReadingInstantMessagesInATraceIsAuditedOnce(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)

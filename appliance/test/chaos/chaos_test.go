@@ -11,6 +11,8 @@ import (
 
 // TestNothingIsLostWhenNothingHappens judges the judge. Its cluster has no group away that
 // could return meanwhile, so it also serves one fault for phones on TCP, TLS and WebSocket.
+//
+//test:soak
 func TestNothingIsLostWhenNothingHappens(t *testing.T) {
 	b := start(t, small)
 	b.suffer(one("nothing", "nothing", func(context.Context) error { return nil }, nil))
@@ -20,6 +22,7 @@ func TestNothingIsLostWhenNothingHappens(t *testing.T) {
 	})
 }
 
+//test:soak -run ^(a_worker_process_is_killed|a_node_is_cut_from_everything)$
 func TestEachFault(t *testing.T) {
 	b := start(t, small, journal)
 	b.each(t, []named{

@@ -38,6 +38,8 @@ func (b *bed) cuts() (all []named) {
 // TestEachCutLink cuts each link, in each direction and in both, while all
 // nodes are there: calls go on, and nothing is taken over. The links are cut one
 // after the other.
+//
+//test:soak
 func TestEachCutLink(t *testing.T) {
 	b := start(t, small)
 	cutOnly := func(f fault) fault { f.parts = f.parts[:1]; return f }

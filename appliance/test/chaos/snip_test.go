@@ -119,6 +119,7 @@ func (b *bed) snipPair(i, j int) fault {
 	return b.snip("pair link", fmt.Sprintf("links of the workers of %s and %s", nodeName(i), nodeName(j)), link{i, j}, link{j, i})
 }
 
+//test:soak
 func TestEachLinkOfAWorker(t *testing.T) {
 	b := start(t, small)
 	b.each(t, []named{{"a worker process is cut from a front", func() fault { return b.snipLink(0, 1) }}})

@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+//test:soak
 func TestTheHSSDeregistersAUserOfAnotherCore(t *testing.T) {
 	ctx := t.Context()
 	home := startCluster(t, "host: hss.ims.test, listen: 10.77.9.10:3868, peers: [{host: core.ims.test, role: cscf, accept: 10.77.0.0/16}]", "10.77.9.10")

@@ -130,6 +130,7 @@ func TestAGrownClusterOutlivesItsFounder(t *testing.T) {
 	ready(t, c)
 }
 
+//test:soak
 func TestTheOnlyVoterPassesTheCAKeyOn(t *testing.T) {
 	t.Parallel()
 	c, node := grown(t, "worker")
@@ -157,6 +158,7 @@ func emptyLog(t *testing.T, n *localcluster.Node) {
 	must(t, errors.Join(os.RemoveAll(filepath.Join(n.DataDir(), "raft")), os.RemoveAll(filepath.Join(n.DataDir(), "store"))))
 }
 
+//test:soak
 func TestAGrownClusterIsRestoredOnAFreshMachine(t *testing.T) {
 	t.Parallel()
 	c, node := grown(t, "controller", "controller")

@@ -12,6 +12,7 @@ import (
 	"bellwether/appliance/test/e2e/netns"
 )
 
+//test:soak
 func TestANodeBehindAOneToOneNAT(t *testing.T) {
 	internet := netns.NewLAN(t, [3]byte{203, 0, 113})
 	cloud, home := netns.NewNAT(t, internet, 201, [3]byte{10, 88, 0}, ""), netns.NewNAT(t, internet, 202, [3]byte{192, 168, 1}, "fully-random")

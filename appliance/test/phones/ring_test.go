@@ -14,6 +14,8 @@ import (
 
 // TestRealPhonesAtARing has five PNs in five subnets. Three have the phones, and the other
 // two are lost at once, come back, are cut off for a while, and leave.
+//
+//test:soak
 func TestRealPhonesAtARing(t *testing.T) {
 	public := netns.NewLAN(t, [3]byte{10, 90, 0})
 	o := &office{nats: [2]netns.NAT{netns.NewNAT(t, public, 201, [3]byte{192, 168, 1}, ""), netns.NewNAT(t, public, 202, [3]byte{192, 168, 1}, "fully-random")}}

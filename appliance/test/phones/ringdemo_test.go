@@ -16,6 +16,8 @@ import (
 
 // A call that is being set up through a PN in the moment of its death may fail, so the
 // test does not count those.
+//
+//test:soak
 func TestTheDemoOfARing(t *testing.T) {
 	tmp := e2e.Dir(t)
 	cmd := exec.Command(e2e.Binary(t), "demo", "--p2p", "--no-tui", "--for", "4s", "--json")

@@ -33,6 +33,7 @@ func TestVoicemailAtARing(t *testing.T) {
 	}.voicemailAndAttendant(t)
 }
 
+//test:soak
 func TestARecordingOutlastsTheCrashOfItsPN(t *testing.T) {
 	public := netns.NewLAN(t, [3]byte{10, 92, 0})
 	nat := netns.NewNAT(t, public, 201, [3]byte{192, 168, 1}, "")

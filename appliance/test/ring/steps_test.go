@@ -55,6 +55,8 @@ func (b *bed) leave(s *sites.Site) step {
 // TestSippIsServedWhilePNsComeAndGo is one ring's story. In each step sipp registers and
 // calls over UDP and TCP at every PN; after it no acknowledged registration is missing, and
 // every phone takes a call.
+//
+//test:soak
 func TestSippIsServedWhilePNsComeAndGo(t *testing.T) {
 	b := newBed(t)
 	owner := b.Owner(t, slices.Min(slices.Collect(maps.Keys(b.contacts()))))

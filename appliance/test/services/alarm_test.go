@@ -11,6 +11,7 @@ import (
 	"bellwether/packaging/eventually"
 )
 
+//test:soak
 func TestAServerThatRefusesConnectionsRaisesAnAlarm(t *testing.T) {
 	c := start(t)
 	server := c.host(peerHost).String() + ":5070"

@@ -33,6 +33,7 @@ func (p proxy) pagesSee(t *testing.T, group, availability string) (config map[st
 	return config
 }
 
+//test:soak
 func TestPagesSeeWhatACallWouldGet(t *testing.T) {
 	t.Parallel()
 	host := loopback.Network()

@@ -10,6 +10,7 @@ import (
 	"bellwether/appliance/test/e2e"
 )
 
+//test:soak
 func TestTheBenchmarksRun(t *testing.T) {
 	t.Parallel()
 	cost, err := web.MeasureCost(t.Context(), e2e.Binary(t), 5, 2*time.Second)

@@ -25,6 +25,8 @@ const coturnHost = 50
 
 // TestAWebCallPassesAFirewall has the nodes behind nginx, and a visitor who reaches none
 // of their ports. nginx and coturn are configured as docs/guides/webcall.md shows.
+//
+//test:soak
 func TestAWebCallPassesAFirewall(t *testing.T) {
 	t.Parallel()
 	w := newInternet(t)

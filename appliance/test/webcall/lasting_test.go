@@ -42,6 +42,7 @@ type installation struct {
 	serve   *process.Process
 }
 
+//test:soak
 func TestServeKeepsItsData(t *testing.T) {
 	t.Parallel()
 	lan := netns.NewLAN(t, [3]byte{10, 0, 0})

@@ -22,6 +22,7 @@ type direct struct {
 	host    func(int) netip.Addr
 }
 
+//test:soak
 func TestChromiumCallsPhonesDirectly(t *testing.T) {
 	t.Parallel()
 	d := direct{browser: startBrowser(t), host: loopback.Network()}

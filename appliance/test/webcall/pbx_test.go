@@ -142,6 +142,8 @@ func (c *client) reads(t *testing.T, text string) {
 }
 
 // Three visitors chat at three proxies with three members of one queue.
+//
+//test:soak
 func TestEveryReplyArrivesWithOneContactForThreeProxies(t *testing.T) {
 	t.Parallel()
 	host, spec := loopback.Network(), newSpec(t)

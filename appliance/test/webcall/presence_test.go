@@ -16,6 +16,8 @@ import (
 // One Kamailio is the PBX, and another its presence server. That one grants short
 // subscriptions, since only a refresh shows that it is gone. Without the PBX a call
 // is refused.
+//
+//test:soak
 func TestAgentsAreCalledWhileThePresenceServerIsDown(t *testing.T) {
 	t.Parallel()
 	host := loopback.Network()

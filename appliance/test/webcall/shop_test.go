@@ -50,6 +50,7 @@ func TestAShopInChromium(t *testing.T) {
 	visitShop(t, listen, func(ns netns.Namespace) *browser { return startBrowser(t, ns.Prefix()...) })
 }
 
+//test:soak
 func TestAShopInFirefox(t *testing.T) {
 	visitShop(t, listenByRecording+slowClock, func(netns.Namespace) *browser { return startFirefox(t) })
 }

@@ -67,6 +67,7 @@ type awkward struct {
 	host func(int) netip.Addr
 }
 
+//test:soak
 func TestAwkwardAgents(t *testing.T) {
 	t.Parallel()
 	a := awkward{host: loopback.Network()}

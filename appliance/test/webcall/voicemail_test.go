@@ -23,6 +23,8 @@ import (
 )
 
 // The only agent is not registered, and has a mailbox of its own, which must not answer.
+//
+//test:soak
 func TestAWebCallThatNobodyTakesLeavesAMessage(t *testing.T) {
 	t.Parallel()
 	const hz = 440
