@@ -18,7 +18,7 @@ func TestTheSMSCentreIsBounded(t *testing.T) {
 	for m := range s.WaitingSMS(0) {
 		s, _ = changeSMS(s, SMSChange{End: []SMSEnd{{ID: m.ID, Outcome: SMSExpired}}})
 	}
-	if got := s.sms; got.ended.n != maxEndedSMS || got.submitted.len() != maxEndedSMS || got.queues.len()+got.to.len()+got.from.len() != 0 {
+	if got := s.sms; got.ended.n != maxEndedSMS || got.submitted.n != maxEndedSMS || got.queues.n+got.to.n+got.from.n != 0 {
 		t.Fatalf("left over: %+v", got)
 	}
 }
