@@ -141,12 +141,12 @@ bench-janus: build ## compare CPU of web calls with Janus's (JANUS="-calls 50")
 	unshare --map-root-user --net sh -ec 'ip link set lo up; ip link add v0 up type veth peer name v1; ip link set v1 up; \
 		ip addr add 192.0.2.1/24 dev v0; exec bin/bench/janus -address 192.0.2.1 $(JANUS)'
 
-# With RELEASE, that commit's gateway is measured too, at the addresses of the veth.
+# With RELEASE, that commit's gateway is measured too.
 bench-rtpengine: have-go ## compare CPU and delay of relayed calls with rtpengine's (RTPENGINE=-json RELEASE=COMMIT); root
 	@packaging/deps.sh rtpengine:rtpengine-daemon ip:iproute2
 	$(GO) build -o bin/bench/rtpengine ./appliance/lab/bench/rtpengine
 	$(if $(RELEASE),d=$$(mktemp -d) && trap 'rm -r "$$d"' EXIT && git archive $(RELEASE) | tar -xC "$$d" && cd "$$d/appliance/lab/bench/rtpengine" && \
-		sed -i '/^var serverIP/s/127\.0\.0/192.0.2/g' server.go && $(GO) build -o "$(CURDIR)/bin/bench/release")
+		$(GO) build -o "$(CURDIR)/bin/bench/release")
 	ulimit -n "$$(ulimit -Hn)"; bin/bench/rtpengine $(if $(RELEASE),-release bin/bench/release) $(RTPENGINE)
 
 docs: have-go ## write the generated pages and pictures of docs/
