@@ -137,7 +137,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		o.Close()
 		return nil, err
 	}
-	stored := make(chan error, 1)
+	stored := make(chan struct{})
 	o.step(func(time.Time) {
 		o.joined = true
 		for _, p := range last.peers { // it may be on the other side of a partition
@@ -149,7 +149,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 			o.journal.setSuper(true)
 		}
 		o.rememberPeers()
-		o.journal.afterWrite(func(err error) { stored <- err })
+		o.journal.afterWrite(func(error) { close(stored) })
 	})
 	select {
 	case <-stored: // so that it is a member after a crash, too; the journal logs a failure, and retries
