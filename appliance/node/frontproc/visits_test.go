@@ -387,8 +387,7 @@ func TestWatchesFromOutsideLeaveRoom(t *testing.T) {
 					begun <- err
 				}
 			})
-		}
-		for range maxVisitsOf { // the mesh takes only 32 handshakes at once from one address
+			// One handshake at a time: the client's timeout is for its own, not for a queue of others.
 			if err := <-begun; err != nil {
 				t.Fatal(err)
 			}
