@@ -22,7 +22,7 @@ const (
 func patternVariable(dir string) string { return patternPrefix + strings.ReplaceAll(dir, "/", "_") }
 
 // isolate prepares a new network namespace. Softphones and browsers need an interface beside
-// loopback, and a default route. Whatever takes that route is rejected at once.
+// loopback, and default routes. Whatever takes those is rejected at once.
 const isolate = `PATH=$PATH:/usr/sbin
 ip -batch - <<END
 link set lo up
@@ -33,6 +33,8 @@ link set uplink up
 link set unplugged up
 address add 172.31.254.2/30 dev uplink
 route add default via 172.31.254.1 metric 1000
+address add fd31:254::2/64 dev uplink nodad
+route add ::/0 via fd31:254::1 metric 2000
 END
 nft 'table inet testrun { chain out { type filter hook output priority 0; oifname uplink reject; }; }'
 exec "$@"`
