@@ -90,8 +90,6 @@ func heard(to *[]string) func(api.PlanProgress) {
 
 // TestPlansAndSettingsOfThreeControllers asks each of them, and ends the leader
 // in the middle of a plan, while a setting waits to be confirmed.
-//
-//test:long -run ^each_of_them_tells_how_far_a_plan_is$
 func TestPlansAndSettingsOfThreeControllers(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		all := three(t)
