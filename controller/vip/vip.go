@@ -25,8 +25,9 @@ import (
 	"bellwether/ha/lease"
 )
 
-// Place is where on the machine an address is, or belongs.
-type Place struct {
+// Place is where on the machine an address is, or belongs. It is an alias, so that a Host need
+// not import this package.
+type Place = struct {
 	Interface int  // index; 0: none
 	Present   bool // the machine has the address
 	Lasting   bool // and something else set the address up

@@ -13,9 +13,9 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/node/workerproc"
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/front/guard"
+	"bellwether/controller/machine/virtual"
 	"bellwether/packaging/eventually"
 )
 

@@ -19,12 +19,12 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/lab/localcluster/loopback"
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"

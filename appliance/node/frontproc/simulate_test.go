@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"testing"
 
-	"bellwether/appliance/test/sim/virtual"
+	"bellwether/controller/machine/virtual"
 	"bellwether/packaging/virtualtime"
 )
 

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/testport"

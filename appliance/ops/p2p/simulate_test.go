@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
 	"bellwether/packaging/virtualtime"
 )
 

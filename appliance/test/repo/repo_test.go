@@ -78,6 +78,7 @@ var imports = map[string][]string{
 	"media/webcall/check":          sip("media/webcall/...", "controller/api", "controller/machine/httppost"),
 	"media/mediaserver/filestore":  {"media/mediaserver/kv", "controller/api", "controller/machine/...", "ha"},
 	"cscf/service/adminquery":      {"controller/api", "cscf/role", "cscf/service"},
+	"controller/machine/virtual":   {"controller/api", "controller/front/fastpath", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},
 
 	"controller/provisioning": {"controller/provisioning/sheet", "controller/api", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/test/sim/virtual"
+	"bellwether/controller/machine/virtual"
 )
 
 // A front whose log has a reserve starts again on a full disk, and stalls before it has asked for a lease.

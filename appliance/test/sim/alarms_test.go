@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/monitor/notify"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
+	"bellwether/controller/machine/virtual"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/filestore"
 )

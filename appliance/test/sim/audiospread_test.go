@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/crowd"
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
+	"bellwether/controller/machine/virtual"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/filestore"
 	"bellwether/media/mediaserver/ivr/ivrtest"

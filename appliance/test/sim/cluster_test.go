@@ -18,10 +18,10 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/localcluster"
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 )

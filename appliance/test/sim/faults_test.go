@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"time"
 
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 )
 

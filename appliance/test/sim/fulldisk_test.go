@@ -14,9 +14,9 @@ import (
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/phone"
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
 	"bellwether/packaging/soak"
 )
 

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/filestore"

@@ -17,10 +17,10 @@ import (
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/phone"
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
 	"bellwether/packaging/virtualtime"

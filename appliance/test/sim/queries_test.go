@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/cx/gateway"

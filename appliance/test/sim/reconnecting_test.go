@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/test/sim/virtual"
+	"bellwether/controller/machine/virtual"
 )
 
 // expectMessages fails unless each caller has left one message, which lacks no more than that.

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
 	"bellwether/cscf/pn"
 	"bellwether/cscf/routing/home"
 	"bellwether/ha"

@@ -3,8 +3,6 @@ package virtual
 import (
 	"net/netip"
 	"time"
-
-	"bellwether/controller/vip"
 )
 
 const firstEphemeralPort = 32768
@@ -84,9 +82,15 @@ func (h *Host) bind(at netip.AddrPort) netip.AddrPort {
 	}
 }
 
+// addressPlace is vip.Place. The packages that vip imports are tested on this one.
+type addressPlace = struct {
+	Interface        int
+	Present, Lasting bool
+}
+
 // Find implements vip.Host.
-func (p *Process) Find(a netip.Addr, _ string) (place vip.Place, err error) {
-	err = p.call(func() { place = vip.Place{Interface: 1, Present: p.host.has(a), Lasting: a == p.host.addr} })
+func (p *Process) Find(a netip.Addr, _ string) (place addressPlace, err error) {
+	err = p.call(func() { place = addressPlace{Interface: 1, Present: p.host.has(a), Lasting: a == p.host.addr} })
 	return place, err
 }
 

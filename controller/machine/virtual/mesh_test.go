@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/appliance/test/sim/virtual"
 	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/packaging/virtualtime"
