@@ -19,13 +19,39 @@ import (
 
 	"go.uber.org/goleak"
 
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
+	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// simulate runs a test in virtual time. Its meshes come from config, and listen at fixed ports.
+func simulate(t *testing.T, test func(*testing.T)) {
+	virtualtime.Test(t, virtual.OnOneHost(test))
+}
+
+// config is ca.Config on the test's machine.
+func config(t *testing.T, ca *meshtest.CA, node, addr string) mesh.Config {
+	t.Helper()
+	cfg := ca.Config(t, node, addr)
+	cfg.Machine = virtual.MachineOf(t)
+	return cfg
+}
+
+// listen opens a mesh that is closed with the test.
+func listen(t *testing.T, cfg mesh.Config) *mesh.Mesh {
+	t.Helper()
+	m, err := mesh.Listen(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = m.Close() })
+	return m
+}
 
 // lines is a log that can be read while it is written.
 type lines struct {
@@ -208,40 +234,42 @@ func TestOwnCertificateMustBeThisNodes(t *testing.T) {
 }
 
 func TestSilentClientsAreBoundedAndCutOff(t *testing.T) {
-	ca := meshtest.NewCA(t, "c1")
-	cfg := ca.Config(t, "a", "127.0.0.1:0")
-	cfg.MaxHandshakes, cfg.HandshakeTimeout = 2, time.Second // also for the real peer
-	a, err := mesh.Listen(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer a.Close()
-	go echo(a.Handle("bw-api/1"), "api")
-	var silent []net.Conn
-	for range 6 {
-		c, err := net.Dial("tcp", a.Addr().String())
+	simulate(t, func(t *testing.T) {
+		ca := meshtest.NewCA(t, "c1")
+		cfg := config(t, ca, "a", "127.0.0.1:7400")
+		cfg.MaxHandshakes, cfg.HandshakeTimeout = 2, time.Second // also for the real peer
+		a, err := mesh.Listen(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.Close()
-		silent = append(silent, c)
-	}
-	// Behind three rounds of silent ones, a real peer still gets in.
-	b := ca.Listen(t, "b", "127.0.0.2:0")
-	c, err := b.Dial(context5(t), a.Addr().String(), "a", "bw-api/1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = c.Close()
-	for _, s := range silent {
-		_ = s.SetReadDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
-		if _, err := s.Read(make([]byte, 1)); err != io.EOF {
-			var ne net.Error
-			if errors.As(err, &ne) && ne.Timeout() {
-				t.Errorf("a silent connection is still open")
+		defer a.Close()
+		go echo(a.Handle("bw-api/1"), "api")
+		var silent []net.Conn
+		for range 6 {
+			c, err := cfg.Machine.Dial(t.Context(), net.Dialer{}, "tcp", a.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			silent = append(silent, c)
+		}
+		// Behind three rounds of silent ones, a real peer still gets in.
+		b := listen(t, config(t, ca, "b", "127.0.0.2:7400"))
+		c, err := b.Dial(context5(t), a.Addr().String(), "a", "bw-api/1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = c.Close()
+		for _, s := range silent {
+			_ = s.SetReadDeadline(time.Now().Add(5 * time.Second))
+			if _, err := s.Read(make([]byte, 1)); err != io.EOF {
+				var ne net.Error
+				if errors.As(err, &ne) && ne.Timeout() {
+					t.Errorf("a silent connection is still open")
+				}
 			}
 		}
-	}
+	})
 }
 
 // TestSilentClientsKeepNobodyOut: strangers that hold, and hold again, every

@@ -108,36 +108,38 @@ func TestAStrangerKnowsTheAuthorityByItsFingerprint(t *testing.T) {
 // A connection ends before a certificate that it was made with does; the next
 // one is made with the certificate of then.
 func TestConnectionsEndBeforeTheirCertificates(t *testing.T) {
-	ca := meshtest.NewCA(t, "c1")
-	cfg := ca.Config(t, "a", "127.0.0.1:0")
-	left := 4 * time.Second
-	brief := ca.Issue(t, mesh.NodeURI("c1", "a"), time.Now().Add(left-time.Hour))
-	cfg.Certificate = func() (*tls.Certificate, error) { return brief, nil }
-	a, err := mesh.Listen(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer a.Close()
-	l := a.Handle("bw-api/1")
-	began := time.Now()
-	c, err := ca.Listen(t, "b", "127.0.0.1:0").Dial(context5(t), a.Addr().String(), "a", "bw-api/1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	in, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, conn := range []net.Conn{c, in} {
-		_ = conn.SetReadDeadline(began.Add(soak.Timeout(left)))
-		_, err := conn.Read(make([]byte, 1))
-		var timeout net.Error
-		if err == nil || errors.As(err, &timeout) && timeout.Timeout() {
-			t.Errorf("the connection is there when the certificate has run out: %v", err)
+	simulate(t, func(t *testing.T) {
+		ca := meshtest.NewCA(t, "c1")
+		cfg := config(t, ca, "a", "127.0.0.1:7400")
+		left := 4 * time.Second
+		brief := ca.Issue(t, mesh.NodeURI("c1", "a"), time.Now().Add(left-time.Hour))
+		cfg.Certificate = func() (*tls.Certificate, error) { return brief, nil }
+		a, err := mesh.Listen(cfg)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if took := time.Since(began); took < left/4 {
-		t.Errorf("it ended after %v of %v", took, left)
-	}
+		defer a.Close()
+		l := a.Handle("bw-api/1")
+		began := time.Now()
+		c, err := listen(t, config(t, ca, "b", "127.0.0.2:7400")).Dial(context5(t), a.Addr().String(), "a", "bw-api/1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		in, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, conn := range []net.Conn{c, in} {
+			_ = conn.SetReadDeadline(began.Add(left))
+			_, err := conn.Read(make([]byte, 1))
+			var timeout net.Error
+			if err == nil || errors.As(err, &timeout) && timeout.Timeout() {
+				t.Errorf("the connection is there when the certificate has run out: %v", err)
+			}
+		}
+		if took := time.Since(began); took < left/4 {
+			t.Errorf("it ended after %v of %v", took, left)
+		}
+	})
 }

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/packaging/eventually"
-	"bellwether/packaging/soak"
-	"bellwether/packaging/testport"
 )
 
 // cable is what lies between two nodes, in the one direction in which
@@ -23,6 +23,7 @@ import (
 // see of packets that are lost: nothing.
 type cable struct {
 	net.Listener
+	host  machine.Machine
 	to    string       // where it leads
 	from  net.Dialer   // with the address of the node that dials
 	forth *atomic.Bool // cut from the node that dials to the other one
@@ -42,7 +43,7 @@ func (c *cable) serve() {
 				_, _ = io.Copy(io.Discard, near)
 				return
 			}
-			far, err := c.from.Dial("tcp", c.to)
+			far, err := c.host.Dial(context.Background(), c.from, "tcp", c.to)
 			if err != nil {
 				return
 			}
@@ -82,6 +83,7 @@ type triangle struct {
 	ab, ba atomic.Bool                  // cut, in that direction
 }
 
+// newTriangle is for a test that simulate runs.
 func newTriangle(t *testing.T) *triangle {
 	t.Helper()
 	ca := meshtest.NewCA(t, "c1")
@@ -89,14 +91,15 @@ func newTriangle(t *testing.T) *triangle {
 	ip := map[string]string{"a": "127.0.0.21", "b": "127.0.0.22", "c": "127.0.0.23"}
 	real := map[string]string{}
 	for n := range ip {
-		real[n] = testport.At(t, ip[n]).String()
+		real[n] = ip[n] + ":7400"
 	}
+	host := virtual.MachineOf(t)
 	lay := func(from, to string, forth, back *atomic.Bool) string {
-		l, err := net.Listen("tcp", ip[to]+":0")
+		l, err := host.Listen(net.ListenConfig{}, "tcp", ip[to]+":7401")
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := &cable{Listener: l, to: real[to], forth: forth, back: back}
+		c := &cable{Listener: l, host: host, to: real[to], forth: forth, back: back}
 		c.from.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(netip.MustParseAddr(ip[from]), 0))
 		c.wg.Go(c.serve)
 		t.Cleanup(func() {
@@ -114,7 +117,7 @@ func newTriangle(t *testing.T) *triangle {
 	tr.addr["a"]["b"] = lay("a", "b", &tr.ab, &tr.ba)
 	tr.addr["b"]["a"] = lay("b", "a", &tr.ba, &tr.ab)
 	for n := range ip {
-		cfg := ca.Config(t, n, real[n])
+		cfg := config(t, ca, n, real[n])
 		for o := range ip {
 			cfg.Members = append(cfg.Members, mesh.Member{Name: o, Addr: tr.addr[n][o]})
 		}
@@ -137,7 +140,7 @@ func (tr *triangle) ask(ctx context.Context, from, to string) (net.Conn, error) 
 	}
 	want := fmt.Sprintf("%s:%s:hello", to, from)
 	got := make([]byte, len(want))
-	_ = c.SetDeadline(time.Now().Add(soak.Timeout(2 * time.Second)))
+	_ = c.SetDeadline(time.Now().Add(2 * time.Second))
 	if _, err = io.WriteString(c, "hello"); err == nil {
 		_, err = io.ReadFull(c, got)
 	}
@@ -160,80 +163,84 @@ func TestACutWayIsGoneRound(t *testing.T) {
 		{"from b to a", false, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			tr := newTriangle(t)
-			var open []net.Conn
-			for _, ends := range [][2]string{{"a", "b"}, {"b", "a"}, {"a", "c"}} {
-				c, err := tr.ask(context5(t), ends[0], ends[1])
-				if err != nil {
-					t.Fatal(err)
+			simulate(t, func(t *testing.T) {
+				tr := newTriangle(t)
+				var open []net.Conn
+				for _, ends := range [][2]string{{"a", "b"}, {"b", "a"}, {"a", "c"}} {
+					c, err := tr.ask(context5(t), ends[0], ends[1])
+					if err != nil {
+						t.Fatal(err)
+					}
+					defer c.Close()
+					open = append(open, c)
 				}
-				defer c.Close()
-				open = append(open, c)
-			}
-			for _, m := range tr.node {
-				eventually.True(t, soak.Timeout(5*time.Second), "no link is cut", func() bool { return len(m.Cuts()) == 0 }) // c is asked to help while they start
-			}
-			tr.ab.Store(tt.ab)
-			tr.ba.Store(tt.ba)
-			for _, c := range open[:2] {
-				_ = c.SetReadDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
-				if _, err := c.Read(make([]byte, 1)); err == nil || isTimeout(err) {
-					t.Errorf("a connection over the cut way: %v, want its end", err)
+				for _, m := range tr.node {
+					eventually.True(t, 5*time.Second, "no link is cut", func() bool { return len(m.Cuts()) == 0 }) // c is asked to help while they start
 				}
-			}
-			for _, ends := range [][2]string{{"a", "b"}, {"b", "a"}} {
-				c, err := tr.ask(context5(t), ends[0], ends[1])
-				if err != nil {
-					t.Fatalf("from %s to %s: %v", ends[0], ends[1], err)
+				tr.ab.Store(tt.ab)
+				tr.ba.Store(tt.ba)
+				for _, c := range open[:2] {
+					_ = c.SetReadDeadline(time.Now().Add(5 * time.Second))
+					if _, err := c.Read(make([]byte, 1)); err == nil || isTimeout(err) {
+						t.Errorf("a connection over the cut way: %v, want its end", err)
+					}
 				}
-				defer c.Close()
-			}
-			for n, m := range tr.node { // also the one in between
-				if got := fmt.Sprint(m.Cuts()); got != "[{a b}]" {
-					t.Errorf("node %s says that %s is cut, want [{a b}]", n, got)
+				for _, ends := range [][2]string{{"a", "b"}, {"b", "a"}} {
+					c, err := tr.ask(context5(t), ends[0], ends[1])
+					if err != nil {
+						t.Fatalf("from %s to %s: %v", ends[0], ends[1], err)
+					}
+					defer c.Close()
 				}
-			}
-			_ = open[2].SetDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
-			if _, err := io.WriteString(open[2], "x"); err != nil {
-				t.Errorf("the connection with the third node: %v", err)
-			} else if _, err := open[2].Read(make([]byte, 1)); err != nil {
-				t.Errorf("the connection with the third node: %v", err)
-			}
+				for n, m := range tr.node { // also the one in between
+					if got := fmt.Sprint(m.Cuts()); got != "[{a b}]" {
+						t.Errorf("node %s says that %s is cut, want [{a b}]", n, got)
+					}
+				}
+				_ = open[2].SetDeadline(time.Now().Add(5 * time.Second))
+				if _, err := io.WriteString(open[2], "x"); err != nil {
+					t.Errorf("the connection with the third node: %v", err)
+				} else if _, err := open[2].Read(make([]byte, 1)); err != nil {
+					t.Errorf("the connection with the third node: %v", err)
+				}
+			})
 		})
 	}
 }
 
 // TestAllReconnectForAWhileWhenAWayIsCut: so say its ends, and the node in between.
 func TestAllReconnectForAWhileWhenAWayIsCut(t *testing.T) {
-	tr := newTriangle(t)
-	eachSays := func(want bool) {
-		t.Helper()
-		said := map[string]bool{}
-		eventually.True(t, soak.Timeout(5*time.Second), fmt.Sprint("all say that reconnecting is ", want), func() bool {
-			for by, m := range tr.node {
-				for of := range tr.node {
-					if m.Reconnecting(of) == want {
-						said[by+of] = true
+	simulate(t, func(t *testing.T) {
+		tr := newTriangle(t)
+		eachSays := func(want bool) {
+			t.Helper()
+			said := map[string]bool{}
+			eventually.True(t, 5*time.Second, fmt.Sprint("all say that reconnecting is ", want), func() bool {
+				for by, m := range tr.node {
+					for of := range tr.node {
+						if m.Reconnecting(of) == want {
+							said[by+of] = true
+						}
+					}
+					if m.Reconnecting("nobody") {
+						t.Fatalf("%s says that a node reconnects which is no member", by)
 					}
 				}
-				if m.Reconnecting("nobody") {
-					t.Fatalf("%s says that a node reconnects which is no member", by)
-				}
-			}
-			return len(said) == len(tr.node)*len(tr.node)
-		})
-	}
-	for _, ends := range [][2]string{{"a", "b"}, {"b", "a"}} {
-		c, err := tr.ask(context5(t), ends[0], ends[1])
-		if err != nil {
-			t.Fatal(err)
+				return len(said) == len(tr.node)*len(tr.node)
+			})
 		}
-		defer c.Close()
-	}
-	eachSays(false)
-	tr.ab.Store(true)
-	eachSays(true)
-	eachSays(false)
+		for _, ends := range [][2]string{{"a", "b"}, {"b", "a"}} {
+			c, err := tr.ask(context5(t), ends[0], ends[1])
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+		}
+		eachSays(false)
+		tr.ab.Store(true)
+		eachSays(true)
+		eachSays(false)
+	})
 }
 
 func isTimeout(err error) bool {
@@ -243,89 +250,95 @@ func isTimeout(err error) bool {
 
 // TestAProcessWithoutAPortGoesRound once that of its node says which way, and
 // directly again when it says so.
-//
-//test:long
 func TestAProcessWithoutAPortGoesRound(t *testing.T) {
-	tr := newTriangle(t)
-	cfg := tr.ca.Config(t, "a", "127.0.0.21:0") // the other process of that node
-	for _, o := range []string{"b", "c"} {
-		cfg.Members = append(cfg.Members, mesh.Member{Name: o, Addr: tr.addr["a"][o]})
-	}
-	d, err := mesh.Dialer(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = d.Close() })
-	front := tr.node["a"]
-	tr.node["a"] = d
-	for _, tt := range []struct {
-		cut bool
-		by  string
-	}{{true, "127.0.0.23"}, {false, "127.0.0.22"}} {
-		tr.ba.Store(tt.cut)
-		for (len(front.Ways()) > 0) != tt.cut {
-			select {
-			case <-front.Turned():
-			case <-context5(t).Done():
-				t.Fatalf("cut %v: the front goes by %v", tt.cut, front.Ways())
-			}
+	simulate(t, func(t *testing.T) {
+		tr := newTriangle(t)
+		cfg := config(t, tr.ca, "a", "127.0.0.21:0") // the other process of that node
+		for _, o := range []string{"b", "c"} {
+			cfg.Members = append(cfg.Members, mesh.Member{Name: o, Addr: tr.addr["a"][o]})
 		}
-		d.Steer(front.Ways())
-		c, err := tr.ask(context5(t), "a", "b")
+		d, err := mesh.Dialer(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.Close()
-		if got, _, _ := net.SplitHostPort(c.RemoteAddr().String()); got != tt.by || d.IsCut("b") != tt.cut {
-			t.Errorf("cut %v: it goes by %s, want by %s", tt.cut, got, tt.by)
+		t.Cleanup(func() { _ = d.Close() })
+		front := tr.node["a"]
+		tr.node["a"] = d
+		for _, tt := range []struct {
+			cut bool
+			by  string
+		}{{true, "127.0.0.23"}, {false, "127.0.0.22"}} {
+			tr.ba.Store(tt.cut)
+			for (len(front.Ways()) > 0) != tt.cut {
+				select {
+				case <-front.Turned():
+				case <-context5(t).Done():
+					t.Fatalf("cut %v: the front goes by %v", tt.cut, front.Ways())
+				}
+			}
+			d.Steer(front.Ways())
+			c, err := tr.ask(context5(t), "a", "b")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			if got, _, _ := net.SplitHostPort(c.RemoteAddr().String()); got != tt.by || d.IsCut("b") != tt.cut {
+				t.Errorf("cut %v: it goes by %s, want by %s", tt.cut, got, tt.by)
+			}
 		}
-	}
+	})
 }
 
 // TestADialUnderWayTakesTheOtherWay: one that began before the way was found to
 // be cut need not fail first.
 func TestADialUnderWayTakesTheOtherWay(t *testing.T) {
-	tr := newTriangle(t)
-	c, err := tr.ask(context5(t), "a", "b")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	tr.ab.Store(true)
-	c, err = tr.ask(context5(t), "a", "b")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = c.Close()
-}
-
-// TestAMendedWayIsTakenAgain: by new connections; those that are open stay.
-func TestAMendedWayIsTakenAgain(t *testing.T) {
-	tr := newTriangle(t)
-	tr.ab.Store(true)
-	round, err := tr.ask(context5(t), "a", "b")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer round.Close()
-	tr.ab.Store(false)
-	eventually.True(t, soak.Timeout(5*time.Second), "the direct link is back", func() bool {
+	simulate(t, func(t *testing.T) {
+		tr := newTriangle(t)
 		c, err := tr.ask(context5(t), "a", "b")
 		if err != nil {
 			t.Fatal(err)
 		}
+		defer c.Close()
+		tr.ab.Store(true)
+		c, err = tr.ask(context5(t), "a", "b")
+		if err != nil {
+			t.Fatal(err)
+		}
 		_ = c.Close()
-		return c.RemoteAddr().String() == tr.addr["a"]["b"]
 	})
-	_ = round.SetDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
-	if _, err := io.WriteString(round, "x"); err != nil {
-		t.Errorf("what goes round ends at once: %v", err)
-	}
+}
+
+// TestAMendedWayIsTakenAgain: by new connections; those that are open stay.
+func TestAMendedWayIsTakenAgain(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		tr := newTriangle(t)
+		tr.ab.Store(true)
+		round, err := tr.ask(context5(t), "a", "b")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer round.Close()
+		tr.ab.Store(false)
+		eventually.Holds(t, 5*time.Second, "the direct link is back", func() error {
+			c, err := tr.ask(context5(t), "a", "b")
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = c.Close()
+			if got := c.RemoteAddr().String(); got != tr.addr["a"]["b"] {
+				return fmt.Errorf("it goes by %s", got)
+			}
+			return nil
+		})
+		_ = round.SetDeadline(time.Now().Add(5 * time.Second))
+		if _, err := io.WriteString(round, "x"); err != nil {
+			t.Errorf("what goes round ends at once: %v", err)
+		}
+	})
 }
 
 // TestARelayLeadsToMembersOnly: and not to itself.
 func TestARelayLeadsToMembersOnly(t *testing.T) {
-	tr := newTriangle(t)
 	for _, tt := range []struct{ name, say string }{
 		{"nobody's name", "\x04evil"},
 		{"its own", "\x01c"},
@@ -334,40 +347,45 @@ func TestARelayLeadsToMembersOnly(t *testing.T) {
 		{"half a name", "\xffa"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c, err := tr.node["a"].Dial(context5(t), tr.addr["a"]["c"], "c", "bw-relay/1")
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer c.Close()
-			if _, err := io.WriteString(c, tt.say); err != nil {
-				t.Fatal(err)
-			}
-			_ = c.SetDeadline(time.Now().Add(soak.Timeout(5 * time.Second)))
-			if n, err := c.Read(make([]byte, 1)); err == nil || isTimeout(err) {
-				t.Errorf("read %d bytes, %v, want the end", n, err)
-			}
+			simulate(t, func(t *testing.T) {
+				tr := newTriangle(t)
+				c, err := tr.node["a"].Dial(context5(t), tr.addr["a"]["c"], "c", "bw-relay/1")
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer c.Close()
+				if _, err := io.WriteString(c, tt.say); err != nil {
+					t.Fatal(err)
+				}
+				_ = c.SetDeadline(time.Now().Add(5 * time.Second))
+				if n, err := c.Read(make([]byte, 1)); err == nil || isTimeout(err) {
+					t.Errorf("read %d bytes, %v, want the end", n, err)
+				}
+			})
 		})
 	}
 }
 
 // Heartbeats that go round must not make a cut way look mended, at either end.
 func TestOnlyADirectConnectionTakesThePlaceOfPings(t *testing.T) {
-	tr := newTriangle(t)
-	tr.ab.Store(true)
-	for to, direct := range map[string]bool{"b": false, "c": true} {
-		l := tr.node[to].Handle("bw-raft/1")
-		dialed, err := tr.node["a"].Dial(context5(t), tr.addr["a"][to], to, "bw-raft/1")
-		if err != nil {
-			t.Fatal(err)
-		}
-		accepted, err := l.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for node, c := range map[string]net.Conn{"a": dialed, to: accepted} {
-			if counts := tr.node[node].Lockstep(c) != c; counts != direct {
-				t.Errorf("from a to %s, at %s: it counts: %v", to, node, counts)
+	simulate(t, func(t *testing.T) {
+		tr := newTriangle(t)
+		tr.ab.Store(true)
+		for to, direct := range map[string]bool{"b": false, "c": true} {
+			l := tr.node[to].Handle("bw-raft/1")
+			dialed, err := tr.node["a"].Dial(context5(t), tr.addr["a"][to], to, "bw-raft/1")
+			if err != nil {
+				t.Fatal(err)
+			}
+			accepted, err := l.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			for node, c := range map[string]net.Conn{"a": dialed, to: accepted} {
+				if counts := tr.node[node].Lockstep(c) != c; counts != direct {
+					t.Errorf("from a to %s, at %s: it counts: %v", to, node, counts)
+				}
 			}
 		}
-	}
+	})
 }
