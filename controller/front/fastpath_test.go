@@ -90,20 +90,22 @@ func TestTheFrontTakesItsDatagramsBack(t *testing.T) {
 }
 
 func TestAReportCountsAgainstTheLimitAndLeadsTheCancel(t *testing.T) {
-	f, ph := newFront(t, newCluster(t)), newPhone(t)
-	f.guard.SetLimits(guard.Config{Flow: guard.Rate{PerSecond: 1, Burst: 2}})
-	w := connect(t, f, p1, p2)
-	f.Bind(ph.flow(f, 'p'), p2, time.Now().Add(time.Hour)) // the phone has moved since its INVITE
-	cancel := fastpath.Datagram{From: ph.addr, Raw: []byte(message("CANCEL sip:bob@ims.test SIP/2.0"))}
-	f.Report(fastpath.Report{Addr: f.Addr('p'), Sent: 5, Datagrams: []fastpath.Datagram{
-		{From: ph.addr, Group: p1, Raw: []byte(message("INVITE sip:bob@ims.test SIP/2.0"))}, cancel, cancel,
-	}})
-	if got := w.next(t); got.To != p1 || string(got.Raw) != string(cancel.Raw) {
-		t.Errorf("group %d gets %s", got.To, got.Raw)
-	}
-	if s := f.Stats(); s.Received != 3 || s.FastReceived != 1 || s.Sent != 5 || s.Refused["flow-limited"] != 1 {
-		t.Errorf("%+v", s)
-	}
+	simulate(t, func(t *testing.T) {
+		f, ph := newFront(t, newCluster(t)), newPhone(t)
+		f.guard.SetLimits(guard.Config{Flow: guard.Rate{PerSecond: 1, Burst: 2}})
+		w := connect(t, f, p1, p2)
+		f.Bind(ph.flow(f, 'p'), p2, time.Now().Add(time.Hour)) // the phone has moved since its INVITE
+		cancel := fastpath.Datagram{From: ph.addr, Raw: []byte(message("CANCEL sip:bob@ims.test SIP/2.0"))}
+		f.Report(fastpath.Report{Addr: f.Addr('p'), Sent: 5, Datagrams: []fastpath.Datagram{
+			{From: ph.addr, Group: p1, Raw: []byte(message("INVITE sip:bob@ims.test SIP/2.0"))}, cancel, cancel,
+		}})
+		if got := w.next(t); got.To != p1 || string(got.Raw) != string(cancel.Raw) {
+			t.Errorf("group %d gets %s", got.To, got.Raw)
+		}
+		if s := f.Stats(); s.Received != 3 || s.FastReceived != 1 || s.Sent != 5 || s.Refused["flow-limited"] != 1 {
+			t.Errorf("%+v", s)
+		}
+	})
 }
 
 func TestARestartedFrontKeepsFlowsThatItHearsOfBeforeTheClusterState(t *testing.T) {

@@ -56,7 +56,7 @@ func (e *clearESP) next(t *testing.T) *sipmsg.Message {
 func protectedFront(t *testing.T, handset net.Listener) (*Front, *clearESP, sipmsg.Flow) {
 	f, _ := newStreamFront(t, Streams{})
 	set := ipsec.Set{
-		Local: f.Addr('p').Addr(), Remote: netip.MustParseAddr("192.0.2.4"),
+		Local: f.Addr('p').Addr(), Remote: netip.MustParseAddr("127.0.0.4"),
 		PCSCF: ipsec.Endpoint{SPIC: 4096, PortS: ipsec.ServerPort}, UE: ipsec.Endpoint{PortS: 7001},
 	}
 	f.Protect(ipsec.Update{Group: p1, Set: set, Until: time.Now().Add(time.Hour).UnixMilli()})
@@ -96,15 +96,16 @@ func TestALargeRequestReachesAHandsetOnceByTCP(t *testing.T) {
 }
 
 func TestAHandsetWithoutTCPGetsUDP(t *testing.T) {
-	t.Parallel()
-	f, esp, flow := protectedFront(t, nil)
-	for _, branch := range []string{"a", "b"} {
-		toHandset(f, flow, "INVITE", branch, 1300)
-		wantRequest(t, esp.next(t), "INVITE UDP")
-	}
-	if n := esp.dials.Load(); n != 1 {
-		t.Errorf("%d calls have waited for a connection, want 1", n)
-	}
+	simulate(t, func(t *testing.T) {
+		f, esp, flow := protectedFront(t, nil)
+		for _, branch := range []string{"a", "b"} {
+			toHandset(f, flow, "INVITE", branch, 1300)
+			wantRequest(t, esp.next(t), "INVITE UDP")
+		}
+		if n := esp.dials.Load(); n != 1 {
+			t.Errorf("%d calls have waited for a connection, want 1", n)
+		}
+	})
 }
 
 func TestBothTransportsOfASetAreOneFlow(t *testing.T) {
@@ -112,8 +113,8 @@ func TestBothTransportsOfASetAreOneFlow(t *testing.T) {
 	w, l, id := connect(t, f, p1), listenLoopback(t), ipsec.IDOf(flow)
 	c := dialFront(t, l.Addr().(*net.TCPAddr).AddrPort())
 	f.Accepted(id, acceptOne(t, l))
-	c.write(message("MESSAGE sip:bob@ims.test SIP/2.0", "Via: SIP/2.0/TCP 192.0.2.4:7001;branch=z9hG4bKa"))
-	f.Datagram(id, []byte(message("MESSAGE sip:bob@ims.test SIP/2.0", "Via: SIP/2.0/UDP 192.0.2.4:7001;branch=z9hG4bKb")))
+	c.write(message("MESSAGE sip:bob@ims.test SIP/2.0", "Via: SIP/2.0/TCP 127.0.0.4:7001;branch=z9hG4bKa"))
+	f.Datagram(id, []byte(message("MESSAGE sip:bob@ims.test SIP/2.0", "Via: SIP/2.0/UDP 127.0.0.4:7001;branch=z9hG4bKb")))
 	for range 2 {
 		got := w.next(t)
 		m, err := sipmsg.Parse(got.Raw)

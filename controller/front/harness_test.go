@@ -16,14 +16,23 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
 	"bellwether/packaging/testport"
+	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// simulate runs a test in virtual time, and its fixtures on a virtual machine. It is for
+// tests that wait for a timer of the front, or must be done before one.
+func simulate(t *testing.T, test func(*testing.T)) {
+	virtualtime.Test(t, virtual.OnOneHost(test))
+}
 
 // Groups of the test cluster, in the order in which their workers came.
 const (
@@ -96,7 +105,7 @@ func newCluster(t testing.TB) *cluster {
 func newFront(t testing.TB, cl Cluster) *Front {
 	t.Helper()
 	at := func() netip.AddrPort { return testport.At(t, "127.0.0.1") }
-	f, err := New(Config{Node: "a", Entries: []Entry{{'p', at()}, {'i', at()}, {'s', at()}}}, cl)
+	f, err := New(Config{Node: "a", Machine: virtual.MachineOf(t), Entries: []Entry{{'p', at()}, {'i', at()}, {'s', at()}}}, cl)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,12 +142,13 @@ func (nearEnd) Notify(*link.Conn, string, []byte)               {}
 // connect attaches a worker process over a unix socket.
 func connect(t testing.TB, f *Front, groups ...uint32) *process {
 	t.Helper()
-	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "link"))
+	path := filepath.Join(t.TempDir(), "link")
+	l, err := f.machine.Listen(net.ListenConfig{}, "unix", path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	far, err := net.Dial("unix", l.Addr().String())
+	far, err := f.machine.Dial(t.Context(), net.Dialer{}, "unix", path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,14 +195,14 @@ func (p *process) nothing(t testing.TB) {
 
 // phone is a UDP socket of an outsider.
 type phone struct {
-	*net.UDPConn
+	machine.UDPConn
 	t    testing.TB
 	addr netip.AddrPort
 }
 
 func newPhone(t testing.TB) *phone {
 	t.Helper()
-	c, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(testport.At(t, "127.0.0.1")))
+	c, err := virtual.MachineOf(t).ListenUDP(net.ListenConfig{}, "udp4", testport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

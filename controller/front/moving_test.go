@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"bellwether/controller/link"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
@@ -173,61 +174,65 @@ func TestAFlowIsToldBeforeItsAddressComes(t *testing.T) {
 }
 
 func TestMessagesWaitForTheNewServer(t *testing.T) {
-	cl := newCluster(t)
-	f := newFront(t, cl)
-	resume := pauseHold(f)
-	old := connect(t, f)
-	f.Attach(old.near, "a", []uint32{p1})
-	next := connect(t, f)
-	f.Attach(next.near, "b", []uint32{p2})
-	ph := newPhone(t)
-	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
-	send := func(id string) {
-		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0", "Call-ID: "+id))
-	}
-	send("before")
-	old.next(t)
-
-	// The former server still says that it serves, and the new one not yet.
-	cl.takeover(t)
-	for i := range 5 {
-		send(fmt.Sprint("held-", i))
-	}
-
-	eventually.True(t, pollTimeout, "five wait", func() bool { return f.Stats().Holding == 5 })
-	resume(pollTimeout)
-	f.Attach(next.near, "b", []uint32{p1, p2})
-	send("after")
-	for i := range 6 {
-		want := fmt.Sprint("held-", i)
-		if i == 5 {
-			want = "after"
+	simulate(t, func(t *testing.T) {
+		cl := newCluster(t)
+		f := newFront(t, cl)
+		resume := pauseHold(f)
+		old := connect(t, f)
+		f.Attach(old.near, "a", []uint32{p1})
+		next := connect(t, f)
+		f.Attach(next.near, "b", []uint32{p2})
+		ph := newPhone(t)
+		f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+		send := func(id string) {
+			ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0", "Call-ID: "+id))
 		}
-		s := next.next(t)
-		if s.To != p1 || s.Epoch != 2 || !strings.Contains(string(s.Raw), "Call-ID: "+want+"\r\n") {
-			t.Errorf("message %d for group %d in epoch %d:\n%s", i, s.To, s.Epoch, s.Raw)
+		send("before")
+		old.next(t)
+
+		// The former server still says that it serves, and the new one not yet.
+		cl.takeover(t)
+		for i := range 5 {
+			send(fmt.Sprint("held-", i))
 		}
-	}
-	old.nothing(t)
-	wantStats(t, f.Stats, func(s Stats) bool { return s.Holding == 0 })
+
+		eventually.True(t, pollTimeout, "five wait", func() bool { return f.Stats().Holding == 5 })
+		resume(pollTimeout)
+		f.Attach(next.near, "b", []uint32{p1, p2})
+		send("after")
+		for i := range 6 {
+			want := fmt.Sprint("held-", i)
+			if i == 5 {
+				want = "after"
+			}
+			s := next.next(t)
+			if s.To != p1 || s.Epoch != 2 || !strings.Contains(string(s.Raw), "Call-ID: "+want+"\r\n") {
+				t.Errorf("message %d for group %d in epoch %d:\n%s", i, s.To, s.Epoch, s.Raw)
+			}
+		}
+		old.nothing(t)
+		wantStats(t, f.Stats, func(s Stats) bool { return s.Holding == 0 })
+	})
 }
 
 func TestANewServerMayBeKnownBeforeTheState(t *testing.T) {
-	cl := newCluster(t)
-	f := newFront(t, cl)
-	resume := pauseHold(f)
-	next := connect(t, f)
-	f.Attach(next.near, "b", []uint32{p1})
-	ph := newPhone(t)
-	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
-	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	eventually.True(t, pollTimeout, "it waits", func() bool { return f.Stats().Holding == 1 })
-	resume(pollTimeout)
-	next.nothing(t)
-	cl.takeover(t)
-	if s := next.next(t); s.To != p1 || s.Epoch != 2 {
-		t.Errorf("group %d in epoch %d", s.To, s.Epoch)
-	}
+	simulate(t, func(t *testing.T) {
+		cl := newCluster(t)
+		f := newFront(t, cl)
+		resume := pauseHold(f)
+		next := connect(t, f)
+		f.Attach(next.near, "b", []uint32{p1})
+		ph := newPhone(t)
+		f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
+		eventually.True(t, pollTimeout, "it waits", func() bool { return f.Stats().Holding == 1 })
+		resume(pollTimeout)
+		next.nothing(t)
+		cl.takeover(t)
+		if s := next.next(t); s.To != p1 || s.Epoch != 2 {
+			t.Errorf("group %d in epoch %d", s.To, s.Epoch)
+		}
+	})
 }
 
 // pauseHold keeps held messages from expiring until resume, which adds to their time.
@@ -249,73 +254,78 @@ func pauseHold(f *Front) (resume func(more time.Duration)) {
 }
 
 func TestWhatWaitsIsBounded(t *testing.T) {
-	cl := newCluster(t)
-	f := newFront(t, cl)
-	route := "Route: <sip:" + seal(t, token.Dialog, p1) + "@127.0.0.1;lr>"
-	raw := []byte(message("BYE sip:x@127.0.0.9 SIP/2.0", route))
-	r := &receiver{Front: f, at: f.places.entry('p'), socket: f.places.entry('p').sockets[0]}
-	r.refresh()
-	resume := pauseHold(f)
-	for range maxHold + 10 {
-		if err := r.msg.Parse(raw); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		cl := newCluster(t)
+		f := newFront(t, cl)
+		route := "Route: <sip:" + seal(t, token.Dialog, p1) + "@127.0.0.1;lr>"
+		raw := []byte(message("BYE sip:x@127.0.0.9 SIP/2.0", route))
+		r := &receiver{Front: f, at: f.places.entry('p'), socket: f.places.entry('p').sockets[0]}
+		r.refresh()
+		resume := pauseHold(f)
+		for range maxHold + 10 {
+			if err := r.msg.Parse(raw); err != nil {
+				t.Fatal(err)
+			}
+			r.message(raw, sipmsg.Flow{Node: "a", Transport: sipmsg.UDP, Local: f.Addr('p'), Remote: netip.MustParseAddrPort("127.0.0.1:9")})
 		}
-		r.message(raw, sipmsg.Flow{Node: "a", Transport: sipmsg.UDP, Local: f.Addr('p'), Remote: netip.MustParseAddrPort("127.0.0.1:9")})
-	}
-	if s := f.Stats(); s.Dropped["hold-full"] != 10 || s.Holding != maxHold {
-		t.Errorf("%d wait, %d were dropped", s.Holding, s.Dropped["hold-full"])
-	}
-	resume(0)
-	eventually.True(t, pollTimeout, "nothing waits for ever", func() bool { return f.Stats().Holding == 0 })
-	wantStats(t, f.Stats, func(s Stats) bool { return s.Dropped["hold-full"]+s.Dropped["not-connected"] == maxHold+10 })
+		if s := f.Stats(); s.Dropped["hold-full"] != 10 || s.Holding != maxHold {
+			t.Errorf("%d wait, %d were dropped", s.Holding, s.Dropped["hold-full"])
+		}
+		resume(0)
+		eventually.True(t, pollTimeout, "nothing waits for ever", func() bool { return f.Stats().Holding == 0 })
+		wantStats(t, f.Stats, func(s Stats) bool { return s.Dropped["hold-full"]+s.Dropped["not-connected"] == maxHold+10 })
+	})
 }
 
 // TestFrontThatStoodStill: nothing of before is taken or sent until a leader has
 // answered a question of after. What is for a connection waits, as nobody would
 // repeat it.
 func TestFrontThatStoodStill(t *testing.T) {
-	cl := newCluster(t)
-	began := time.Now().Add(-time.Hour)
-	var heard atomic.Int64
-	f, err := New(Config{
-		Node: "a", Entries: []Entry{{'p', netip.MustParseAddrPort("127.0.0.1:0")}},
-		Heard: func() time.Duration { return time.Duration(heard.Load()) },
-		Clock: func() time.Duration { return time.Since(began) },
-	}, cl)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(f.Close)
-	w := connect(t, f, p1)
-	ph := newPhone(t)
-	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
-	c, flow := bound(t, f, w)
-	f.thaw(f.vigil.uptime()) // as if a tick had come late
-	reply := message("SIP/2.0 200 OK", "Call-ID: waits")
-	if err := w.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: flow, Raw: []byte(reply)}); err != nil {
-		t.Fatal(err)
-	}
-	eventually.True(t, pollTimeout, "the answer waits", func() bool { return f.Stats().Queued > 0 })
-	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	eventually.True(t, pollTimeout, "what was received is thrown away", func() bool { return f.Stats().Dropped["stood-still"] == 1 })
-	if f.awake() {
-		t.Error("it goes on without a leader")
-	}
-	heard.Store(int64(f.vigil.uptime()))
-	eventually.True(t, pollTimeout, "it goes on", f.awake)
-	if got := c.message(); got.CallID() != "waits" {
-		t.Errorf("the phone gets\n%s", got.Bytes())
-	}
-	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	w.next(t)
-	wantStats(t, f.Stats, func(s Stats) bool { return s.Stills == 1 })
+	simulate(t, func(t *testing.T) {
+		cl := newCluster(t)
+		began := time.Now().Add(-time.Hour)
+		var heard atomic.Int64
+		f, err := New(Config{
+			Node: "a", Machine: virtual.MachineOf(t), Entries: []Entry{{'p', netip.MustParseAddrPort("127.0.0.1:0")}},
+			Heard: func() time.Duration { return time.Duration(heard.Load()) },
+			Clock: func() time.Duration { return time.Since(began) },
+		}, cl)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(f.Close)
+		w := connect(t, f, p1)
+		ph := newPhone(t)
+		f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+		c, flow := bound(t, f, w)
+		f.thaw(f.vigil.uptime()) // as if a tick had come late
+		reply := message("SIP/2.0 200 OK", "Call-ID: waits")
+		if err := w.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: flow, Raw: []byte(reply)}); err != nil {
+			t.Fatal(err)
+		}
+		eventually.True(t, pollTimeout, "the answer waits", func() bool { return f.Stats().Queued > 0 })
+		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
+		eventually.True(t, pollTimeout, "what was received is thrown away", func() bool { return f.Stats().Dropped["stood-still"] == 1 })
+		if f.awake() {
+			t.Error("it goes on without a leader")
+		}
+		<-time.After(time.Millisecond) // the leader must be heard later than the stall
+		heard.Store(int64(f.vigil.uptime()))
+		eventually.True(t, pollTimeout, "it goes on", f.awake)
+		if got := c.message(); got.CallID() != "waits" {
+			t.Errorf("the phone gets\n%s", got.Bytes())
+		}
+		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
+		w.next(t)
+		wantStats(t, f.Stats, func(s Stats) bool { return s.Stills == 1 })
 
-	f.SetSilent(true)
-	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	eventually.True(t, pollTimeout, "a front without a lease takes nothing", func() bool { return f.Stats().Dropped["silent"] == 1 })
-	f.SetSilent(false)
-	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	w.next(t)
+		f.SetSilent(true)
+		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
+		eventually.True(t, pollTimeout, "a front without a lease takes nothing", func() bool { return f.Stats().Dropped["silent"] == 1 })
+		f.SetSilent(false)
+		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
+		w.next(t)
+	})
 }
 
 func TestAnAnsweredRequestOverTCPIsNotRepeated(t *testing.T) {
@@ -354,24 +364,28 @@ func TestARequestOverTCPIsServedOrRefused(t *testing.T) {
 		return f, c, flow
 	}
 	t.Run("served, if another link is there in time", func(t *testing.T) {
-		f, c, flow := begin(t)
-		next := connect(t, f, p1)
-		for !bytes.Contains(next.next(t).Raw, []byte("Call-ID: once\r")) {
-		}
-		answer := message("SIP/2.0 200 OK", "Call-ID: once")
-		if err := next.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: flow, Raw: []byte(answer)}); err != nil {
-			t.Fatal(err)
-		}
-		if m := c.message(); m.Status() != 200 {
-			t.Errorf("the phone gets\n%s", m.Bytes())
-		}
+		simulate(t, func(t *testing.T) {
+			f, c, flow := begin(t)
+			next := connect(t, f, p1)
+			for !bytes.Contains(next.next(t).Raw, []byte("Call-ID: once\r")) {
+			}
+			answer := message("SIP/2.0 200 OK", "Call-ID: once")
+			if err := next.far.SendSIP(&link.SIP{From: p1, Epoch: 1, Entry: 'p', Flow: flow, Raw: []byte(answer)}); err != nil {
+				t.Fatal(err)
+			}
+			if m := c.message(); m.Status() != 200 {
+				t.Errorf("the phone gets\n%s", m.Bytes())
+			}
+		})
 	})
 	t.Run("refused, if not", func(t *testing.T) {
-		f, c, _ := begin(t)
-		if m := c.message(); m.Status() != 503 {
-			t.Errorf("the phone gets\n%s", m.Bytes())
-		}
-		wantStats(t, f.Stats, func(s Stats) bool { return s.Pending == 1 })
+		simulate(t, func(t *testing.T) {
+			f, c, _ := begin(t)
+			if m := c.message(); m.Status() != 503 {
+				t.Errorf("the phone gets\n%s", m.Bytes())
+			}
+			wantStats(t, f.Stats, func(s Stats) bool { return s.Pending == 1 })
+		})
 	})
 }
 

@@ -26,79 +26,81 @@ func settled(f *Front) *receiver {
 }
 
 func TestOverloadIsRefusedBeforeALinkIsUsed(t *testing.T) {
-	f := newFront(t, newCluster(t))
-	w := connect(t, f, p1, p2)
-	r, known, stranger := settled(f), newPhone(t), newPhone(t)
-	f.Bind(known.flow(f, 'p'), p1, time.Now().Add(time.Hour))
-	var last *sipmsg.Message
-	fate := func(from *phone, method, callID string, headers ...string) string {
-		t.Helper()
-		if !strings.Contains(method, " ") {
-			method += " sip:bob@ims.test"
+	simulate(t, func(t *testing.T) {
+		f := newFront(t, newCluster(t))
+		w := connect(t, f, p1, p2)
+		r, known, stranger := settled(f), newPhone(t), newPhone(t)
+		f.Bind(known.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+		var last *sipmsg.Message
+		fate := func(from *phone, method, callID string, headers ...string) string {
+			t.Helper()
+			if !strings.Contains(method, " ") {
+				method += " sip:bob@ims.test"
+			}
+			before := f.Stats()
+			r.datagram([]byte(message(method+" SIP/2.0", append(headers, "Call-ID: "+callID)...)), from.addr)
+			switch after := f.Stats(); {
+			case after.Delivered > before.Delivered:
+				w.next(t)
+				return "delivered"
+			case after.Replied[503] == before.Replied[503]:
+				return "silence"
+			}
+			last, _ = from.receive()
+			if via, _ := last.TopVia(); via.Params.Has("oc") {
+				loss, _ := via.Params.Value("oc")
+				return "less by " + loss
+			}
+			_, later := last.Value(sipmsg.RetryAfter)
+			return fmt.Sprint("later ", later)
 		}
-		before := f.Stats()
-		r.datagram([]byte(message(method+" SIP/2.0", append(headers, "Call-ID: "+callID)...)), from.addr)
-		switch after := f.Stats(); {
-		case after.Delivered > before.Delivered:
-			w.next(t)
-			return "delivered"
-		case after.Replied[503] == before.Replied[503]:
-			return "silence"
+		check := func(what, got, want string) {
+			t.Helper()
+			if got != want {
+				t.Errorf("%s: %s, want %s", what, got, want)
+			}
 		}
-		last, _ = from.receive()
-		if via, _ := last.TopVia(); via.Params.Has("oc") {
-			loss, _ := via.Params.Value("oc")
-			return "less by " + loss
-		}
-		_, later := last.Value(sipmsg.RetryAfter)
-		return fmt.Sprint("later ", later)
-	}
-	check := func(what, got, want string) {
-		t.Helper()
-		if got != want {
-			t.Errorf("%s: %s, want %s", what, got, want)
-		}
-	}
-	const refused, alice, tagged = "later true", "To: <sip:alice@ims.test>", "To: <sip:bob@ims.test>;tag="
-	route := "Route: <sip:" + seal(t, token.Binding, p1) + "@127.0.0.1;lr>"
-	classes := eventrouter.Classes(0).With(eventrouter.Invite).With(eventrouter.Register).With(eventrouter.Message)
+		const refused, alice, tagged = "later true", "To: <sip:alice@ims.test>", "To: <sip:bob@ims.test>;tag="
+		route := "Route: <sip:" + seal(t, token.Binding, p1) + "@127.0.0.1;lr>"
+		classes := eventrouter.Classes(0).With(eventrouter.Invite).With(eventrouter.Register).With(eventrouter.Message)
 
-	check("a call before", fate(known, "INVITE", "old"), "delivered")
-	f.Overload("a", classes, 40)
-	check("a registration at another node", fate(stranger, "REGISTER", "begun", alice), "delivered")
-	f.Overload("b", classes, 40)
-	for i := range 50 {
-		check("the ration of a phone", fate(known, "INVITE", fmt.Sprint("ration", i)), "delivered")
-		check("that of a stranger", fate(stranger, "REGISTER", fmt.Sprint("strange", i), alice), "delivered")
-	}
-	check("a call", fate(known, "INVITE", "new"), refused)
-	modest := newPhone(t)
-	f.Bind(modest.flow(f, 'p'), p1, time.Now().Add(time.Hour))
-	check("one of a phone that sends little", fate(modest, "INVITE", "modest"), "delivered")
-	check("the ACK of that", fate(known, "ACK", "new", tagged+last.ToTag()), "silence")
-	check("a peer with overload control", fate(known, "INVITE", "oc", `Via: SIP/2.0/UDP 127.0.0.1;rport;branch=z9hG4bK1;oc;oc-algo="loss"`), "less by 40")
-	check("a repeat of what is under way", fate(known, "INVITE", "old"), "delivered")
-	check("its CANCEL", fate(known, "CANCEL", "old"), "delivered")
-	check("the end of a call", fate(known, "BYE", "up", route, tagged+"b"), "delivered")
-	check("holding one", fate(stranger, "INVITE", "held", route, tagged+"b"), "delivered")
-	check("an invented To tag", fate(known, "BYE", "invented", tagged+"b"), refused)
-	check("a token without a dialog", fate(known, "INVITE", "tokened", route), refused)
-	check("an emergency call", fate(stranger, "INVITE urn:service:sos", "sos"), "delivered")
-	check("registering again", fate(known, "REGISTER", "again"), "delivered")
-	check("the answer to a challenge", fate(stranger, "REGISTER", "begun", alice, "CSeq: 2 REGISTER"), "delivered")
-	check("a repeat of that", fate(stranger, "REGISTER", "begun", alice, "CSeq: 2 REGISTER"), "delivered")
-	check("what would need a reservation", fate(newPhone(t), "REGISTER", "first", "To: <sip:dora@ims.test>"), refused)
-	wantStats(t, f.Stats, func(s Stats) bool { return s.Refused["overload-invite"] == 3 })
+		check("a call before", fate(known, "INVITE", "old"), "delivered")
+		f.Overload("a", classes, 40)
+		check("a registration at another node", fate(stranger, "REGISTER", "begun", alice), "delivered")
+		f.Overload("b", classes, 40)
+		for i := range 50 {
+			check("the ration of a phone", fate(known, "INVITE", fmt.Sprint("ration", i)), "delivered")
+			check("that of a stranger", fate(stranger, "REGISTER", fmt.Sprint("strange", i), alice), "delivered")
+		}
+		check("a call", fate(known, "INVITE", "new"), refused)
+		modest := newPhone(t)
+		f.Bind(modest.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+		check("one of a phone that sends little", fate(modest, "INVITE", "modest"), "delivered")
+		check("the ACK of that", fate(known, "ACK", "new", tagged+last.ToTag()), "silence")
+		check("a peer with overload control", fate(known, "INVITE", "oc", `Via: SIP/2.0/UDP 127.0.0.1;rport;branch=z9hG4bK1;oc;oc-algo="loss"`), "less by 40")
+		check("a repeat of what is under way", fate(known, "INVITE", "old"), "delivered")
+		check("its CANCEL", fate(known, "CANCEL", "old"), "delivered")
+		check("the end of a call", fate(known, "BYE", "up", route, tagged+"b"), "delivered")
+		check("holding one", fate(stranger, "INVITE", "held", route, tagged+"b"), "delivered")
+		check("an invented To tag", fate(known, "BYE", "invented", tagged+"b"), refused)
+		check("a token without a dialog", fate(known, "INVITE", "tokened", route), refused)
+		check("an emergency call", fate(stranger, "INVITE urn:service:sos", "sos"), "delivered")
+		check("registering again", fate(known, "REGISTER", "again"), "delivered")
+		check("the answer to a challenge", fate(stranger, "REGISTER", "begun", alice, "CSeq: 2 REGISTER"), "delivered")
+		check("a repeat of that", fate(stranger, "REGISTER", "begun", alice, "CSeq: 2 REGISTER"), "delivered")
+		check("what would need a reservation", fate(newPhone(t), "REGISTER", "first", "To: <sip:dora@ims.test>"), refused)
+		wantStats(t, f.Stats, func(s Stats) bool { return s.Refused["overload-invite"] == 3 })
 
-	f.Overload("a", classes, 0)
-	check("a peer that is not told to send less", fate(known, "INVITE", "oc", `Via: SIP/2.0/UDP 127.0.0.1;rport;branch=z9hG4bK1;oc;oc-algo="loss"`), refused)
-	f.Overload("a", 0, 0)
-	check("a call when it is over", fate(known, "INVITE", "over"), "delivered")
-	f.Overload("a", classes, 40)
-	r.at.opened = r.now
-	check("a call at an address that has just come", fate(known, "INVITE", "moved"), "delivered")
-	r.at.opened, r.now = time.Time{}, time.Now().Add(2*gateFor)
-	check("a call when the process says nothing more", fate(known, "INVITE", "mute"), "delivered")
+		f.Overload("a", classes, 0)
+		check("a peer that is not told to send less", fate(known, "INVITE", "oc", `Via: SIP/2.0/UDP 127.0.0.1;rport;branch=z9hG4bK1;oc;oc-algo="loss"`), refused)
+		f.Overload("a", 0, 0)
+		check("a call when it is over", fate(known, "INVITE", "over"), "delivered")
+		f.Overload("a", classes, 40)
+		r.at.opened = r.now
+		check("a call at an address that has just come", fate(known, "INVITE", "moved"), "delivered")
+		r.at.opened, r.now = time.Time{}, time.Now().Add(2*gateFor)
+		check("a call when the process says nothing more", fate(known, "INVITE", "mute"), "delivered")
+	})
 }
 
 // Bad input (a worker that stops reading its link): its queue is bounded, messages of established

@@ -145,17 +145,19 @@ func sized(n int) string {
 }
 
 func TestNothingIsDeliveredWithoutAWorker(t *testing.T) {
-	cl := newCluster(t)
-	cl.reserve = func(context.Context, state.Kind, string) (state.GroupID, error) { return p1, nil }
-	f := newFront(t, cl)
-	ph := newPhone(t)
-	for label, msg := range map[string]string{
-		"no-worker":     message("REGISTER sip:ims.test SIP/2.0", "To: <sip:mallory@ims.test>"),
-		"not-connected": message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"), // after it has waited
-	} {
-		ph.send(f.Addr('p'), msg)
-		eventually.True(t, pollTimeout, label, func() bool { return f.Stats().Dropped[label] == 1 })
-	}
+	simulate(t, func(t *testing.T) {
+		cl := newCluster(t)
+		cl.reserve = func(context.Context, state.Kind, string) (state.GroupID, error) { return p1, nil }
+		f := newFront(t, cl)
+		ph := newPhone(t)
+		for label, msg := range map[string]string{
+			"no-worker":     message("REGISTER sip:ims.test SIP/2.0", "To: <sip:mallory@ims.test>"),
+			"not-connected": message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"), // after it has waited
+		} {
+			ph.send(f.Addr('p'), msg)
+			eventually.True(t, pollTimeout, label, func() bool { return f.Stats().Dropped[label] == 1 })
+		}
+	})
 }
 
 func TestNothingIsDeliveredBeforeTheClusterExists(t *testing.T) {
@@ -213,19 +215,21 @@ func TestRetransmissionGetsTheSameAnswer(t *testing.T) {
 }
 
 func TestAnswersToOneSourceAreLimited(t *testing.T) {
-	f := newFront(t, newCluster(t))
-	ph := newPhone(t)
-	const requests = 200
-	for range requests {
-		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	}
-	eventually.True(t, pollTimeout, "all are handled", func() bool {
-		s := f.Stats()
-		return s.Replied[403]+s.Dropped["reply-limited"] == requests
+	simulate(t, func(t *testing.T) {
+		f := newFront(t, newCluster(t))
+		ph := newPhone(t)
+		const requests = 200
+		for range requests {
+			ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
+		}
+		eventually.True(t, pollTimeout, "all are handled", func() bool {
+			s := f.Stats()
+			return s.Replied[403]+s.Dropped["reply-limited"] == requests
+		})
+		if n := f.Stats().Replied[403]; n < replyBurst || n > requests/2 {
+			t.Errorf("%d of %d requests answered, want about %d", n, requests, replyBurst)
+		}
 	})
-	if n := f.Stats().Replied[403]; n < replyBurst || n > requests/2 {
-		t.Errorf("%d of %d requests answered, want about %d", n, requests, replyBurst)
-	}
 }
 
 func TestFlowsAreBoundUntilTheirTime(t *testing.T) {

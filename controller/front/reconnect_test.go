@@ -12,17 +12,19 @@ import (
 )
 
 func TestPhonesThatMustReconnectAreNotRefused(t *testing.T) {
-	const phones = 50
-	f, _ := newStreamFront(t, Streams{First: soak.HangTimeout})
-	f.guard.SetLimits(guard.Config{Connections: guard.Rate{PerSecond: 1, Burst: 1}})
-	at := f.Addr('p')
-	for i := range uint16(phones) {
-		f.CheckConnections(1, stale.Idle, sipmsg.Flow{Node: "b", Transport: sipmsg.TCP, Local: at, Remote: netip.AddrPortFrom(at.Addr(), 1+i), Conn: 1})
-	}
-	for range phones {
-		dialFront(t, at)
-	}
-	eventually.True(t, soak.HangTimeout, "all are accepted", func() bool { return f.Stats().Accepted == phones }, func() any { return f.Stats() })
+	simulate(t, func(t *testing.T) {
+		const phones = 50
+		f, _ := newStreamFront(t, Streams{First: soak.HangTimeout})
+		f.guard.SetLimits(guard.Config{Connections: guard.Rate{PerSecond: 1, Burst: 1}})
+		at := f.Addr('p')
+		for i := range uint16(phones) {
+			f.CheckConnections(1, stale.Idle, sipmsg.Flow{Node: "b", Transport: sipmsg.TCP, Local: at, Remote: netip.AddrPortFrom(at.Addr(), 1+i), Conn: 1})
+		}
+		for range phones {
+			dialFront(t, at)
+		}
+		eventually.True(t, soak.HangTimeout, "all are accepted", func() bool { return f.Stats().Accepted == phones }, func() any { return f.Stats() })
+	})
 }
 
 func TestOnlyAConnectionThatTheClusterLostIsStale(t *testing.T) {

@@ -15,45 +15,47 @@ import (
 )
 
 func TestDatagramsShareAReservationInOrder(t *testing.T) {
-	cl := newCluster(t)
-	asked, release := make(chan string, 10), make(chan struct{})
-	cl.reserve = func(_ context.Context, _ state.Kind, user string) (state.GroupID, error) {
-		asked <- user
-		<-release
-		return p1, nil
-	}
-	f := newFront(t, cl)
-	w := connect(t, f, p1)
-	ph := newPhone(t)
-	const datagrams = maxWaiting
-	for i := range datagrams {
-		ph.send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>", fmt.Sprintf("CSeq: %d REGISTER", i+1)))
-	}
-	if u := <-asked; u != "sip:dora@ims.test" {
-		t.Errorf("reservation for %q", u)
-	}
-	// The reader goes on meanwhile, and one more datagram is one too many.
-	ph.send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>", "CSeq: 99 REGISTER"))
-	eventually.True(t, pollTimeout, "the surplus datagram is dropped", func() bool { return f.Stats().Dropped["reserve-full"] == 1 })
-	if n := f.Stats().Reserving; n != 1 {
-		t.Errorf("%d reservations under way, want 1", n)
-	}
-	w.nothing(t)
-	close(release)
-	for i := range datagrams {
-		got := w.next(t)
-		m, err := sipmsg.Parse(got.Raw)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		cl := newCluster(t)
+		asked, release := make(chan string, 10), make(chan struct{})
+		cl.reserve = func(_ context.Context, _ state.Kind, user string) (state.GroupID, error) {
+			asked <- user
+			<-release
+			return p1, nil
 		}
-		if n, _ := m.CSeq(); got.To != p1 || int(n) != i+1 {
-			t.Errorf("datagram %d came as number %d at group %d", n, i+1, got.To)
+		f := newFront(t, cl)
+		w := connect(t, f, p1)
+		ph := newPhone(t)
+		const datagrams = maxWaiting
+		for i := range datagrams {
+			ph.send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>", fmt.Sprintf("CSeq: %d REGISTER", i+1)))
 		}
-	}
-	eventually.True(t, pollTimeout, "nothing waits", func() bool { return f.Stats().Reserving == 0 })
-	if len(asked) != 0 {
-		t.Errorf("asked %d times more", len(asked))
-	}
+		if u := <-asked; u != "sip:dora@ims.test" {
+			t.Errorf("reservation for %q", u)
+		}
+		// The reader goes on meanwhile, and one more datagram is one too many.
+		ph.send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>", "CSeq: 99 REGISTER"))
+		eventually.True(t, pollTimeout, "the surplus datagram is dropped", func() bool { return f.Stats().Dropped["reserve-full"] == 1 })
+		if n := f.Stats().Reserving; n != 1 {
+			t.Errorf("%d reservations under way, want 1", n)
+		}
+		w.nothing(t)
+		close(release)
+		for i := range datagrams {
+			got := w.next(t)
+			m, err := sipmsg.Parse(got.Raw)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if n, _ := m.CSeq(); got.To != p1 || int(n) != i+1 {
+				t.Errorf("datagram %d came as number %d at group %d", n, i+1, got.To)
+			}
+		}
+		eventually.True(t, pollTimeout, "nothing waits", func() bool { return f.Stats().Reserving == 0 })
+		if len(asked) != 0 {
+			t.Errorf("asked %d times more", len(asked))
+		}
+	})
 }
 
 func TestUsersOfOneFlowRegisterAtOnePCSCF(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"bellwether/controller/link"
+	"bellwether/controller/machine/virtual"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
@@ -27,7 +28,7 @@ func newStreamFront(t testing.TB, limits Streams, addrs ...string) (*Front, chan
 		addrs = []string{"127.0.0.1:0"}
 	}
 	gone := make(chan sipmsg.Flow, 100)
-	cfg := Config{Node: "a", Sockets: 1, Streams: limits, Gone: func(_ *link.Conn, flow sipmsg.Flow) {
+	cfg := Config{Node: "a", Machine: virtual.MachineOf(t), Sockets: 1, Streams: limits, Gone: func(_ *link.Conn, flow sipmsg.Flow) {
 		select {
 		case gone <- flow:
 		default: // a test that sends on and on hears it once for each message, and need not listen
@@ -55,7 +56,11 @@ type caller struct {
 
 func dialFront(t testing.TB, to netip.AddrPort) *caller {
 	t.Helper()
-	c, err := net.Dial("tcp", to.String())
+	host, d := virtual.MachineOf(t), net.Dialer{}
+	if host.Virtual != nil { // unlike the kernel, it would not choose a loopback address
+		d.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}
+	}
+	c, err := host.Dial(t.Context(), d, "tcp", to.String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -301,41 +306,45 @@ func TestFlowEndsWithItsConnection(t *testing.T) {
 }
 
 func TestConnectionOutlivesTheWorkerProcess(t *testing.T) {
-	f, _ := newStreamFront(t, Streams{})
-	w := connect(t, f, p1)
-	c, flow := bound(t, f, w)
-	f.Detach(w.near)
-	w.near.Close()
-	c.write(message("INVITE sip:bob@ims.test SIP/2.0", "Call-ID: waits")) // nobody would repeat it
-	next := connect(t, f, p1)
-	first, second := next.next(t), next.next(t) // they have nothing to do with each other: in any order
-	if strings.Contains(string(first.Raw), "Call-ID: waits") {
-		first, second = second, first
-	}
-	if !strings.Contains(string(first.Raw), "REGISTER") {
-		t.Errorf("the request that the former process had not answered does not come:\n%s", first.Raw)
-	}
-	if second.Flow != flow || !strings.Contains(string(second.Raw), "Call-ID: waits") {
-		t.Errorf("over %v:\n%s", second.Flow, second.Raw)
-	}
+	simulate(t, func(t *testing.T) {
+		f, _ := newStreamFront(t, Streams{})
+		w := connect(t, f, p1)
+		c, flow := bound(t, f, w)
+		f.Detach(w.near)
+		w.near.Close()
+		c.write(message("INVITE sip:bob@ims.test SIP/2.0", "Call-ID: waits")) // nobody would repeat it
+		next := connect(t, f, p1)
+		first, second := next.next(t), next.next(t) // they have nothing to do with each other: in any order
+		if strings.Contains(string(first.Raw), "Call-ID: waits") {
+			first, second = second, first
+		}
+		if !strings.Contains(string(first.Raw), "REGISTER") {
+			t.Errorf("the request that the former process had not answered does not come:\n%s", first.Raw)
+		}
+		if second.Flow != flow || !strings.Contains(string(second.Raw), "Call-ID: waits") {
+			t.Errorf("over %v:\n%s", second.Flow, second.Raw)
+		}
+	})
 }
 
 func TestRequestIsAnsweredWhenNoWorkerComes(t *testing.T) {
-	f, _ := newStreamFront(t, Streams{})
-	w := connect(t, f, p1)
-	c, _ := bound(t, f, w)
-	f.Detach(w.near)
-	c.write(message("OPTIONS sip:bob@ims.test SIP/2.0"))
-	if m := c.message(); m.Status() != 503 {
-		t.Errorf("got %d", m.Status())
-	}
-	wantStats(t, f.Stats, func(s Stats) bool { return s.Dropped["unserved"] == 1 })
-	// Alice's group is not there, Dora would need a reservation.
-	c = dialFront(t, f.Addr('p'))
-	c.write(message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"))
-	if m := c.message(); m.Status() != 503 {
-		t.Errorf("got %d", m.Status())
-	}
+	simulate(t, func(t *testing.T) {
+		f, _ := newStreamFront(t, Streams{})
+		w := connect(t, f, p1)
+		c, _ := bound(t, f, w)
+		f.Detach(w.near)
+		c.write(message("OPTIONS sip:bob@ims.test SIP/2.0"))
+		if m := c.message(); m.Status() != 503 {
+			t.Errorf("got %d", m.Status())
+		}
+		wantStats(t, f.Stats, func(s Stats) bool { return s.Dropped["unserved"] == 1 })
+		// Alice's group is not there, Dora would need a reservation.
+		c = dialFront(t, f.Addr('p'))
+		c.write(message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>"))
+		if m := c.message(); m.Status() != 503 {
+			t.Errorf("got %d", m.Status())
+		}
+	})
 }
 
 func TestUnboundConnectionsEndInTime(t *testing.T) {
@@ -353,30 +362,33 @@ func TestUnboundConnectionsEndInTime(t *testing.T) {
 		"nothing more after two in a packet": {Streams{Idle: soon}, strings.Repeat(message("INVITE sip:bob@ims.test SIP/2.0"), 2), "idle"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f, _ := newStreamFront(t, tc.limits)
-			c := dialFront(t, f.Addr('p'))
-			c.write(tc.sent)
-			c.closed()
-			eventually.True(t, pollTimeout, "it is gone", func() bool { s := f.Stats(); return s.Connections == 0 && s.Ended[tc.ending] == 1 })
-			wantStats(t, f.Stats, func(s Stats) bool { return s.Held == 0 })
+			simulate(t, func(t *testing.T) {
+				f, _ := newStreamFront(t, tc.limits)
+				c := dialFront(t, f.Addr('p'))
+				c.write(tc.sent)
+				c.closed()
+				eventually.True(t, pollTimeout, "it is gone", func() bool { s := f.Stats(); return s.Connections == 0 && s.Ended[tc.ending] == 1 })
+				wantStats(t, f.Stats, func(s Stats) bool { return s.Held == 0 })
+			})
 		})
 	}
 }
 
 func TestBoundConnectionLastsUntilItIsNot(t *testing.T) {
-	f, _ := newStreamFront(t, Streams{Idle: time.Second}) // in which the test must bind it
-	w := connect(t, f, p1)
-	c, flow := bound(t, f, w)
-	other := dialFront(t, f.Addr('p')) // which ends in the time in which the bound one would
-	other.write(message("INVITE sip:bob@ims.test SIP/2.0"))
-	other.closed()
-	c.write(message("INVITE sip:bob@ims.test SIP/2.0"))
-	if s := w.next(t); s.Flow != flow {
-		t.Errorf("over %v", s.Flow)
-	}
-	f.Unbind(flow, p1)
-	c.closed()
+	simulate(t, func(t *testing.T) {
+		f, _ := newStreamFront(t, Streams{Idle: time.Second}) // in which the test must bind it
+		w := connect(t, f, p1)
+		c, flow := bound(t, f, w)
+		other := dialFront(t, f.Addr('p')) // which ends in the time in which the bound one would
+		other.write(message("INVITE sip:bob@ims.test SIP/2.0"))
+		other.closed()
+		c.write(message("INVITE sip:bob@ims.test SIP/2.0"))
+		if s := w.next(t); s.Flow != flow {
+			t.Errorf("over %v", s.Flow)
+		}
+		f.Unbind(flow, p1)
+		c.closed()
+	})
 }
 
 func TestPeerThatDoesNotReadIsClosed(t *testing.T) {

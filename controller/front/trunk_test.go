@@ -18,6 +18,7 @@ import (
 	"bellwether/controller/front/guard"
 	"bellwether/controller/front/trunktls"
 	"bellwether/controller/link"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
@@ -85,6 +86,7 @@ func newTrunkFront(t *testing.T, cfg Config) *trunkFront {
 	cfg.Node, cfg.Entries = "a", []Entry{{'p', netip.MustParseAddrPort("127.0.0.1:0")}}
 	cfg.Gone, cfg.Streams.Dial = func(_ *link.Conn, flow sipmsg.Flow) { f.gone <- flow }, time.Minute
 	cfg.Log = slog.New(slog.NewTextHandler(f, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	cfg.Machine = virtual.MachineOf(t)
 	var err error
 	f.Front, err = New(cfg, f.cl)
 	must(t, err)
@@ -180,20 +182,22 @@ func TestAFailedTLSDialIsReported(t *testing.T) {
 var loopbackTrunk = state.Trunk{Server: "sip:provider.test", Sources: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 
 func TestATrunksConnectionsStayOpen(t *testing.T) {
-	f := newTrunkFront(t, Config{Streams: Streams{Connections: 2 * keptShare, Unbound: 1, First: 10 * time.Millisecond, Idle: 10 * time.Millisecond}})
-	f.putTrunk(t, loopbackTrunk)
-	kept := []*caller{dialFront(t, f.Addr('p')), dialFront(t, f.Addr('p'))}
-	for range 4 {
-		dialFront(t, f.Addr('p')).closed() // beyond the share of trunks
-	}
-	for _, c := range kept {
-		c.write(probe)
-		f.worker.next(t)
-	}
-	f.putTrunk(t, state.Trunk{Server: loopbackTrunk.Server})
-	for _, c := range kept {
-		c.closed()
-	}
+	simulate(t, func(t *testing.T) {
+		f := newTrunkFront(t, Config{Streams: Streams{Connections: 2 * keptShare, Unbound: 1, First: 10 * time.Millisecond, Idle: 10 * time.Millisecond}})
+		f.putTrunk(t, loopbackTrunk)
+		kept := []*caller{dialFront(t, f.Addr('p')), dialFront(t, f.Addr('p'))}
+		for range 4 {
+			dialFront(t, f.Addr('p')).closed() // beyond the share of trunks
+		}
+		for _, c := range kept {
+			c.write(probe)
+			f.worker.next(t)
+		}
+		f.putTrunk(t, state.Trunk{Server: loopbackTrunk.Server})
+		for _, c := range kept {
+			c.closed()
+		}
+	})
 }
 
 func TestATrunkIsLimitedOnlyWhereItTriesPasswords(t *testing.T) {

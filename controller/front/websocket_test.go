@@ -18,6 +18,7 @@ import (
 	"bellwether/controller/front/hep"
 	"bellwether/controller/front/hep/heptest"
 	"bellwether/controller/link"
+	"bellwether/controller/machine/virtual"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
@@ -48,6 +49,7 @@ func newWebSocketFront(t *testing.T, cfg Config) *webSocketFront {
 	f.client.Transport.(*http.Transport).TLSClientConfig.ServerName = "example.com"
 	cfg.Node, cfg.Entries, cfg.TLS = "a", []Entry{f.entry}, &tls.Config{Certificates: lender.TLS.Certificates}
 	cfg.WSPort, cfg.WSSPort, cfg.Gone = 18088, 18089, func(_ *link.Conn, flow sipmsg.Flow) { f.gone <- flow }
+	cfg.Machine = virtual.MachineOf(t)
 	var err error
 	f.Front, err = New(cfg, newCluster(t))
 	must(t, err)
@@ -177,17 +179,19 @@ func TestWebSocketHasTheLimitsOfTCP(t *testing.T) {
 		{"ws at the port of wss", sipmsg.WSS, Streams{}, handshake, "connect by wss://", "handshake"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := newWebSocketFront(t, Config{Streams: c.limits})
-			client := dialFront(t, f.at(c.transport))
-			client.write(c.input)
-			must(t, client.SetReadDeadline(time.Now().Add(soak.HangTimeout)))
-			if got, _ := io.ReadAll(client); !strings.Contains(string(got), c.answer) {
-				t.Errorf("got %q", got)
-			}
-			must(t, client.Close())
-			eventually.True(t, pollTimeout, "the connection ends as "+c.ending, func() bool {
-				s := f.Stats()
-				return s.Ended[c.ending] == 1 && s.Connections == 0 && s.Held == 0 && s.Queued == 0
+			simulate(t, func(t *testing.T) {
+				f := newWebSocketFront(t, Config{Streams: c.limits})
+				client := dialFront(t, f.at(c.transport))
+				client.write(c.input)
+				must(t, client.SetReadDeadline(time.Now().Add(soak.HangTimeout)))
+				if got, _ := io.ReadAll(client); !strings.Contains(string(got), c.answer) {
+					t.Errorf("got %q", got)
+				}
+				must(t, client.Close())
+				eventually.True(t, pollTimeout, "the connection ends as "+c.ending, func() bool {
+					s := f.Stats()
+					return s.Ended[c.ending] == 1 && s.Connections == 0 && s.Held == 0 && s.Queued == 0
+				})
 			})
 		})
 	}

@@ -153,31 +153,33 @@ func TestAFrameOfAnEpochThatHasEnded(t *testing.T) {
 }
 
 func TestNewestClaimToAGroupCounts(t *testing.T) {
-	f := newFront(t, newCluster(t))
-	old, young := connect(t, f, p1, p2), connect(t, f, p1)
-	ph := newPhone(t)
-	at := func(group uint32, want *process, why string) {
-		t.Helper()
-		ph.send(f.Addr('p'), message("BYE sip:x@127.0.0.9 SIP/2.0", "Route: <sip:"+seal(t, token.Dialog, group)+"@127.0.0.1;lr>"))
-		if s := want.next(t); s.To != group {
-			t.Errorf("%s: got group %d", why, s.To)
+	simulate(t, func(t *testing.T) {
+		f := newFront(t, newCluster(t))
+		old, young := connect(t, f, p1, p2), connect(t, f, p1)
+		ph := newPhone(t)
+		at := func(group uint32, want *process, why string) {
+			t.Helper()
+			ph.send(f.Addr('p'), message("BYE sip:x@127.0.0.9 SIP/2.0", "Route: <sip:"+seal(t, token.Dialog, group)+"@127.0.0.1;lr>"))
+			if s := want.next(t); s.To != group {
+				t.Errorf("%s: got group %d", why, s.To)
+			}
 		}
-	}
-	at(p1, young, "the process that came last")
-	at(p2, old, "a group that only one hosts")
-	f.Attach(old.near, "", []uint32{p1, p2})
-	at(p1, young, "a claim repeated is no newer")
-	f.Attach(young.near, "", []uint32{p1, p2})
-	at(p2, young, "a group taken over")
-	f.Attach(young.near, "", nil)
-	at(p1, old, "a group given back")
-	f.Attach(young.near, "", []uint32{p1})
-	at(p1, young, "attached again")
-	f.Detach(young.near)
-	at(p1, old, "after the other has gone")
-	f.Detach(old.near)
-	ph.send(f.Addr('p'), message("BYE sip:x@127.0.0.9 SIP/2.0", "Route: <sip:"+seal(t, token.Dialog, p1)+"@127.0.0.1;lr>"))
-	eventually.True(t, pollTimeout, "nobody is left", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
+		at(p1, young, "the process that came last")
+		at(p2, old, "a group that only one hosts")
+		f.Attach(old.near, "", []uint32{p1, p2})
+		at(p1, young, "a claim repeated is no newer")
+		f.Attach(young.near, "", []uint32{p1, p2})
+		at(p2, young, "a group taken over")
+		f.Attach(young.near, "", nil)
+		at(p1, old, "a group given back")
+		f.Attach(young.near, "", []uint32{p1})
+		at(p1, young, "attached again")
+		f.Detach(young.near)
+		at(p1, old, "after the other has gone")
+		f.Detach(old.near)
+		ph.send(f.Addr('p'), message("BYE sip:x@127.0.0.9 SIP/2.0", "Route: <sip:"+seal(t, token.Dialog, p1)+"@127.0.0.1;lr>"))
+		eventually.True(t, pollTimeout, "nobody is left", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
+	})
 }
 
 // Bad input (a worker that reads nothing): the phones of other workers are served without delay.
@@ -205,21 +207,23 @@ func TestAWorkerThatReadsNothingHoldsUpNobody(t *testing.T) {
 }
 
 func TestFullLinkLosesDatagramsOnly(t *testing.T) {
-	f := newFront(t, newCluster(t))
-	near, far := net.Pipe() // nobody reads the far end
-	c := link.New(near, nearEnd{f}, link.Options{QueueBytes: 2000})
-	f.Attach(c, "", []uint32{p1})
-	ph := newPhone(t)
-	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
-	for range 20 {
+	simulate(t, func(t *testing.T) {
+		f := newFront(t, newCluster(t))
+		near, far := net.Pipe() // nobody reads the far end
+		c := link.New(near, nearEnd{f}, link.Options{QueueBytes: 2000})
+		f.Attach(c, "", []uint32{p1})
+		ph := newPhone(t)
+		f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
+		for range 20 {
+			ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
+		}
+		eventually.True(t, pollTimeout, "all are handled", func() bool {
+			s := f.Stats()
+			return s.Delivered+s.Dropped["link-full"] == 20 && s.Dropped["link-full"] > 0
+		})
+		c.Close()
+		far.Close()
 		ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	}
-	eventually.True(t, pollTimeout, "all are handled", func() bool {
-		s := f.Stats()
-		return s.Delivered+s.Dropped["link-full"] == 20 && s.Dropped["link-full"] > 0
+		eventually.True(t, pollTimeout, "a closed link counts as not connected", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
 	})
-	c.Close()
-	far.Close()
-	ph.send(f.Addr('p'), message("INVITE sip:bob@ims.test SIP/2.0"))
-	eventually.True(t, pollTimeout, "a closed link counts as not connected", func() bool { return f.Stats().Dropped["not-connected"] == 1 })
 }
