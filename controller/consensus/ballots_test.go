@@ -14,8 +14,7 @@ import (
 	"bellwether/packaging/eventually"
 )
 
-// slowVotes is a disk on which each write of a term or a vote takes a time. That
-// is real time: members talk over sockets, which testing/synctest cannot wait for.
+// slowVotes is a disk on which each write of a term or a vote takes a time.
 type slowVotes struct {
 	raft.StableStore
 	takes atomic.Int64
@@ -73,17 +72,16 @@ func BenchmarkElection(b *testing.B) {
 }
 
 // When the others come back, it may be the only one whose log can win.
-//
-//test:long
 func TestACandidateThatIsLeftAloneAsksOftenAgain(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	c.kill("n2")
-	c.kill("n3")
-	one := c.running["n1"]
-	eventually.True(t, pollTimeout, "no leader is known", func() bool { _, known := one.Leader(); return !known })
-	allowed := func() time.Duration { return one.raft.ReloadableConfig().ElectionTimeout }
-	one.ballots <- one.raft.CurrentTerm() + 1 // as if they had gone in the midst of one
-	eventually.True(t, pollTimeout, "the election timeout has grown", func() bool { return allowed() > one.cfg.electionTimeout })
-	eventually.True(t, pollTimeout, "the election timeout is back to normal", func() bool { return allowed() == one.cfg.electionTimeout })
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		c.kill("n2")
+		c.kill("n3")
+		one := c.running["n1"]
+		eventually.True(t, pollTimeout, "no leader is known", func() bool { _, known := one.Leader(); return !known })
+		allowed := func() time.Duration { return one.raft.ReloadableConfig().ElectionTimeout }
+		one.ballots <- one.raft.CurrentTerm() + 1 // as if they had gone in the midst of one
+		eventually.True(t, pollTimeout, "the election timeout has grown", func() bool { return allowed() > one.cfg.electionTimeout })
+		eventually.True(t, pollTimeout, "the election timeout is back to normal", func() bool { return allowed() == one.cfg.electionTimeout })
+	})
 }

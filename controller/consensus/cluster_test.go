@@ -13,17 +13,26 @@ import (
 
 	"go.uber.org/goleak"
 
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/controller/state"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 	"bellwether/packaging/testport"
+	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) {
 	// A question to raft that is in its queue when it ends is never answered.
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/hashicorp/raft.(*deferError).Error"))
+}
+
+// simulate runs a test in virtual time, beside others, so that a slow machine causes no election.
+// Every test with a cluster needs it. The sockets are virtual; the files are real.
+func simulate(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	virtualtime.Test(t, virtual.OnOneHost(test))
 }
 
 // cluster is some members in one process, each with its own mesh on
@@ -90,6 +99,7 @@ func (c *cluster) unfounded(t testing.TB, n int) []*mesh.Mesh {
 func (c *cluster) listen(name, addr string) *mesh.Mesh {
 	c.t.Helper()
 	cfg := c.ca.Config(c.t, name, addr)
+	cfg.Machine = virtual.MachineOf(c.t)
 	if c.certificates != nil {
 		cfg.Certificate = c.certificates(name)
 	}
@@ -103,12 +113,13 @@ func (c *cluster) listen(name, addr string) *mesh.Mesh {
 func (c *cluster) config(name string, m *mesh.Mesh) Config {
 	cfg := Config{
 		Node: name, ClusterID: c.ca.ClusterID, DataDir: filepath.Join(c.dir, name), Members: c.members, Mesh: m,
+		Machine: virtual.MachineOf(c.t),
 		Init:    &state.Init{ClusterID: c.ca.ClusterID, Name: "test"},
 		Log:     slog.New(slog.DiscardHandler),
 		OnStall: func() { c.t.Errorf("the watchdog of %s bites", name) },
 	}
 	if len(c.members) > 1 {
-		// Most tests are not about elections; on a busy machine none should come in between.
+		// Most tests are not about elections; none should come in between.
 		cfg.electionTimeout = 400 * time.Millisecond
 	}
 	if c.tweak != nil {
@@ -145,6 +156,11 @@ func (c *cluster) kill(name string) {
 	delete(c.running, name)
 	if err := m.mesh.Close(); err != nil {
 		c.t.Error(err)
+	}
+	if m.cfg.Machine.Virtual != nil {
+		// Raft never answers for an entry that it commits while it shuts down, and a goroutine
+		// that waits for ever fails a test in virtual time. So the writes under way end first.
+		time.Sleep(10 * time.Millisecond)
 	}
 	if err := m.Close(); err != nil {
 		c.t.Error(err)

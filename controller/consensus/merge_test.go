@@ -60,23 +60,24 @@ func TestOnlyTheAssignmentsOfABusyClusterWaitToBeMerged(t *testing.T) {
 }
 
 func TestMergedBatchesShareAnEntryAndGetTheirOwnResults(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, nil)
-	groups := c.populate(3)
-	var all []*mergedBatch
-	for i, g := range groups {
-		data, err := state.EncodeBatch(assignments(3+i, g))
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, nil)
+		groups := c.populate(3)
+		var all []*mergedBatch
+		for i, g := range groups {
+			data, err := state.EncodeBatch(assignments(3+i, g))
+			if err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, &mergedBatch{data: data, commands: 3 + i, done: make(chan struct{})})
 		}
-		all = append(all, &mergedBatch{data: data, commands: 3 + i, done: make(chan struct{})})
-	}
-	c.leader().commitMerged(c.ctx(), all)
-	for i, b := range all {
-		<-b.done
-		want := slices.Repeat([]state.Result{{Index: all[0].reply.Index, Group: groups[i], N: 1}}, 3+i)
-		if b.err != nil || !slices.Equal(b.reply.Results, want) {
-			t.Errorf("batch %d: %v, %v, want %v", i, b.reply.Results, b.err, want)
+		c.leader().commitMerged(c.ctx(), all)
+		for i, b := range all {
+			<-b.done
+			want := slices.Repeat([]state.Result{{Index: all[0].reply.Index, Group: groups[i], N: 1}}, 3+i)
+			if b.err != nil || !slices.Equal(b.reply.Results, want) {
+				t.Errorf("batch %d: %v, %v, want %v", i, b.reply.Results, b.err, want)
+			}
 		}
-	}
+	})
 }

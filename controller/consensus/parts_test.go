@@ -68,71 +68,72 @@ func TestAMemberWhoseDiskIsNotInOrderEnds(t *testing.T) {
 		{"a follower's is full", false, syscall.ENOSPC},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			gates := make(map[string]*gate)
-			stalled := make(chan string, 3)
-			c := newCluster(t, 3, func(cfg *Config) {
-				g := &gate{}
-				gates[cfg.Node] = g
-				cfg.logStore = func(l raft.LogStore) raft.LogStore { g.LogStore = l; return g }
-				cfg.OnStall = func() { stalled <- cfg.Node }
-				// The real limits: on a busy machine, shorter ones also end a member with a healthy disk.
-				cfg.watchPeriod, cfg.stallTime, cfg.diskTime = 50*time.Millisecond, stallTime, diskTime
-			})
-			victim := c.leader().cfg.Node
-			if !tt.leads {
-				victim = c.followers()[0].cfg.Node
-			}
-			hang := make(chan struct{})
-			if tt.refuse != nil {
-				gates[victim].set(nil, tt.refuse)
-			} else {
-				gates[victim].set(hang, nil)
-			}
-			if got := <-stalled; got != victim {
-				t.Errorf("%s is ended, want %s", got, victim)
-			}
-			// Another one leads, though the disk is still not in order.
-			for name, m := range c.running {
-				if name == victim {
-					continue
+			simulate(t, func(t *testing.T) {
+				gates := make(map[string]*gate)
+				stalled := make(chan string, 3)
+				c := newCluster(t, 3, func(cfg *Config) {
+					g := &gate{}
+					gates[cfg.Node] = g
+					cfg.logStore = func(l raft.LogStore) raft.LogStore { g.LogStore = l; return g }
+					cfg.OnStall = func() { stalled <- cfg.Node }
+					cfg.watchPeriod, cfg.stallTime, cfg.diskTime = 50*time.Millisecond, stallTime, diskTime
+				})
+				victim := c.leader().cfg.Node
+				if !tt.leads {
+					victim = c.followers()[0].cfg.Node
 				}
-				eventually.True(t, pollTimeout, "another member leads", func() bool { leader, ok := m.Leader(); return ok && leader != victim })
-				c.propose(m, state.Command{Set: &state.Set{Name: "a", Value: name}})
-			}
-			close(hang)
-			gates[victim].set(nil, nil)
+				hang := make(chan struct{})
+				if tt.refuse != nil {
+					gates[victim].set(nil, tt.refuse)
+				} else {
+					gates[victim].set(hang, nil)
+				}
+				if got := <-stalled; got != victim {
+					t.Errorf("%s is ended, want %s", got, victim)
+				}
+				// Another one leads, though the disk is still not in order.
+				for name, m := range c.running {
+					if name == victim {
+						continue
+					}
+					eventually.True(t, pollTimeout, "another member leads", func() bool { leader, ok := m.Leader(); return ok && leader != victim })
+					c.propose(m, state.Command{Set: &state.Set{Name: "a", Value: name}})
+				}
+				close(hang)
+				gates[victim].set(nil, nil)
+			})
 		})
 	}
 }
 
 // A log that is being written for long costs nobody a lease.
 func TestALeadIsConfirmedWhileTheLogIsWritten(t *testing.T) {
-	t.Parallel()
-	gates := make(map[string]*gate)
-	c := newCluster(t, 3, func(cfg *Config) {
-		g := &gate{}
-		gates[cfg.Node] = g
-		cfg.logStore = func(l raft.LogStore) raft.LogStore { g.LogStore = l; return g }
-		cfg.watchPeriod, cfg.stallTime, cfg.diskTime = time.Minute, time.Minute, time.Minute
+	simulate(t, func(t *testing.T) {
+		gates := make(map[string]*gate)
+		c := newCluster(t, 3, func(cfg *Config) {
+			g := &gate{}
+			gates[cfg.Node] = g
+			cfg.logStore = func(l raft.LogStore) raft.LogStore { g.LogStore = l; return g }
+			cfg.watchPeriod, cfg.stallTime, cfg.diskTime = time.Minute, time.Minute, time.Minute
+		})
+		m := c.leader()
+		eventually.True(t, pollTimeout, "the leader serves", func() bool { return m.leader.serving.Load() })
+		hang := make(chan struct{})
+		gates[m.cfg.Node].set(hang, nil)
+		cmds := []state.Command{{Set: &state.Set{Name: "a", Value: "1"}}}
+		// The log is busy with the first of them; nothing else is taken.
+		eventually.True(t, pollTimeout, "the leader is busy", func() bool {
+			ctx, cancel := context.WithTimeout(c.ctx(), 200*time.Millisecond)
+			defer cancel()
+			_, err := m.CommitHere(ctx, cmds)
+			return errors.Is(err, ErrBusy) && errors.Is(err, ErrNoLeader)
+		})
+		if err := m.Verify(c.ctx()); err != nil {
+			t.Error(err)
+		}
+		close(hang)
+		gates[m.cfg.Node].set(nil, nil)
 	})
-	m := c.leader()
-	eventually.True(t, pollTimeout, "the leader serves", func() bool { return m.leader.serving.Load() })
-	hang := make(chan struct{})
-	gates[m.cfg.Node].set(hang, nil)
-	cmds := []state.Command{{Set: &state.Set{Name: "a", Value: "1"}}}
-	// The log is busy with the first of them; nothing else is taken.
-	eventually.True(t, pollTimeout, "the leader is busy", func() bool {
-		ctx, cancel := context.WithTimeout(c.ctx(), 200*time.Millisecond)
-		defer cancel()
-		_, err := m.CommitHere(ctx, cmds)
-		return errors.Is(err, ErrBusy) && errors.Is(err, ErrNoLeader)
-	})
-	if err := m.Verify(c.ctx()); err != nil {
-		t.Error(err)
-	}
-	close(hang)
-	gates[m.cfg.Node].set(nil, nil)
 }
 
 func TestHanging(t *testing.T) {
@@ -455,13 +456,14 @@ func TestRaftsMessagesAreSaidOnce(t *testing.T) {
 
 // A disk that takes nothing from the very first write on is an error that says so.
 func TestADiskThatIsFullFromTheStart(t *testing.T) {
-	t.Parallel()
-	c, meshes := unfounded(t, 1, func(cfg *Config) {
-		cfg.logStore = func(l raft.LogStore) raft.LogStore { return &gate{LogStore: l, refuse: syscall.ENOSPC} }
-		cfg.OnStall = func() {}
+	simulate(t, func(t *testing.T) {
+		c, meshes := unfounded(t, 1, func(cfg *Config) {
+			cfg.logStore = func(l raft.LogStore) raft.LogStore { return &gate{LogStore: l, refuse: syscall.ENOSPC} }
+			cfg.OnStall = func() {}
+		})
+		t.Cleanup(func() { _ = meshes[0].Close() })
+		if _, err := Start(t.Context(), c.config("n1", meshes[0])); err == nil || !strings.Contains(err.Error(), syscall.ENOSPC.Error()) {
+			t.Errorf("it starts with %v, want %v", err, syscall.ENOSPC)
+		}
 	})
-	t.Cleanup(func() { _ = meshes[0].Close() })
-	if _, err := Start(t.Context(), c.config("n1", meshes[0])); err == nil || !strings.Contains(err.Error(), syscall.ENOSPC.Error()) {
-		t.Errorf("it starts with %v, want %v", err, syscall.ENOSPC)
-	}
 }

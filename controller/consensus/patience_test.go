@@ -10,28 +10,28 @@ import (
 	"github.com/hashicorp/raft"
 
 	"bellwether/controller/state"
-	"bellwether/packaging/soak"
 	"bellwether/packaging/virtualtime"
 )
 
 // A member that was away takes part at once when it is back: with another one
 // gone it is needed for a majority.
 func TestAMemberThatIsBackIsNeededAtOnce(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	leader, away := c.leader(), c.followers()[0].cfg.Node
-	c.kill(away)
-	// Each proposal is one more failure to reach the member.
-	for began := time.Now(); time.Since(began) < 3*time.Second; {
-		c.propose(leader, state.Command{Set: &state.Set{Name: "a", Value: time.Now().String()}})
-	}
-	back := c.start(away)
-	began := time.Now()
-	r := c.propose(leader, state.Command{Set: &state.Set{Name: "a", Value: "last"}})
-	c.await(back, func(s *state.State) bool { return s.Index() >= r.Index })
-	if took := time.Since(began); soak.Exceeds(took, 1500*time.Millisecond) {
-		t.Errorf("it heard of what was new after %v", took)
-	}
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		leader, away := c.leader(), c.followers()[0].cfg.Node
+		c.kill(away)
+		// Each proposal is one more failure to reach the member.
+		for began := time.Now(); time.Since(began) < 3*time.Second; {
+			c.propose(leader, state.Command{Set: &state.Set{Name: "a", Value: time.Now().String()}})
+		}
+		back := c.start(away)
+		began := time.Now()
+		r := c.propose(leader, state.Command{Set: &state.Set{Name: "a", Value: "last"}})
+		c.await(back, func(s *state.State) bool { return s.Index() >= r.Index })
+		if took := time.Since(began); took > 1500*time.Millisecond {
+			t.Errorf("it heard of what was new after %v", took)
+		}
+	})
 }
 
 // pipeline keeps what was sent over it.

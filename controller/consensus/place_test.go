@@ -115,37 +115,38 @@ func TestTwoIdentitiesOfASubscriberAtTwoNodesGetOneSCSCF(t *testing.T) {
 }
 
 func TestAFollowerCommitsABatchOnceAndPlacesAtItsNode(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	f, cmds := c.followers()[1], threeSites()
-	propose := func() ([]state.Result, error) {
-		batch, err := state.EncodeBatch(cmds)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		f, cmds := c.followers()[1], threeSites()
+		propose := func() ([]state.Result, error) {
+			batch, err := state.EncodeBatch(cmds)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return f.ProposeBatch(c.ctx(), batch)
 		}
-		return f.ProposeBatch(c.ctx(), batch)
-	}
-	if _, err := propose(); err == nil {
-		t.Error("commands without request ids are proposed, and a repetition would apply them twice")
-	}
-	for i := range cmds {
-		cmds[i].RequestID = fmt.Sprint("r", i)
-	}
-	first, err := propose()
-	if err != nil || first[0].Index != first[len(cmds)-1].Index {
-		t.Fatalf("the batch is not one entry: %v, %v", first, err)
-	}
-	if again, err := propose(); err != nil || !slices.Equal(first, again) {
-		t.Errorf("the repetition gives %v, %v, want %v", again, err, first)
-	}
-	placed := f.Place(c.ctx(), []string{aorOf(0)})[0]
-	if s := f.State(); s.ActiveNode(placed.PCSCF) != f.cfg.Node || s.ActiveNode(placed.SCSCF) != f.cfg.Node {
-		t.Errorf("a user at %s gets %+v", f.cfg.Node, placed)
-	}
-	more := f.Place(c.ctx(), []string{"", aorOf(1), aorOf(0), aorOf(2)})
-	if more[0].PCSCF != 0 || more[2] != placed || more[1].PCSCF+more[2].PCSCF+more[3].PCSCF != 1+2+3 {
-		t.Errorf("a batch after %+v gets %+v", placed, more)
-	}
+		if _, err := propose(); err == nil {
+			t.Error("commands without request ids are proposed, and a repetition would apply them twice")
+		}
+		for i := range cmds {
+			cmds[i].RequestID = fmt.Sprint("r", i)
+		}
+		first, err := propose()
+		if err != nil || first[0].Index != first[len(cmds)-1].Index {
+			t.Fatalf("the batch is not one entry: %v, %v", first, err)
+		}
+		if again, err := propose(); err != nil || !slices.Equal(first, again) {
+			t.Errorf("the repetition gives %v, %v, want %v", again, err, first)
+		}
+		placed := f.Place(c.ctx(), []string{aorOf(0)})[0]
+		if s := f.State(); s.ActiveNode(placed.PCSCF) != f.cfg.Node || s.ActiveNode(placed.SCSCF) != f.cfg.Node {
+			t.Errorf("a user at %s gets %+v", f.cfg.Node, placed)
+		}
+		more := f.Place(c.ctx(), []string{"", aorOf(1), aorOf(0), aorOf(2)})
+		if more[0].PCSCF != 0 || more[2] != placed || more[1].PCSCF+more[2].PCSCF+more[3].PCSCF != 1+2+3 {
+			t.Errorf("a batch after %+v gets %+v", placed, more)
+		}
+	})
 }
 
 func TestBatchesOfAllNodesStayWhereTheyArriveAsFarAsMinUserAllows(t *testing.T) {

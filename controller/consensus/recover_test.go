@@ -10,59 +10,59 @@ import (
 	"bellwether/controller/state"
 )
 
-//test:long
 func TestOneOfThreeGoesOnAloneAndTheOthersComeBack(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	c.populate(2)
-	for i := range 20 {
-		c.propose(c.leader(), state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: string(rune('a' + i))}})
-	}
-	want := c.leader().State()
-	survivor := c.leader().cfg.Node
-	dir := c.config(survivor, nil).DataDir
-	if _, err := Survey(dir, survivor, "c1"); err == nil {
-		t.Error("a controller that runs is surveyed")
-	}
-	c.stop()
-	before := tree(t, dir)
-	r, err := Survey(dir, survivor, "c1")
-	if err != nil || r.Backup != "" || r.Index < want.Index() || len(slices.Collect(r.State.Groups())) != len(slices.Collect(want.Groups())) {
-		t.Fatalf("survey: %+v, %v", r, err)
-	}
-	if after := tree(t, dir); !slices.Equal(before, after) {
-		t.Errorf("the survey changed %v to %v", before, after)
-	}
-	for _, bad := range []struct{ dir, node, cluster string }{
-		{dir, "n9", "c1"}, {dir, survivor, "c9"}, {t.TempDir(), survivor, "c1"},
-	} {
-		if _, err := Recover(bad.dir, bad.node, bad.cluster); err == nil {
-			t.Errorf("recovered %+v", bad)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		c.populate(2)
+		for i := range 20 {
+			c.propose(c.leader(), state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: string(rune('a' + i))}})
 		}
-	}
-	r, err = Recover(dir, survivor, "c1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := tree(t, r.Backup); !slices.Equal(before, got) {
-		t.Errorf("the copy holds %v, not %v", got, before)
-	}
-	m := c.start(survivor)
-	c.propose(m, state.Command{Set: &state.Set{Name: "alone", Value: "yes"}})
-	if g, ok := m.State().Assignment(state.SCSCF, "a"); !ok || g == 0 {
-		t.Error("an assignment is lost")
-	}
-	for _, other := range c.members {
-		if other.Name != survivor {
-			c.wipe(other.Name)
-			c.start(other.Name)
+		want := c.leader().State()
+		survivor := c.leader().cfg.Node
+		dir := c.config(survivor, nil).DataDir
+		if _, err := Survey(dir, survivor, "c1"); err == nil {
+			t.Error("a controller that runs is surveyed")
 		}
-	}
-	for _, other := range c.members {
-		c.votes(c.running[other.Name])
-	}
-	c.kill(survivor)
-	c.propose(c.leader(), state.Command{Set: &state.Set{Name: "together", Value: "yes"}})
+		c.stop()
+		before := tree(t, dir)
+		r, err := Survey(dir, survivor, "c1")
+		if err != nil || r.Backup != "" || r.Index < want.Index() || len(slices.Collect(r.State.Groups())) != len(slices.Collect(want.Groups())) {
+			t.Fatalf("survey: %+v, %v", r, err)
+		}
+		if after := tree(t, dir); !slices.Equal(before, after) {
+			t.Errorf("the survey changed %v to %v", before, after)
+		}
+		for _, bad := range []struct{ dir, node, cluster string }{
+			{dir, "n9", "c1"}, {dir, survivor, "c9"}, {t.TempDir(), survivor, "c1"},
+		} {
+			if _, err := Recover(bad.dir, bad.node, bad.cluster); err == nil {
+				t.Errorf("recovered %+v", bad)
+			}
+		}
+		r, err = Recover(dir, survivor, "c1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := tree(t, r.Backup); !slices.Equal(before, got) {
+			t.Errorf("the copy holds %v, not %v", got, before)
+		}
+		m := c.start(survivor)
+		c.propose(m, state.Command{Set: &state.Set{Name: "alone", Value: "yes"}})
+		if g, ok := m.State().Assignment(state.SCSCF, "a"); !ok || g == 0 {
+			t.Error("an assignment is lost")
+		}
+		for _, other := range c.members {
+			if other.Name != survivor {
+				c.wipe(other.Name)
+				c.start(other.Name)
+			}
+		}
+		for _, other := range c.members {
+			c.votes(c.running[other.Name])
+		}
+		c.kill(survivor)
+		c.propose(c.leader(), state.Command{Set: &state.Set{Name: "together", Value: "yes"}})
+	})
 }
 
 func TestThereMustBeSomethingToRecover(t *testing.T) {

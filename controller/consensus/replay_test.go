@@ -40,26 +40,28 @@ func firstSetting(c *cluster, m *member) string {
 }
 
 func TestANewWorkerProcessSeesNoStateOfTheReplay(t *testing.T) {
-	c := stoppedAfterSnapshot(t)
-	for _, m := range c.members {
-		c.start(m.Name)
-	}
-	first := make(chan string, 3)
-	for _, m := range c.running {
-		go func() { first <- firstSetting(c, m) }()
-	}
-	for range 3 {
-		if got := <-first; got != "20" {
-			t.Errorf("the first state has %q, want 20", got)
+	simulate(t, func(t *testing.T) {
+		c := stoppedAfterSnapshot(t)
+		for _, m := range c.members {
+			c.start(m.Name)
 		}
-	}
+		first := make(chan string, 3)
+		for _, m := range c.running {
+			go func() { first <- firstSetting(c, m) }()
+		}
+		for range 3 {
+			if got := <-first; got != "20" {
+				t.Errorf("the first state has %q, want 20", got)
+			}
+		}
+	})
 }
 
-//test:long
 func TestWithoutALeaderANewWorkerProcessGetsTheSnapshot(t *testing.T) {
-	t.Parallel()
-	c := stoppedAfterSnapshot(t)
-	if got := firstSetting(c, c.start("n1")); got != "0" {
-		t.Errorf("the first state has %q, want 0", got)
-	}
+	simulate(t, func(t *testing.T) {
+		c := stoppedAfterSnapshot(t)
+		if got := firstSetting(c, c.start("n1")); got != "0" {
+			t.Errorf("the first state has %q, want 0", got)
+		}
+	})
 }

@@ -12,44 +12,45 @@ import (
 )
 
 func TestAControllerBeginsWithARestoredStateAndTheOthersFollow(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	c.populate(2)
-	want := c.leader().State()
-	name := c.members[0].Name
-	dir := c.config(name, nil).DataDir
-	members := []string{}
-	for _, m := range c.members {
-		members = append(members, m.Name)
-	}
-	if _, err := Restore(dir, name, members, want); err == nil || !strings.Contains(err.Error(), "running") {
-		t.Errorf("restored while it runs: %v", err)
-	}
-	c.propose(c.leader(), state.Command{Set: &state.Set{Name: "later", Value: "lost"}})
-	c.stop()
-	before := tree(t, dir)
-	aside, err := Restore(dir, name, members, want)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := tree(t, aside); len(got) != len(before) {
-		t.Errorf("set aside: %v, want %v", got, before)
-	}
-	m := c.start(name)
-	c.propose(m, state.Command{Set: &state.Set{Name: "again", Value: "yes"}})
-	for _, other := range c.members[1:] {
-		c.wipe(other.Name)
-		c.start(other.Name)
-	}
-	for _, other := range c.members {
-		st, err := c.running[other.Name].Wait(c.ctx(), func(s *state.State) bool { v, _ := s.Setting("again"); return v == "yes" })
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		c.populate(2)
+		want := c.leader().State()
+		name := c.members[0].Name
+		dir := c.config(name, nil).DataDir
+		members := []string{}
+		for _, m := range c.members {
+			members = append(members, m.Name)
+		}
+		if _, err := Restore(dir, name, members, want); err == nil || !strings.Contains(err.Error(), "running") {
+			t.Errorf("restored while it runs: %v", err)
+		}
+		c.propose(c.leader(), state.Command{Set: &state.Set{Name: "later", Value: "lost"}})
+		c.stop()
+		before := tree(t, dir)
+		aside, err := Restore(dir, name, members, want)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, there := st.Setting("later"); there {
-			t.Errorf("%s has what came after the backup", other.Name)
+		if got := tree(t, aside); len(got) != len(before) {
+			t.Errorf("set aside: %v, want %v", got, before)
 		}
-	}
+		m := c.start(name)
+		c.propose(m, state.Command{Set: &state.Set{Name: "again", Value: "yes"}})
+		for _, other := range c.members[1:] {
+			c.wipe(other.Name)
+			c.start(other.Name)
+		}
+		for _, other := range c.members {
+			st, err := c.running[other.Name].Wait(c.ctx(), func(s *state.State) bool { v, _ := s.Setting("again"); return v == "yes" })
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, there := st.Setting("later"); there {
+				t.Errorf("%s has what came after the backup", other.Name)
+			}
+		}
+	})
 }
 
 func TestADataDirectoryOfALaterVersionIsRefused(t *testing.T) {

@@ -176,31 +176,33 @@ func TestASpreadPauses(t *testing.T) {
 }
 
 func TestAUserStaysWithoutALeader(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	leader, sites := c.leader(), threeSites()
-	cmds := []state.Command{upgraded, sites[0], sites[1]}
-	for i := range 4 {
-		cmds = append(cmds, state.Command{Assign: &state.Assign{Kind: state.PCSCF, User: aorOf(i)}})
-	}
-	last := c.running[c.members[0].Name]
-	if last == leader {
-		last = c.running[c.members[1].Name]
-	}
-	for _, cmd := range append(cmds, sites[2], sites[3]) {
-		c.propose(last, cmd)
-	}
-	from, _ := last.State().Assignment(state.PCSCF, aorOf(0))
-	if !last.State().Spreading(state.PCSCF, from) {
-		t.Fatal("the new worker started no spread")
-	}
-	for _, m := range c.members {
-		if c.running[m.Name] != last {
-			c.kill(m.Name)
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		leader, sites := c.leader(), threeSites()
+		cmds := []state.Command{upgraded, sites[0], sites[1]}
+		for i := range 4 {
+			cmds = append(cmds, state.Command{Assign: &state.Assign{Kind: state.PCSCF, User: aorOf(i)}})
 		}
-	}
-	for i, placed := range last.Place(c.ctx(), []string{aorOf(0), aorOf(1)}) {
-		if placed.PCSCF != from {
-			t.Errorf("user %d gets group %d, want %d", i, placed.PCSCF, from)
+		last := c.running[c.members[0].Name]
+		if last == leader {
+			last = c.running[c.members[1].Name]
 		}
-	}
+		for _, cmd := range append(cmds, sites[2], sites[3]) {
+			c.propose(last, cmd)
+		}
+		from, _ := last.State().Assignment(state.PCSCF, aorOf(0))
+		if !last.State().Spreading(state.PCSCF, from) {
+			t.Fatal("the new worker started no spread")
+		}
+		for _, m := range c.members {
+			if c.running[m.Name] != last {
+				c.kill(m.Name)
+			}
+		}
+		for i, placed := range last.Place(c.ctx(), []string{aorOf(0), aorOf(1)}) {
+			if placed.PCSCF != from {
+				t.Errorf("user %d gets group %d, want %d", i, placed.PCSCF, from)
+			}
+		}
+	})
 }

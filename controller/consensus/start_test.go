@@ -22,52 +22,55 @@ func breakTerms(cfg *Config) {
 }
 
 func TestAFirstStartReportsAFailedWrite(t *testing.T) {
-	t.Parallel()
-	c, meshes := unfounded(t, 1, breakTerms)
-	if _, err := Start(c.ctx(), c.config("n1", meshes[0])); !strings.Contains(fmt.Sprint(err), syscall.EIO.Error()) {
-		t.Errorf("got %v, want the error of the disk", err)
-	}
-	if err := meshes[0].Close(); err != nil {
-		t.Error(err)
-	}
+	simulate(t, func(t *testing.T) {
+		c, meshes := unfounded(t, 1, breakTerms)
+		if _, err := Start(c.ctx(), c.config("n1", meshes[0])); !strings.Contains(fmt.Sprint(err), syscall.EIO.Error()) {
+			t.Errorf("got %v, want the error of the disk", err)
+		}
+		if err := meshes[0].Close(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestARestartReportsAFailedWrite(t *testing.T) {
-	t.Parallel()
-	broken, stalled := false, make(chan struct{})
-	c := newCluster(t, 1, func(cfg *Config) {
-		if broken {
-			breakTerms(cfg)
-			cfg.OnStall = func() { close(stalled) }
+	simulate(t, func(t *testing.T) {
+		broken, stalled := false, make(chan struct{})
+		c := newCluster(t, 1, func(cfg *Config) {
+			if broken {
+				breakTerms(cfg)
+				cfg.OnStall = func() { close(stalled) }
+			}
+		})
+		c.kill("n1")
+		broken = true
+		c.start("n1")
+		select {
+		case <-stalled:
+		case <-c.ctx().Done():
+			t.Error("the controller runs on a disk that fails")
 		}
 	})
-	c.kill("n1")
-	broken = true
-	c.start("n1")
-	select {
-	case <-stalled:
-	case <-c.ctx().Done():
-		t.Error("the controller runs on a disk that fails")
-	}
 }
 
 func TestAnImportOfFewLargeEntriesIsNotReplayed(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, func(cfg *Config) { cfg.snapshotCheck = 10 * time.Millisecond })
-	const entries, each = 24, 1000
-	for i := range entries {
-		subscribers := make([]state.Subscriber, each)
-		for j := range subscribers {
-			impi := fmt.Sprintf("%0200d@d", i*each+j)
-			subscribers[j] = state.Subscriber{IMPI: impi, Identities: []state.Identity{{URI: "sip:" + impi}}}
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, func(cfg *Config) { cfg.snapshotCheck = 10 * time.Millisecond })
+		const entries, each = 24, 1000
+		for i := range entries {
+			subscribers := make([]state.Subscriber, each)
+			for j := range subscribers {
+				impi := fmt.Sprintf("%0200d@d", i*each+j)
+				subscribers[j] = state.Subscriber{IMPI: impi, Identities: []state.Identity{{URI: "sip:" + impi}}}
+			}
+			c.propose(c.leader(), state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: subscribers}})
 		}
-		c.propose(c.leader(), state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: subscribers}})
-	}
-	eventually.True(t, pollTimeout, "a snapshot is taken", func() bool { return c.leader().raft.Stats()["last_snapshot_index"] != "0" })
-	c.kill("n1")
-	restarted := c.start("n1")
-	if got := restarted.State().SubscriberCount(); got < entries*each/2 {
-		t.Errorf("the snapshot has %d of %d subscribers", got, entries*each)
-	}
-	c.await(restarted, func(s *state.State) bool { return s.SubscriberCount() == entries*each })
+		eventually.True(t, pollTimeout, "a snapshot is taken", func() bool { return c.leader().raft.Stats()["last_snapshot_index"] != "0" })
+		c.kill("n1")
+		restarted := c.start("n1")
+		if got := restarted.State().SubscriberCount(); got < entries*each/2 {
+			t.Errorf("the snapshot has %d of %d subscribers", got, entries*each)
+		}
+		c.await(restarted, func(s *state.State) bool { return s.SubscriberCount() == entries*each })
+	})
 }

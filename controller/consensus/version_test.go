@@ -74,57 +74,65 @@ func (c *mixedCluster) wantRefused(proposer, reason string) {
 }
 
 func TestNewCommandWaitsForTheLastUpgrade(t *testing.T) {
-	c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 4, "n3": 4})
-	c.lead("n3")
-	c.wantRefused("n1", "but n2 has schema 4 and n3 has schema 4;")
+	simulate(t, func(t *testing.T) {
+		c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 4, "n3": 4})
+		c.lead("n3")
+		c.wantRefused("n1", "but n2 has schema 4 and n3 has schema 4;")
 
-	c.restart("n2", 5)
-	leader := c.lead("n1")
-	c.wantRefused("n1", "but n3 has schema 4;")
-	c.wantRefused("n2", "but n3 has schema 4;")
-	beside := state.Command{Set: &state.Set{Name: "beside", Value: "1"}}
-	if _, err := leader.CommitHere(c.ctx(), []state.Command{beside, newCommand}); !errors.Is(err, ErrUpgradePending) {
-		t.Errorf("CommitHere: got %v, want ErrUpgradePending", err)
-	}
-	if _, ok := leader.State().Setting("beside"); ok {
-		t.Error("CommitHere committed a part of a refused entry")
-	}
+		c.restart("n2", 5)
+		leader := c.lead("n1")
+		c.wantRefused("n1", "but n3 has schema 4;")
+		c.wantRefused("n2", "but n3 has schema 4;")
+		beside := state.Command{Set: &state.Set{Name: "beside", Value: "1"}}
+		if _, err := leader.CommitHere(c.ctx(), []state.Command{beside, newCommand}); !errors.Is(err, ErrUpgradePending) {
+			t.Errorf("CommitHere: got %v, want ErrUpgradePending", err)
+		}
+		if _, ok := leader.State().Setting("beside"); ok {
+			t.Error("CommitHere committed a part of a refused entry")
+		}
 
-	c.restart("n3", 6)
-	c.propose(c.running["n3"], newCommand)
-	for _, m := range c.running {
-		c.await(m, func(s *state.State) bool { _, ok := s.Setting(newCommand.Set.Name); return ok })
-	}
+		c.restart("n3", 6)
+		c.propose(c.running["n3"], newCommand)
+		for _, m := range c.running {
+			c.await(m, func(s *state.State) bool { _, ok := s.Setting(newCommand.Set.Name); return ok })
+		}
+	})
 }
 
 func TestNewCommandIsRefusedAfterADowngrade(t *testing.T) {
-	c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 5, "n3": 5})
-	c.propose(c.running["n1"], state.Command{Set: &state.Set{Name: newCommand.Set.Name}}) // passes, and sets nothing
-	c.restart("n3", 4)
-	c.wantRefused("n1", "but n3 has schema 4;")
+	simulate(t, func(t *testing.T) {
+		c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 5, "n3": 5})
+		c.propose(c.running["n1"], state.Command{Set: &state.Set{Name: newCommand.Set.Name}}) // passes, and sets nothing
+		c.restart("n3", 4)
+		c.wantRefused("n1", "but n3 has schema 4;")
+	})
 }
 
 func TestNewCommandWaitsForAControllerThatIsDownUntilItIsRemoved(t *testing.T) {
-	c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 5, "n3": 5})
-	c.kill("n3")
-	c.wantRefused("n1", "but n3 is down;")
+	simulate(t, func(t *testing.T) {
+		c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 5, "n3": 5})
+		c.kill("n3")
+		c.wantRefused("n1", "but n3 is down;")
 
-	leader := c.leader()
-	if err := leader.Remove(c.ctx(), "n3"); err != nil {
-		t.Fatal(err)
-	}
-	c.propose(leader, newCommand)
+		leader := c.leader()
+		if err := leader.Remove(c.ctx(), "n3"); err != nil {
+			t.Fatal(err)
+		}
+		c.propose(leader, newCommand)
+	})
 }
 
 func TestMembersReportTheVersionOfTheProgram(t *testing.T) {
-	c := newCluster(t, 3, func(cfg *Config) { cfg.versionTimeout = soak.HangTimeout })
-	m := c.running["n1"]
-	var got int
-	if err := m.ask(c.ctx(), "n2", versionPath, nil, &got); err != nil || got != state.Version {
-		t.Errorf("got version %d, %v; want %d", got, err, state.Version)
-	}
-	later := state.Command{V: state.Version + 1, Set: newCommand.Set}
-	if _, err := m.CommitHere(c.ctx(), []state.Command{later}); !errors.Is(err, ErrUpgradePending) {
-		t.Errorf("CommitHere of a later version: got %v, want ErrUpgradePending", err)
-	}
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, func(cfg *Config) { cfg.versionTimeout = soak.HangTimeout })
+		m := c.running["n1"]
+		var got int
+		if err := m.ask(c.ctx(), "n2", versionPath, nil, &got); err != nil || got != state.Version {
+			t.Errorf("got version %d, %v; want %d", got, err, state.Version)
+		}
+		later := state.Command{V: state.Version + 1, Set: newCommand.Set}
+		if _, err := m.CommitHere(c.ctx(), []state.Command{later}); !errors.Is(err, ErrUpgradePending) {
+			t.Errorf("CommitHere of a later version: got %v, want ErrUpgradePending", err)
+		}
+	})
 }
