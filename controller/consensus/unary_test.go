@@ -35,7 +35,7 @@ func TestOnlyAControllerMayProposeByACall(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		other := c.listen("w1", "127.0.0.1:0")
-		defer other.Close()
+		defer func() { _ = other.Close() }()
 		client := unary.NewClient(t.Context(), 1, func(ctx context.Context) (net.Conn, error) {
 			return other.Dial(ctx, c.members[0].Addr, "n1", unaryProtocol)
 		})
