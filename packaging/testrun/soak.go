@@ -17,8 +17,8 @@ var parts = []part{
 	{dirs: []string{"controller", "ha", "media", "packaging", "tui"}},
 	{dirs: []string{"cscf"}},
 	{dirs: []string{"appliance"}},
-	{dirs: []string{e2e + "sim"}},
-	{dirs: []string{e2e + "sim"}},
+	{dirs: []string{simulation}},
+	{dirs: []string{cscftest}},
 	{make: []string{"sim", "FAULTS=300", "CHANGES=50", "test-deb"}},
 	{dirs: []string{acceptance}},
 	{dirs: []string{e2e + "chaos"}},
@@ -49,14 +49,21 @@ func inPart(t test, index int) bool {
 
 // soakSteps are the tests of a part, and its share of a starved make test.
 func soakSteps(index int) []step {
-	all := step{tag: "soak", race: true, selects: everything}.only(func(t test) bool {
-		return inPart(t, index) && (t.pkg.concurrent || t.pkg.soaks || t.Tier == tier.All)
-	})
-	untimed := all.only(func(t test) bool { return !isTimed(t) })
-	untimed.name, untimed.packages = "race detector", busy
-	timed := all.only(isTimed)
-	timed.name, timed.packages, timed.parallel = "real-time bounds", 1, 1
-	steps := []step{untimed, timed}
+	// The race detector would make hours of the simulation's long tests.
+	raced := func(t test) bool { return !t.in(simulation) || t.Tier == tier.Short }
+	steps := []step{
+		step{name: "simulation", tag: "soak", packages: busy, selects: everything}.
+			only(func(t test) bool { return !raced(t) }),
+		step{name: "race detector", tag: "soak", race: true, packages: busy, selects: wholeIf(raced)}.
+			only(func(t test) bool { return !isTimed(t) }),
+		step{name: "real-time bounds", tag: "soak", race: true, packages: 1, parallel: 1, selects: everything}.
+			only(isTimed),
+	}
+	for i, s := range steps {
+		steps[i] = s.only(func(t test) bool {
+			return inPart(t, index) && (t.pkg.concurrent || t.pkg.soaks || t.Tier == tier.All)
+		})
+	}
 	for _, s := range quickSteps(true) {
 		steps = append(steps, s.only(func(t test) bool { return shard(t.pkg.dir, len(parts)) == index }))
 	}
@@ -64,4 +71,4 @@ func soakSteps(index int) []step {
 }
 
 // isTimed reports whether a test may bound real time, and so has to run alone.
-func isTimed(t test) bool { return t.pkg.nodes || t.pkg.soaks && !t.in(e2e+"sim") }
+func isTimed(t test) bool { return t.pkg.nodes || t.pkg.timed && !t.in(simulation, cscftest) }

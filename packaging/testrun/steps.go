@@ -82,6 +82,8 @@ func isFlood(t test) bool {
 const (
 	e2e        = "appliance/test/"
 	acceptance = e2e + "acceptance"
+	simulation = e2e + "sim"
+	cscftest   = "cscf/cscftest"
 	lab        = "appliance/lab"
 )
 

@@ -21,6 +21,7 @@ type pkg struct {
 	nodes      bool // its tests start real nodes
 	concurrent bool // the race detector has something to check
 	soaks      bool // the tag soak changes its tests
+	timed      bool // that tag may bound their real time
 	changed    bool
 }
 
@@ -39,6 +40,7 @@ func (t test) in(dirs ...string) bool {
 var (
 	startsNodes = regexp.MustCompile(`e2e\.(Main|Runner)`)
 	goStatement = regexp.MustCompile(`\tgo \pL`)
+	boundsTime  = regexp.MustCompile(`soak\.(Exceeds|Timeout|Enabled)`)
 	soakTag     = regexp.MustCompile(`^//go:build .*soak`)
 	// Each of these in a file means goroutines, locks or another process.
 	concurrency = []string{".Go(", "AfterFunc(", `"sync"`, `"sync/atomic"`, `/cscftest"`, `/ivrtest"`, `/httptest"`, "tea.NewProgram", "//go:build integration"}
@@ -77,6 +79,7 @@ func (p *pkg) read(tree fs.FS, name string) ([]tier.Test, error) {
 	p.nodes = p.nodes || startsNodes.MatchString(text)
 	p.concurrent = p.concurrent || goStatement.MatchString(text) || slices.ContainsFunc(concurrency, has)
 	p.soaks = p.soaks || soakTag.MatchString(text) || has(`/packaging/soak"`)
+	p.timed = p.timed || boundsTime.MatchString(text)
 	if !strings.HasSuffix(name, "_test.go") {
 		return nil, nil
 	}
