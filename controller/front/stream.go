@@ -369,7 +369,6 @@ func (in *inbound) pass() {
 func (in *inbound) messages(r *reading, data []byte) (why Ending, over bool) {
 	f := in.front
 	r.Front, r.at, r.stream, r.socket = f, in.at, in.stream, nil
-	before := in.began
 	var held int
 	if in.ws != nil {
 		why, over = in.webSocketMessages(r, data)
@@ -389,7 +388,7 @@ func (in *inbound) messages(r *reading, data []byte) (why Ending, over bool) {
 			return HeldFull, true
 		}
 	}
-	if in.began != before || !in.inside && !in.armed {
+	if in.inside || !in.armed {
 		in.arm(time.Now())
 	}
 	return 0, false

@@ -365,8 +365,12 @@ func TestUnboundConnectionsEndInTime(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				f, _ := newStreamFront(t, tc.limits)
 				c := dialFront(t, f.Addr('p'))
+				began := time.Now()
 				c.write(tc.sent)
 				c.closed()
+				if took := time.Since(began); took > 2*soon {
+					t.Errorf("it was closed after %v of virtual time, want %v", took, soon)
+				}
 				eventually.True(t, pollTimeout, "it is gone", func() bool { s := f.Stats(); return s.Connections == 0 && s.Ended[tc.ending] == 1 })
 				wantStats(t, f.Stats, func(s Stats) bool { return s.Held == 0 })
 			})
