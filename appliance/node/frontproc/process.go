@@ -125,6 +125,7 @@ const (
 // learn nothing more either. Its workers and addresses go to other nodes before.
 func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelCauseFunc) {
 	if len(p.ctl.Membership().Get().Members) > 1 {
+		p.addresses.StopAnnouncing()
 		ctx, cancel := context.WithTimeout(ctx, stalledLeave)
 		if err := p.coordinator.Abandon(ctx); err != nil {
 			p.log.Warn("hand over from a node with an unhealthy disk", "err", err)

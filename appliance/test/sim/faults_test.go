@@ -339,6 +339,7 @@ func (s *scene) refresh() error {
 
 func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
 	s.judge("broken", diskStall, func() {
+		stale := s.net.StaleAnnouncements.Load()
 		n.setDisk(folder, f)
 		if folder == journal { // a disk shows its fault at the next write
 			s.must(s.refresh())
@@ -350,6 +351,9 @@ func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
 		_, _ = n.admin.Set(ctx, state.TakeoversSetting, strconv.Itoa(500+s.random.IntN(500))) // the node may end before it answers
 		if sleep(broken, 2*diskStall); broken.Err() == nil {
 			s.t.Fatalf("the front process of %v goes on without its disk", n)
+		}
+		if s.net.StaleAnnouncements.Load() > stale {
+			s.t.Fatalf("%v has announced a service address that has moved", n)
 		}
 	})
 	if folder == raftLog {

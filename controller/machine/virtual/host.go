@@ -96,7 +96,12 @@ func (p *Process) Find(a netip.Addr, _ string) (place addressPlace, err error) {
 
 // Keep implements vip.Host.
 func (p *Process) Keep(a netip.Addr, _ int, lifetime time.Duration) error {
-	return p.call(func() { p.host.added[a] = time.Now().Add(lifetime) })
+	return p.call(func() {
+		if !p.host.has(a) {
+			p.net.holders[a] = p.host
+		}
+		p.host.added[a] = time.Now().Add(lifetime)
+	})
 }
 
 // Drop implements vip.Host.
@@ -107,6 +112,9 @@ func (p *Process) Drop(a netip.Addr, _ int) error {
 // Announce implements vip.Host.
 func (p *Process) Announce(a netip.Addr, _ int) error {
 	return p.call(func() {
+		if h := p.net.holders[a]; h != nil && h != p.host && h.has(a) {
+			p.net.StaleAnnouncements.Add(1)
+		}
 		for _, h := range p.net.hosts {
 			if h != p.host && p.net.reaches(p.host, h) && !p.net.chance(p.net.impairment.Loss) {
 				h.neighbours[a] = p.host

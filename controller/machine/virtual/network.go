@@ -35,10 +35,13 @@ type Network struct {
 	Tap func(from, to netip.AddrPort, data []byte)
 	// Steered counts the datagrams that a socket has steered to another.
 	Steered atomic.Int64
+	// StaleAnnouncements counts those of an address that another host has added since.
+	StaleAnnouncements atomic.Int64
 
 	mu         sync.Mutex
 	random     *rand.Rand
 	hosts      []*Host
+	holders    map[netip.Addr]*Host // that was the last to add a service address
 	cuts       map[cut]bool
 	impairment Impairment
 	lastPID    int
@@ -52,7 +55,10 @@ type cut struct {
 
 // NewNetwork returns a network without hosts.
 func NewNetwork(seed uint64) *Network {
-	return &Network{random: rand.New(rand.NewPCG(seed, 1)), cuts: map[cut]bool{}, Tap: func(_, _ netip.AddrPort, _ []byte) {}}
+	return &Network{
+		random: rand.New(rand.NewPCG(seed, 1)), cuts: map[cut]bool{}, holders: map[netip.Addr]*Host{},
+		Tap: func(_, _ netip.AddrPort, _ []byte) {},
+	}
 }
 
 // Cut loses every packet from one host to another.
