@@ -23,9 +23,11 @@ var parts = []part{
 	{dirs: []string{acceptance}},
 	{dirs: []string{e2e + "chaos"}},
 	{dirs: []string{e2e + "chaos"}},
+	{dirs: []string{e2e + "chaos"}},
 	{dirs: []string{e2e + "release", e2e + "seam"}},
 	{dirs: []string{e2e + "phones", e2e + "ring"}},
-	{dirs: []string{e2e + "webcall", e2e + "reconnect"}},
+	{dirs: []string{e2e + "webcall"}},
+	{dirs: []string{e2e + "reconnect"}},
 	{dirs: []string{"appliance/test"}},
 	{make: []string{"interop"}},
 }
