@@ -92,6 +92,7 @@ type conn struct {
 	session  atomic.Pointer[session] // nil until a call is attached
 	faults   int                     // of the reader
 	rejected *refusal                // likewise
+	beacon   time.Time               // the last POST /pagehide; of the session's events
 
 	mu     sync.Mutex
 	call   string // the page's name for the call

@@ -301,7 +301,7 @@ func (s *session) lost(c *conn, left bool) {
 	s.post(func() {
 		switch {
 		case !s.page.CompareAndSwap(c, nil):
-		case left:
+		case left, time.Since(c.beacon) < beaconLead:
 			s.call.Left()
 		default:
 			s.call.Lost()
