@@ -15,7 +15,7 @@ type part struct {
 // parts are to take at most 30 minutes each, on two cores.
 var parts = []part{
 	{dirs: []string{"controller", "ha", "media", "packaging", "tui"}},
-	{dirs: []string{"cscf"}},
+	{dirs: []string{"cscf", e2e + "phones"}},
 	{dirs: []string{"appliance"}},
 	{dirs: []string{simulation}},
 	{dirs: []string{cscftest}},
@@ -25,7 +25,7 @@ var parts = []part{
 	{dirs: []string{e2e + "chaos"}},
 	{dirs: []string{e2e + "chaos"}},
 	{dirs: []string{e2e + "release", e2e + "seam"}},
-	{dirs: []string{e2e + "phones", e2e + "ring"}},
+	{dirs: []string{e2e + "ring"}},
 	{dirs: []string{e2e + "webcall"}},
 	{dirs: []string{e2e + "reconnect"}},
 	{dirs: []string{"appliance/test"}},
