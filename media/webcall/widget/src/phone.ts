@@ -134,10 +134,10 @@ export class Phone {
   suspend(sameOrigin: boolean): void {
     this.persist();
     this.release();
-    this.client.suspend(sameOrigin);
     // Firefox has closed the WebSocket already, without our close code.
     const { proxy, token } = this.saved.call;
     if (!sameOrigin && proxy && token) navigator.sendBeacon?.(new URL("pagehide", proxy.replace(/^ws/, "http")), token);
+    this.client.suspend(sameOrigin);
   }
 
   minimize(minimized: boolean): void {

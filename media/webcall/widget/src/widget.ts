@@ -35,10 +35,13 @@ export function mount(options: Options, source: string, tag?: Element): Widget {
   listen("pageswap", ({ activation }) => navigate(activation));
   listen("click", (event) => navigate(event.composedPath().some((node) => node instanceof HTMLAnchorElement && node.origin === location.origin)));
   listen("submit", navigate);
-  listen("pagehide", () => {
+  const suspend = () => {
     controller.suspend(Date.now() - navigated < NAVIGATION);
     navigated = 0;
-  });
+  };
+  listen("pagehide", suspend);
+  // When a site's last tab closes, Firefox aborts one script (dom.abort_script_on_child_shutdown). The next listener runs.
+  listen("pagehide", () => suspend());
   listen("pageshow", ({ persisted }) => persisted && controller.restore());
   document.addEventListener("visibilitychange", refresh, { signal });
   navigator.mediaDevices?.addEventListener("devicechange", () => view.call.devicesChanged(), { signal });
