@@ -18,6 +18,10 @@ func TestOnlyCommentsAreNoChange(t *testing.T) {
 		echo '//go:build soak' >>constraint.go
 		mv deleted.go new.go`)
 	must(t, err)
+	_, err = changedFiles("")
+	if err == nil {
+		t.Error("no commit is named, and that is no error")
+	}
 	got, err := changedFiles("HEAD")
 	must(t, err)
 	if want := []string{"new.go", "code.go", "constraint.go", "deleted.go"}; !slices.Equal(got, want) {

@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,28 +51,29 @@ func runTargets(targets []string) error {
 		return err
 	}
 	patterns := cmp.Or(os.Getenv("PKG"), "./...")
-	list, err := output(goCommand, append([]string{"list", "-find", "-tags", "integration,soak"}, strings.Fields(patterns)...)...)
+	dirs, err := folders(patterns)
 	if err != nil {
 		return err
 	}
 	var changed []string
 	if slices.Contains(targets, "ci") {
-		changed, err = changedFiles(cmp.Or(os.Getenv("BASE"), "HEAD"))
+		changed, err = changedFiles(os.Getenv("BASE"))
 		if err != nil {
-			return err
+			return fmt.Errorf("BASE must name the commit before your changes, as in BASE=main: %w", err)
 		}
-	}
-	var dirs []string
-	for name := range strings.FieldsSeq(list) {
-		dirs = append(dirs, strings.TrimPrefix(name, module))
 	}
 	tests, err := load(os.DirFS("."), dirs, changed)
 	if err != nil {
 		return err
 	}
-	r := newReport(os.Stdout, slices.Contains(strings.Fields(os.Getenv("TESTFLAGS")), "-v"))
+	r := newReport(os.Stdout, hasTestFlag("-v"))
+	interrupted := make(chan os.Signal, 1) // the terminal sends it to the step too, which cleans up
+	signal.Notify(interrupted, os.Interrupt)
 	for _, s := range steps {
 		r.check(s.name, s.run(tests, r))
+		if len(interrupted) > 0 {
+			return errors.New("interrupted")
+		}
 	}
 	if patterns == "./..." && len(makes) > 0 {
 		r.check("make "+strings.Join(makes, " "), command(nil, "make", append(makes, "-k")...).Run())

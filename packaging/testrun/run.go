@@ -22,7 +22,9 @@ func (s step) patterns(tests []test) map[string]string {
 		dir, pattern, extent := t.pkg.dir, "^"+t.Name+"$", s.extent(t)
 		partial[dir] = partial[dir] || extent != whole && s.builds(t)
 		if extent == shortCase && t.Subtests != "" {
-			pattern += "/" + t.Subtests
+			for level := range strings.SplitSeq(t.Subtests, "/") {
+				pattern += "/(" + level + ")" // after a bare |, go test expects the name of a test
+			}
 		}
 		if extent != none {
 			alternatives[dir] = append(alternatives[dir], pattern)
@@ -39,10 +41,15 @@ func (s step) patterns(tests []test) map[string]string {
 }
 
 // selectsTests matches the flags by which a developer chooses the tests instead of the step.
-var selectsTests = regexp.MustCompile(`(^|\s)-(run|skip|list)\b`)
+var selectsTests = regexp.MustCompile(`(^|\s)--?(run|skip|list)\b`)
+
+func hasTestFlag(flag string) bool {
+	return slices.Contains(strings.Fields(os.Getenv("TESTFLAGS")), flag)
+}
 
 // run compiles and runs the step.
 func (s step) run(tests []test, r *report) (err error) {
+	s.race = s.race || hasTestFlag("-race")
 	patterns := s.patterns(tests)
 	if len(patterns) == 0 {
 		return nil

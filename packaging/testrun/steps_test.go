@@ -82,7 +82,7 @@ func TestEveryTestIsInATier(t *testing.T) {
 
 var sample = fstest.MapFS{
 	"p/p.go":      {Data: []byte(`package p; import "sync"`)},
-	"p/a_test.go": {Data: []byte("package p\nfunc TestA() {}\n//test:long -run udp\nfunc TestB() {}")},
+	"p/a_test.go": {Data: []byte("package p\nfunc TestA() {}\n//test:long -run udp|tcp/v6\nfunc TestB() {}")},
 	"p/c_test.go": {Data: []byte("package p\n//test:soak\nfunc TestC() {}")},
 }
 
@@ -91,7 +91,7 @@ func TestAChangeWidensTheSelection(t *testing.T) {
 		target, changed string
 		want            []string
 	}{
-		{"test", "p/c_test.go", []string{"unit tests: ^TestA$|^TestB$/udp"}},
+		{"test", "p/c_test.go", []string{"unit tests: ^TestA$|^TestB$/(udp|tcp)/(v6)"}},
 		{"ci", "q/q.go", []string{"long tests: ^TestB$"}},
 		{"ci", "p/p.go", []string{"long tests: ^TestB$", "race detector: ^TestA$"}},
 		{"ci", "p/c_test.go", []string{"long tests: ^TestB$|^TestC$", "race detector: ^TestA$"}},
@@ -116,7 +116,7 @@ func TestAChangeWidensTheSelection(t *testing.T) {
 func TestAShortCaseThatMatchesNothingFails(t *testing.T) {
 	tests, err := load(sample, []string{"p"}, nil)
 	must(t, err)
-	for passed, ok := range map[string]bool{"TestA TestB/udp TestB": true, "TestA TestB": false, "TestB/udp TestB": false} {
+	for passed, ok := range map[string]bool{"TestA TestB/udp/v6 TestB": true, "TestA TestB": false, "TestB/udp/v6 TestB": false} {
 		var events, out strings.Builder
 		for name := range strings.FieldsSeq(passed) {
 			events.WriteString(`{"Action":"pass","Package":"bellwether/p","Test":"` + name + "\"}\n")
@@ -127,6 +127,28 @@ func TestAShortCaseThatMatchesNothingFails(t *testing.T) {
 		if (err == nil) != ok {
 			t.Errorf("after %s: got %v", passed, err)
 		}
+	}
+}
+
+func TestAPackageWithGoroutinesGetsTheRaceDetector(t *testing.T) {
+	for body, want := range map[string]bool{"f()": false, "\n\tgo f()\n": true, "go f()": true, "f(); go f()": true, "t.Parallel()": true} {
+		tests, err := load(fstest.MapFS{"p/a_test.go": {Data: []byte("package p\nfunc TestA() { " + body + " }")}}, []string{"p"}, nil)
+		must(t, err)
+		got := slices.ContainsFunc(furtherSteps(false), func(s step) bool { return s.race && s.extent(tests[0]) == whole })
+		if got != want {
+			t.Errorf("%q: got %t", body, got)
+		}
+	}
+}
+
+func TestEachPatternOfPackagesHasToMatch(t *testing.T) {
+	got, err := folders("../tier . ./...")
+	if err != nil || !slices.Equal(got, []string{"packaging/testrun", "packaging/tier"}) {
+		t.Errorf("got %q, %v", got, err)
+	}
+	got, err = folders(". ../debian/...")
+	if err == nil {
+		t.Errorf("got %q, want an error", got)
 	}
 }
 

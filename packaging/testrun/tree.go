@@ -39,12 +39,28 @@ func (t test) in(dirs ...string) bool {
 
 var (
 	startsNodes = regexp.MustCompile(`e2e\.(Main|Runner)`)
-	goStatement = regexp.MustCompile(`\tgo \pL`)
+	goStatement = regexp.MustCompile(`(\t|[{;] )go \pL`)
 	boundsTime  = regexp.MustCompile(`soak\.(Exceeds|Timeout|Enabled)`)
 	soakTag     = regexp.MustCompile(`^//go:build .*soak`)
 	// Each of these in a file means goroutines, locks or another process.
-	concurrency = []string{".Go(", "AfterFunc(", `"sync"`, `"sync/atomic"`, `/cscftest"`, `/ivrtest"`, `/httptest"`, "tea.NewProgram", "//go:build integration"}
+	concurrency = []string{".Go(", ".Parallel()", "AfterFunc(", `"sync"`, `"sync/atomic"`, `/cscftest"`, `/ivrtest"`, `/httptest"`, "tea.NewProgram", "//go:build integration"}
 )
+
+// folders returns those of the packages that match the patterns. Each pattern has to match.
+func folders(patterns string) ([]string, error) {
+	var dirs []string
+	for pattern := range strings.FieldsSeq(patterns) {
+		list, err := output(goCommand, "list", "-find", "-tags", "integration,soak", pattern)
+		if err != nil || list == "" {
+			return nil, fmt.Errorf("cannot list the packages of %s; PKG takes folders such as ./ha or ./cscf/... (with those below)", pattern)
+		}
+		for name := range strings.FieldsSeq(list) {
+			dirs = append(dirs, strings.TrimPrefix(name, module))
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs), nil
+}
 
 // load reads the tests of the folders, whatever their build constraints.
 func load(tree fs.FS, dirs, changed []string) ([]test, error) {

@@ -10,7 +10,6 @@
 package tier
 
 import (
-	"errors"
 	"fmt"
 	"go/ast"
 	"go/build/constraint"
@@ -57,11 +56,11 @@ var (
 // Tests returns the tests of a file that was parsed with its comments.
 func Tests(f *ast.File) ([]Test, error) {
 	var expr constraint.Expr
-	unused := 0 // directives
+	var unused []*ast.Comment // directives
 	for _, group := range f.Comments {
 		for _, c := range group.List {
 			if strings.HasPrefix(c.Text, "//test:") {
-				unused++
+				unused = append(unused, c)
 			}
 			if c.Pos() < f.Package && constraint.IsGoBuild(c.Text) {
 				var err error
@@ -83,12 +82,12 @@ func Tests(f *ast.File) ([]Test, error) {
 			return nil, fmt.Errorf("%s is in no tier: no target of make builds %q", t.Name, expr)
 		}
 		if t.Long {
-			unused--
+			unused = slices.DeleteFunc(unused, func(c *ast.Comment) bool { return c.End() == fn.Doc.End() })
 		}
 		tests = append(tests, t)
 	}
-	if unused > 0 {
-		return nil, errors.New("a directive has no effect; write //test:long or //test:soak, then nothing, -short or -run PATTERN, in the line above a test of make test-all")
+	if len(unused) > 0 {
+		return nil, fmt.Errorf("%q has no effect; write //test:long or //test:soak, then nothing, -short or -run PATTERN (with _ for a space), in the line above a test of make test-all", unused[0].Text)
 	}
 	return tests, nil
 }
