@@ -175,6 +175,9 @@ func (o *Overlay) receive(s *session, l *link) (err error) {
 					if o.node.Step(now, f.Message); f.Type == chord.MsgPayload && o.cfg.Receive != nil {
 						payloads = append(payloads, f.Payload)
 					}
+					if f.Type == chord.MsgLeave {
+						o.rememberPeers()
+					}
 				}
 			}
 		})

@@ -251,7 +251,7 @@ func (o *Overlay) tick() {
 			o.tendLinks(now, ticks)
 			o.reportPeers(now)
 			o.reportSuper()
-			if ticks%chord.RoundTicks == 0 && o.joined {
+			if ticks%chord.RoundTicks == 0 {
 				o.rememberPeers()
 			}
 		})
@@ -260,7 +260,9 @@ func (o *Overlay) tick() {
 
 // rememberPeers stores the peers that a restart may turn to.
 func (o *Overlay) rememberPeers() {
-	o.journal.setPeers(slices.Concat(o.node.Peers(), o.node.DownPeers()))
+	if o.joined {
+		o.journal.setPeers(slices.Concat(o.node.Peers(), o.node.DownPeers()))
+	}
 }
 
 // Lookup finds the owner of a key. done is called once, perhaps before Lookup returns.
@@ -316,6 +318,7 @@ func (o *Overlay) Forget(p chord.Peer) (down bool) {
 	o.step(func(time.Time) {
 		if down = slices.Contains(o.node.DownPeers(), p); down {
 			o.node.Forget(p)
+			o.rememberPeers()
 		}
 	})
 	return down

@@ -26,7 +26,8 @@ func TestRandomJoinsLeavesAndRestarts(t *testing.T) {
 			}
 		}
 		for len(spare) > 0 || len(ring) > 1 {
-			if len(spare) > 0 && random.IntN(len(ring)) == 0 {
+			joins := len(spare) > 0 && random.IntN(len(ring)) == 0
+			if joins {
 				h := spare[0]
 				ring, spare, bootstrap[h] = append(ring, h), spare[1:], string(ring[0].name)
 				t.Logf("%s joins by way of %s", h.name, bootstrap[h])
@@ -36,7 +37,9 @@ func TestRandomJoinsLeavesAndRestarts(t *testing.T) {
 				must(t, ring[0].Leave(t.Context()))
 				ring = ring[1:]
 			}
-			check()
+			if joins || random.IntN(2) == 0 {
+				check()
+			}
 			random.Shuffle(len(ring), func(i, j int) { ring[i], ring[j] = ring[j], ring[i] })
 			stopped := ring[random.IntN(len(ring)):]
 			for _, h := range stopped {
