@@ -11,8 +11,8 @@ import (
 
 // askCalls asks every worker process for halves of calls, and returns how many did
 // not answer, or are not linked though they have some.
-func (s *Backend) askCalls(ctx context.Context, m rpc.CallsMsg, got func(rpc.CallsReply)) (missing int) {
-	missing = s.cfg.Hub.AskAll(ctx, rpc.Calls, rpc.Encode(m), func(b []byte) error {
+func (s *Backend) askCalls(ctx context.Context, awaited func(state.Group) bool, m rpc.CallsMsg, got func(rpc.CallsReply)) (missing int) {
+	missing = s.cfg.Hub.AskGroups(ctx, awaited, rpc.Calls, rpc.Encode(m), func(b []byte) error {
 		var r rpc.CallsReply
 		if err := rpc.Decode(b, &r); err != nil {
 			return err
@@ -27,7 +27,8 @@ func (s *Backend) askCalls(ctx context.Context, m rpc.CallsMsg, got func(rpc.Cal
 // halves goes through what the S-CSCFs know of calls, each half of a call by
 // itself, and returns how many worker processes did not say.
 func (s *Backend) halves(ctx context.Context, got func(rpc.Call)) (missing int) {
-	return s.askCalls(ctx, rpc.CallsMsg{}, func(r rpc.CallsReply) {
+	none := func(state.Group) bool { return false } // a plan must not wait for the group that it is to move
+	return s.askCalls(ctx, none, rpc.CallsMsg{}, func(r rpc.CallsReply) {
 		for _, c := range r.Calls {
 			got(c)
 		}
@@ -44,7 +45,8 @@ func (s *Backend) Calls(ctx context.Context, q api.CallQuery) (api.CallList, err
 	for g := range st.Groups() {
 		serving[g.ID] = g.Serving
 	}
-	out, answered, err := callreport.Calls(q, serving, func(m rpc.CallsMsg, got func(rpc.CallsReply)) int { return s.askCalls(ctx, m, got) })
+	withCalls := func(g state.Group) bool { return g.Kind.Is(state.ReportsCalls) }
+	out, answered, err := callreport.Calls(q, serving, func(m rpc.CallsMsg, got func(rpc.CallsReply)) int { return s.askCalls(ctx, withCalls, m, got) })
 	if err == nil && out.Silent > 0 && !answered {
 		return api.CallList{}, silent(out.Silent)
 	}

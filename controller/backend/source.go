@@ -197,7 +197,8 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 	}
 	flows := map[string]string{}
 	var refused rpc.Refusal
-	missing := s.cfg.Hub.AskAll(ctx, rpc.User, rpc.Encode(rpc.UserMsg{AOR: aor, IMPI: sub.IMPI}), func(b []byte) error {
+	ofUser := func(g state.Group) bool { return g.Home == sc.Home || g.Home == out.PCSCF.Home }
+	missing := s.cfg.Hub.AskGroups(ctx, ofUser, rpc.User, rpc.Encode(rpc.UserMsg{AOR: aor, IMPI: sub.IMPI}), func(b []byte) error {
 		var m rpc.UserReply
 		if err := rpc.Decode(b, &m); err != nil {
 			return err

@@ -18,10 +18,11 @@ import (
 
 const mediaTimeout = 25 * time.Second
 
-// mediaReads change nothing.
-var mediaReads = []api.MediaOp{
+// idempotentMediaOps read or set. A second removal would fail, and a second test would send a second mail.
+var idempotentMediaOps = []api.MediaOp{
 	api.ListMailboxes, api.ShowMailbox, api.GetMessage, api.GetGreeting,
 	api.ListAttendants, api.ShowAttendant, api.GetPrompt, api.ShowVoicemailSettings,
+	api.SetMailbox, api.SetAttendant, api.SetVoicemailSettings,
 }
 
 // Media has the voicemail worker answer a query. Changes, and the reading of a
@@ -46,7 +47,7 @@ func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (_ any, err error
 	queryCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), mediaTimeout)
 	defer cancel()
 	query := adminquery.Media
-	query.Idempotent = slices.Contains(mediaReads, q.Op)
+	query.Idempotent = slices.Contains(idempotentMediaOps, q.Op)
 	reply, err := role.Ask(queryCtx, s.cfg.Hub.Role(g.ID), query, q)
 	switch {
 	case err != nil:

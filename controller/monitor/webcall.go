@@ -21,7 +21,7 @@ const proxyTimeout = time.Second
 // WebCalls queries all web-call proxies and merges the replies. A proxy whose group is
 // not served, or that does not answer within a second, counts as silent.
 func (mon *Monitor) WebCalls(ctx context.Context) api.WebCallStatus {
-	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, role.AskOnce, adminquery.WebCalls, role.None{})
+	return queryProxies(ctx, mon.cfg.Controller.State(), mon.cfg.Hub.Query, role.Ask, adminquery.WebCalls, role.None{})
 }
 
 // EndWebCall has the proxies end a call, or api.AllWebCalls. The result lists those calls.

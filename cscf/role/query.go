@@ -52,7 +52,7 @@ func (e DeliveryError) Unwrap() error { return e.Err }
 // Ask returns the reply to a query. It waits out a handover or a link that reconnects, until ctx
 // ends. A reply with the method "Err() error" counts as that error.
 func Ask[Q, R any](ctx context.Context, to Target, q Query[Q, R], request Q) (reply R, err error) {
-	err = Spec(q).retry(ctx, func() (err error) {
+	err = Spec(q).Retry(ctx, func() (err error) {
 		reply, err = AskOnce(ctx, to, q, request)
 		return err
 	})
@@ -70,7 +70,8 @@ type Asker[Q, R any] = func(context.Context, Target, Query[Q, R], Q) (R, error)
 
 const retryPause = 50 * time.Millisecond
 
-func (s Spec) retry(ctx context.Context, attempt func() error) error {
+// Retry is the wait of [Ask].
+func (s Spec) Retry(ctx context.Context, attempt func() error) error {
 	err := attempt()
 	for failed := time.Now(); s.retryable(err) && (s.MaxWait == 0 || time.Since(failed) < s.MaxWait); err = attempt() {
 		select {

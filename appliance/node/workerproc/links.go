@@ -475,7 +475,9 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 		if err := rpc.Decode(payload, &m); err != nil {
 			return nil, err
 		}
-		return rpc.Encode(rpc.UserReply{Bindings: p.bindings(m), Refused: p.lastRefusal(m.IMPI)}), nil
+		var r rpc.UserReply
+		r.Served = p.servedDuring(func() { r.Bindings, r.Refused = p.bindings(m), p.lastRefusal(m.IMPI) })
+		return rpc.Encode(r), nil
 	case rpc.Contacts:
 		var m rpc.ContactsMsg
 		if err := rpc.Decode(payload, &m); err != nil {
@@ -524,7 +526,9 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 				return nil, err
 			}
 		}
-		return rpc.Encode(m.Pick(p.allCalls())), nil
+		var r rpc.CallsReply
+		r.Served = p.servedDuring(func() { r = m.Pick(p.allCalls()) })
+		return rpc.Encode(r), nil
 	}
 	return nil, fmt.Errorf("unknown method %q", method)
 }

@@ -53,3 +53,15 @@ func (p *Process) respond(ctx context.Context, m rpc.QueryMsg) ([]byte, error) {
 	}
 	return reply, err
 }
+
+// servedDuring returns the groups whose roles have run here all through a read.
+func (p *Process) servedDuring(read func()) rpc.Served {
+	before, groups := *p.engines.Load(), []state.GroupID{}
+	read()
+	for g, e := range before {
+		if p.engine(g) == e && !e.stopped.Load() {
+			groups = append(groups, g)
+		}
+	}
+	return rpc.Served{Groups: groups}
+}

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
+	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/virtual"
@@ -77,7 +79,7 @@ func TestCommandsOutlastAHandover(t *testing.T) {
 		}
 		c.all[0].addWithMailbox(api.MailboxChange{})
 		for i, during := range []func(map[string]func() error){c.duringReconnect, c.duringSwitch} {
-			removed := 0
+			removed, changes := 0, 0
 			during(map[string]func() error{
 				"user deregister": func() error {
 					if _, err := view(from).Query(ctx, scscf.ID, []byte("pickup {}")); err == nil {
@@ -99,7 +101,8 @@ func TestCommandsOutlastAHandover(t *testing.T) {
 					return err
 				},
 				"voicemail set": func() error {
-					_, err := admin.SetMailbox(ctx, "1001", api.MailboxChange{})
+					changes++ // each one changes the cluster state, and so takes time
+					_, err := admin.SetMailbox(ctx, "1001", api.MailboxChange{RingSeconds: 10 + changes%2})
 					return err
 				},
 			})
@@ -108,6 +111,68 @@ func TestCommandsOutlastAHandover(t *testing.T) {
 			}
 		}
 	})
+}
+
+// These commands merge the answers of all worker processes.
+func TestListsAreCompleteDuringAHandover(t *testing.T) {
+	simulateEveryKind(t, func(c *cluster, view func(*node) role.Cluster) {
+		ctx, scscf := c.t.Context(), oldestGroup(view(c.all[0]).State(), state.SCSCF)
+		c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		caller, _ := c.phoneAt(scscf, "caller")
+		defer caller.Close()
+		callee, user := c.phoneAt(scscf, "callee")
+		defer callee.Close()
+		call := (&office{c: c}).call(caller, user, time.Hour)
+		actions := map[string]func() error{}
+		for _, n := range c.all {
+			actions[fmt.Sprint("user show at ", n)] = func() error {
+				u, err := n.admin.User(ctx, user)
+				return unless(len(u.Contacts) == 1 && u.Contacts[0].Flow != "", u, err)
+			}
+			actions[fmt.Sprint("call list at ", n)] = func() error {
+				list, err := n.admin.Calls(ctx, api.CallQuery{})
+				return unless(len(list.Calls) == 1 && list.Silent == 0, list, err)
+			}
+			actions[fmt.Sprint("webcall status at ", n)] = func() error {
+				s, err := n.admin.WebCalls(ctx)
+				return unless(s.Silent == 0, s, err)
+			}
+		}
+		c.duringReconnect(actions)
+		c.duringSwitch(actions)
+		c.check(call.end())
+	})
+}
+
+func unless(right bool, got any, err error) error {
+	if err == nil && !right {
+		return fmt.Errorf("got %+v", got)
+	}
+	return err
+}
+
+// phoneAt returns a registered phone whose user is in a group of the S-CSCFs.
+func (c *cluster) phoneAt(g state.Group, prefix string) (p *phone.Phone, aor string) {
+	ctx, admin := c.t.Context(), c.all[0].admin
+	for i := 0; ; i++ {
+		name := fmt.Sprint(prefix, i)
+		cfg := phone.Config{
+			Machine: machine.Machine{Virtual: c.phones.Start(name)}, AOR: "sip:" + name + "@" + domain, Password: "simulated", Domain: domain,
+			LocalIP: address(100), Proxy: c.all[0].proxy(), Mode: phone.Answer,
+		}
+		_, err := admin.ImportSubscribers(ctx, crowd.Config{Domain: domain, Password: cfg.Password, Users: []string{name}}.Subscribers())
+		c.must(err)
+		p, err = phone.New(cfg)
+		c.must(err)
+		c.must(p.Register(ctx))
+		time.Sleep(pace) // every copy of the cluster state has the assignment
+		u, err := admin.User(ctx, name)
+		c.must(err)
+		if u.SCSCF.Home == g.Home {
+			return p, cfg.AOR
+		}
+		p.Close()
+	}
 }
 
 func oldestGroup(st *state.State, kind state.Kind) state.Group {

@@ -38,6 +38,7 @@ const (
 
 // CallsReply lists halves of calls.
 type CallsReply struct {
+	Served
 	Calls []Call `cbor:"1,keyasint"`
 
 	// How many match whether or not they are listed, by their half.

@@ -402,6 +402,7 @@ type Binding struct {
 
 // UserReply lists the contacts that a worker process holds for a user.
 type UserReply struct {
+	Served
 	Bindings []Binding `cbor:"1,keyasint"`
 	Refused  Refusal   `cbor:"2,keyasint"`
 }

@@ -23,7 +23,7 @@ var (
 	// DeregisterOutside has an I-CSCF send an RTR to another core; false if it is not connected to the user's S-CSCF.
 	DeregisterOutside = role.Query[service.Deregistration, bool]{Name: "deregister", Encoding: role.Words, Idempotent: true, MaxWait: maxWait}
 
-	// Media is for the group with the mailboxes. The user is canonical. The caller sets Idempotent for a read.
+	// Media is for the group with the mailboxes. The user is canonical. The caller sets Idempotent by the operation.
 	Media = role.Query[api.MediaQuery, api.MediaReply]{Name: "voicemail", Encoding: role.BareJSON, MaxWait: maxWait}
 	// VerifyAudio asks whether the audio files have intact copies.
 	VerifyAudio = role.Query[role.None, bool]{Name: "verify audio", Encoding: role.JSON, Idempotent: true}
@@ -37,6 +37,6 @@ var (
 	// CheckWebCalls returns nil until the check has ended.
 	CheckWebCalls = role.Query[api.WebCheckQuery, []api.WebFinding]{Name: "check", Encoding: role.JSONMember, Idempotent: true, MaxWait: maxWait}
 
-	// Ring is for any pn worker. The caller sets Idempotent for a read.
+	// Ring is for any pn worker. The caller sets Idempotent by the operation.
 	Ring = role.Query[api.RingQuery, api.RingReply]{Name: "ring", Encoding: role.BareJSON, MaxWait: maxWait}
 )
