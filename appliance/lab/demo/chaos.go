@@ -45,6 +45,7 @@ type stake struct {
 	users, confirmed, ringing int
 	load                      crowd.Load
 	pace                      time.Duration // of the phones that measure the outage; 0: the crowd's own
+	habits                    []phone.Habit // of the phones on TCP, TLS and WebSocket; each adds six calls a second to a fault
 }
 
 // crowd is what the phones are told of it.
@@ -56,9 +57,9 @@ func (s stake) crowd() crowd.Config {
 }
 
 var stakes = map[string]stake{
-	"light": {users: 48, confirmed: 8, ringing: 5},
+	"light": {users: 48, confirmed: 8, ringing: 5, habits: phone.Habits()},
 	// What the figures of docs/reference/benchmarks.md are taken at.
-	"standard": {users: 544, confirmed: 200, ringing: 20, load: crowd.Load{Registrations: 50, Calls: 20}},
+	"standard": {users: 544, confirmed: 200, ringing: 20, load: crowd.Load{Registrations: 50, Calls: 20}, habits: phone.Habits()},
 }
 
 // Loads are the names of what the phones can do.
@@ -274,7 +275,7 @@ func (o Options) crowd(ctx context.Context, c *localcluster.Cluster, s stake) (*
 	if err := errors.Join(phones.Register(ctx), phones.Cover(ctx, func(ctx context.Context, aor string) ([]string, error) {
 		u, err := admin.User(ctx, aor)
 		return []string{u.PCSCF.Home, u.SCSCF.Home}, err
-	}), o.addStreams(ctx, phones, c.Nodes[0])); err != nil {
+	}), o.addStreams(ctx, phones, c.Nodes[0], s.habits)); err != nil {
 		phones.Close()
 		return nil, err
 	}
@@ -282,12 +283,12 @@ func (o Options) crowd(ctx context.Context, c *localcluster.Cluster, s stake) (*
 }
 
 // addStreams adds phones on TCP, TLS and WebSocket with the habits of real ones.
-func (o Options) addStreams(ctx context.Context, phones *crowd.Crowd, n *localcluster.Node) error {
+func (o Options) addStreams(ctx context.Context, phones *crowd.Crowd, n *localcluster.Node, habits []phone.Habit) error {
 	cfg, err := config.Load(n.ConfigFile())
 	if err != nil {
 		return err
 	}
-	s := crowd.Streams{Prefix: "stream", Ports: crowd.PortsOf(cfg), Habits: phone.Habits(), Seed: o.Chaos.Seed, Wait: crowd.BriefWait}
+	s := crowd.Streams{Prefix: "stream", Ports: crowd.PortsOf(cfg), Habits: habits, Seed: o.Chaos.Seed, Wait: crowd.BriefWait}
 	return phones.AddStreams(ctx, s, func(all []api.NewSubscriber) error {
 		_, err := n.Admin.ImportSubscribers(ctx, all)
 		return err

@@ -11,13 +11,17 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/lab/phone"
 	"bellwether/appliance/test/e2e"
 )
 
 // few is enough to lose, and is soon registered.
 // With the race detector a message costs ten times as much: more of them would
 // overload the cluster, and none would be answered in time any more.
-var few = stake{users: 30, confirmed: 4, ringing: 5, load: crowd.Load{Registrations: 5, Calls: 2}, pace: 100 * time.Millisecond}
+var few = stake{
+	users: 30, confirmed: 4, ringing: 5, load: crowd.Load{Registrations: 5, Calls: 2}, pace: 100 * time.Millisecond,
+	habits: []phone.Habit{phone.Linphone, phone.JsSIP},
+}
 
 // toll runs Chaos and returns what it printed.
 func toll(t *testing.T, ctx context.Context, o Options, out interface{ Bytes() []byte }, said *progress) Toll {
