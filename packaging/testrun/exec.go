@@ -88,8 +88,8 @@ func execTests(args []string) error {
 	return errors.Join(err, log.Close())
 }
 
-// starvingCgroup makes a cgroup whose processes share a tenth of a core: 10 ms of each 100.
-func starvingCgroup() (string, error) {
+// starvingCgroup makes a cgroup whose processes share a part of a core: so many ms of each 100.
+func starvingCgroup(percent int) (string, error) {
 	parent, file := "/sys/fs/cgroup/cpu", "cpu.cfs_quota_us"
 	_, err := os.Stat(filepath.Join(parent, file))
 	if err != nil { // version 2
@@ -103,5 +103,5 @@ func starvingCgroup() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return dir, os.WriteFile(filepath.Join(dir, file), []byte("10000"), 0)
+	return dir, os.WriteFile(filepath.Join(dir, file), fmt.Append(nil, percent*1000), 0)
 }

@@ -55,8 +55,8 @@ func (s step) run(tests []test, r *report) (err error) {
 		return nil
 	}
 	tests = slices.DeleteFunc(slices.Clone(tests), func(t test) bool { return s.extent(t) == none })
-	if s.starved {
-		s.name += ", starved"
+	if s.quota > 0 {
+		s.name += fmt.Sprintf(", on %d %% of a core", s.quota)
 	}
 	began := time.Now()
 	r.printf("== %s\n", s.name)
@@ -86,9 +86,9 @@ func (s step) run(tests []test, r *report) (err error) {
 	if nodes && s.tag != "" { // make test needs no root
 		wrapper += " -netns"
 	}
-	if s.starved {
+	if s.quota > 0 {
 		var cgroup string
-		cgroup, err = starvingCgroup()
+		cgroup, err = starvingCgroup(s.quota)
 		if err != nil {
 			return fmt.Errorf("limit the CPU by a cgroup, which needs root: %w", err)
 		}
@@ -126,7 +126,7 @@ func (s step) testFlags(nodes bool) []string {
 	if s.parallel > 0 {
 		flags = append(flags, fmt.Sprint("-parallel=", s.parallel))
 	}
-	if nodes || s.starved || s.tag == "soak" {
+	if nodes || s.quota > 0 || s.tag == "soak" {
 		flags = append(flags, "-count=1")
 	}
 	return flags

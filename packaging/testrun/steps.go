@@ -23,9 +23,9 @@ type step struct {
 	tag      string
 	race     bool // also in the nodes, if the tag is soak
 	short    bool // go test -short
-	starved  bool
-	packages int // at a time
-	parallel int // tests of a package at a time; 0: one for each core
+	quota    int  // of a starved step, in percent of a core
+	packages int  // at a time
+	parallel int  // tests of a package at a time; 0: one for each core
 	selects  func(test) extent
 }
 
@@ -95,10 +95,16 @@ var busy = runtime.NumCPU() + 1
 
 // quickSteps are make test.
 func quickSteps(starved bool) []step {
-	unit := step{name: "unit tests", short: true, starved: starved, packages: busy, selects: wholeIf(isQuick)}
-	smoke := unit
-	smoke.name, smoke.packages = "smoke tests", 1
-	return []step{unit.only(isUnit), smoke.only(func(t test) bool { return t.pkg.nodes })}
+	unit := step{name: "unit tests", short: true, packages: busy, selects: wholeIf(isQuick)}.only(isUnit)
+	smoke := step{name: "smoke tests", short: true, packages: 1, selects: wholeIf(isQuick)}.only(func(t test) bool { return t.pkg.nodes })
+	if !starved {
+		return []step{unit, smoke}
+	}
+	// Three idle nodes need 8 % of a core. With 10 % they miss Raft's timers, so there is a tenth for each.
+	hasThreeNodes := func(t test) bool { return t.Name == "TestRegistrationsAndACallOutliveTheirNode" }
+	three, others := smoke.only(hasThreeNodes), smoke.only(func(t test) bool { return !hasThreeNodes(t) })
+	unit.quota, others.quota, three.quota = 10, 10, 30
+	return []step{unit, others, three}
 }
 
 // furtherSteps are what make test-all adds to make test, or CI's selection of that.

@@ -40,8 +40,8 @@ func TestEveryTestIsInATier(t *testing.T) {
 	recipes := regexp.MustCompile(`-tags integration,(\w+) .*-run '?([\w|]+)'? (.*)`).FindAllStringSubmatch(string(makefile), -1)
 	soak, _, err := plan([]string{"soak"}, "")
 	must(t, err)
-	starved := slices.DeleteFunc(slices.Clone(soak), func(s step) bool { return !s.starved })
-	soak = slices.DeleteFunc(soak, func(s step) bool { return s.starved })
+	starved := slices.DeleteFunc(slices.Clone(soak), func(s step) bool { return s.quota == 0 })
+	soak = slices.DeleteFunc(soak, func(s step) bool { return s.quota > 0 })
 	quick, ci, all := quickSteps(false), furtherSteps(true), furtherSteps(false)
 
 	count := map[tier.Tier]int{}
