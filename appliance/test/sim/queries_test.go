@@ -79,7 +79,7 @@ func TestCommandsOutlastAHandover(t *testing.T) {
 		}
 		c.all[0].addWithMailbox(api.MailboxChange{})
 		for i, during := range []func(map[string]func() error){c.duringReconnect, c.duringSwitch} {
-			removed, changes := 0, 0
+			removed := 0
 			during(map[string]func() error{
 				"user deregister": func() error {
 					if _, err := view(from).Query(ctx, scscf.ID, []byte("pickup {}")); err == nil {
@@ -101,14 +101,29 @@ func TestCommandsOutlastAHandover(t *testing.T) {
 					return err
 				},
 				"voicemail set": func() error {
-					changes++ // each one changes the cluster state, and so takes time
-					_, err := admin.SetMailbox(ctx, "1001", api.MailboxChange{RingSeconds: 10 + changes%2})
+					_, err := admin.SetMailbox(ctx, "1001", api.MailboxChange{})
 					return err
 				},
 			})
 			if removed != 1 {
 				c.t.Errorf("%d contacts of %s were removed, want 1", removed, users[i])
 			}
+		}
+	})
+}
+
+func TestAnInterruptedChangeOfAMailboxIsRepeated(t *testing.T) {
+	simulateEveryKind(t, func(c *cluster, view func(*node) role.Cluster) {
+		g := oldestGroup(view(c.all[0]).State(), state.Voicemail)
+		c.all[0].addWithMailbox(api.MailboxChange{})
+		for _, n := range c.all {
+			n.setDisk(raftLog, virtual.DiskFault{SyncTime: 20 * ms}) // the ring time goes into the cluster state
+		}
+		for i := range 10 {
+			time.AfterFunc(time.Duration(i)*10*ms, func() { c.named(g.Serving).process(worker).ResetConnections(7400) })
+			box, err := c.withoutGroups(g).admin.SetMailbox(c.t.Context(), "1001", api.MailboxChange{RingSeconds: 11 + i})
+			c.check(unless(box.RingSeconds == 11+i, box, err))
+			time.Sleep(time.Second)
 		}
 	})
 }
