@@ -260,6 +260,8 @@ func (w *network) dial(ctx context.Context, from, to *host) (net.Conn, error) {
 	far, server := net.Pipe()
 	select {
 	case l.conns <- server:
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	case <-l.closed.Done():
 		return nil, refused
 	}
