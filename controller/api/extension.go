@@ -27,6 +27,13 @@ const (
 	Linear  = "linear"
 )
 
+// The words that stand beside users in OpeningHours.NightBy.
+const (
+	NightByCallees = "callees" // the users whom the number rings
+	NightByAnybody = "anybody"
+	NightByNobody  = "nobody"
+)
+
 // Extension is a ring group, a conference room, or any number with opening hours.
 type Extension struct {
 	Number  string        `json:"number"`
@@ -63,6 +70,9 @@ type OpeningHours struct {
 	Closed     CallTarget `json:"closed"`
 	Night      bool       `json:"night"`
 	Open       bool       `json:"open"` // now
+	// NightBy says whose phones may set the night switch: users, and words such as NightByCallees.
+	// It is empty for hours that version 0.2.0 has stored, which anybody may switch.
+	NightBy []string `json:"night_by,omitempty"`
 }
 
 // RingGroupChange adds a group, or changes the fields that are not nil.
@@ -89,6 +99,8 @@ type HoursChange struct {
 	Timezone   *string `json:"timezone,omitempty"`
 	ClosedDays *string `json:"closed_days,omitempty"`
 	Closed     *string `json:"closed,omitempty"`
+	// NightBy is as in OpeningHours. New hours have NightByCallees without it.
+	NightBy []string `json:"night_by,omitempty"`
 }
 
 // NightSwitch closes a number that has opening hours, or returns it to them.

@@ -97,6 +97,11 @@ func (h OpeningHours) Schedule() string {
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), ", ")
 }
 
+// NightUsers says whose phones may set the night switch.
+func (h OpeningHours) NightUsers() string {
+	return cmp.Or(strings.Join(h.NightBy, ", "), NightByAnybody)
+}
+
 // String describes the hours in one line.
 func (h OpeningHours) String() string {
 	now := h.State() + " now"

@@ -20,7 +20,8 @@ import (
 //     Assign and min-user take them into account.
 //   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, membership, and the dial plan.
 //   - 4: a trunk's client certificate and mandatory SRTP, incidents, a caller's limits, users' services, and short messages.
-const Version = 4
+//   - 5: who may set a night switch, and which targets are internal.
+const Version = 5
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
 // from filling every machine's memory.

@@ -89,7 +89,7 @@ func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
 
 func (d *DialPlanChange) since() int {
 	if d.PutMMTel != nil || d.PutExtension != nil || d.BaseMMTel != nil || d.BaseExtension != nil {
-		return MMTelVersion
+		return max(d.PutMMTel.since(), d.BaseMMTel.since(), d.PutExtension.since(), d.BaseExtension.since())
 	}
 	if t := d.PutTrunk; t != nil && (t.CallerIDHeader != "" || t.CalledHeader != "" || t.AllowRefer || t.SpreadMedia) {
 		return MMTelVersion

@@ -27,6 +27,8 @@ type Extension struct {
 	Group *RingGroup    `cbor:"g,omitempty"`
 	Room  *Room         `cbor:"r,omitempty"`
 	Hours *OpeningHours `cbor:"h,omitempty"`
+
+	Internal Names `cbor:"t,omitempty"` // as in MMTel
 }
 
 // RingGroup is targets that ring for one number (TS 24.239).
@@ -53,6 +55,30 @@ type OpeningHours struct {
 	ClosedDays string `cbor:"d,omitempty"`
 	Closed     Target `cbor:"c,omitempty"` // takes the calls outside the hours
 	Night      bool   `cbor:"n,omitempty"` // the night switch: closed, whatever the hours say
+
+	NightBy *NightRight `cbor:"b,omitempty"` // nil: anybody, since the hours are older than NightRightVersion
+}
+
+// Targets returns where the extension sends calls. Some may be "".
+func (e Extension) Targets() (all []Target) {
+	if g := e.Group; g != nil {
+		all = append(slices.Clone(g.Members), g.Overflow)
+	}
+	if e.Hours != nil {
+		all = append(all, e.Hours.Closed)
+	}
+	return all
+}
+
+// since is MMTelVersion for nil.
+func (e *Extension) since() int {
+	switch {
+	case e != nil && e.Hours != nil && e.Hours.NightBy != nil:
+		return NightRightVersion
+	case e != nil && len(e.Internal) > 0:
+		return InternalTargetsVersion
+	}
+	return MMTelVersion
 }
 
 // Answers reports whether the number is a group or a room.
@@ -76,7 +102,7 @@ func (e Extension) Validate() error {
 	case e.Room != nil && e.Room.PIN != "" && (len(e.Room.PIN) < 4 || len(e.Room.PIN) > 12 || !onlyDigits(e.Room.PIN)):
 		return invalid("a room's PIN has 4 to 12 digits")
 	}
-	return firstError(e.Group.validate(), e.Hours.validate())
+	return firstError(e.Group.validate(), e.Hours.validate(), e.Internal.validate("internal targets", maxInternal))
 }
 
 func (g *RingGroup) validate() error {
@@ -110,7 +136,7 @@ func (h *OpeningHours) validate() error {
 	if h.Closed == "" {
 		return invalid("opening hours need a target for the calls outside them")
 	}
-	return h.Closed.Validate()
+	return firstError(h.Closed.Validate(), h.NightBy.validate())
 }
 
 // Extension returns that of a number; false if it is Empty.
@@ -161,6 +187,7 @@ func (p *dialPlan) putExtension(e Extension) *Error {
 func (p *dialPlan) removeUser(impi string, identities []Identity) {
 	p.putCaller(Caller{IMPI: impi})
 	p.putMMTel(MMTel{IMPI: impi})
+	p.removeNightUser(impi)
 	for _, id := range identities {
 		number, _, _ := strings.Cut(strings.TrimPrefix(id.URI, "sip:"), "@")
 		if e, ok := valueAt(p.extensions, number); ok && !e.Answers() && !strings.HasPrefix(number, "+") {

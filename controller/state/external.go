@@ -89,6 +89,7 @@ func (c *change) removeExternal(r *RemoveExternal) Result {
 	}
 	if r.Permanent {
 		c.s.sms.removeUser(r.IMPI)
+		c.s.dial.removeNightUser(r.IMPI)
 	}
 	return c.removeSubscriber(r.IMPI)
 }

@@ -26,6 +26,8 @@ func mergeFields(stored, base, edited reflect.Value) {
 	for i := range stored.NumField() {
 		switch s, b, e := stored.Field(i), base.Field(i), edited.Field(i); {
 		case reflect.DeepEqual(b.Interface(), e.Interface()):
+		case s.Type() == reflect.TypeFor[Names]():
+			s.Set(reflect.ValueOf(s.Interface().(Names).merge(b.Interface().(Names), e.Interface().(Names))))
 		case s.Kind() != reflect.Pointer || b.IsNil() || e.IsNil():
 			s.Set(e)
 		case !s.IsNil():

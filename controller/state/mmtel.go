@@ -9,13 +9,17 @@ import (
 // MMTelVersion is the first Version that has MMTel and Extension.
 const MMTelVersion = 4
 
+// InternalTargetsVersion is the first Version that has MMTel.Internal and Extension.Internal.
+const InternalTargetsVersion = 5
+
 // The limits and defaults of MMTel and Extension.
 const (
 	MaxBlocked         = 200
 	MaxRingSeconds     = 170 // below Timer C (RFC 3261 §16.6)
 	DefaultRingSeconds = 20
 
-	maxTarget = 128
+	maxTarget   = 128
+	maxInternal = 4 * MaxGroupMembers // leaves room for concurrent edits
 )
 
 // Target is where a call goes on: what a phone would dial, such as 22, alice or +4930123456, or
@@ -61,12 +65,29 @@ type MMTel struct {
 	// Incoming communication barring (TS 24.611).
 	Blocked        []string `cbor:"x,omitempty"` // callers: +E.164 or a user; a final * makes it a prefix
 	BlockAnonymous bool     `cbor:"a,omitempty"`
+
+	// Internal has the Targets that were numbers of the home domain when they were stored. None of
+	// them is read as an outside number once its user, group, room or attendant is gone.
+	Internal Names `cbor:"t,omitempty"`
+}
+
+// Targets returns where the services send calls. Some may be "".
+func (u MMTel) Targets() []Target {
+	return []Target{u.ForwardAlways, u.ForwardBusy, u.ForwardNoAnswer, u.ForwardUnreachable, u.AlsoRing}
+}
+
+// since is MMTelVersion for nil.
+func (u *MMTel) since() int {
+	if u != nil && len(u.Internal) > 0 {
+		return InternalTargetsVersion
+	}
+	return MMTelVersion
 }
 
 // Empty reports whether no service is set.
 func (u MMTel) Empty() bool {
 	blocked := u.Blocked
-	u.IMPI, u.Blocked = "", nil
+	u.IMPI, u.Blocked, u.Internal = "", nil, nil
 	return len(blocked) == 0 && reflect.ValueOf(u).IsZero()
 }
 
@@ -86,7 +107,8 @@ func (u MMTel) Validate() error {
 	return firstError(checkText("IMPI", u.IMPI, maxName),
 		u.ForwardAlways.Validate(), u.ForwardBusy.Validate(), u.ForwardNoAnswer.Validate(), u.ForwardUnreachable.Validate(), u.AlsoRing.Validate(),
 		checkRange("the ring time in seconds", u.RingSeconds, 0, MaxRingSeconds),
-		checkRange("the number of blocked callers", len(u.Blocked), 0, MaxBlocked))
+		checkRange("the number of blocked callers", len(u.Blocked), 0, MaxBlocked),
+		u.Internal.validate("internal targets", maxInternal))
 }
 
 // MMTel returns a subscriber's services; false if they are Empty.

@@ -4112,6 +4112,10 @@ components:
           type: string
         hours:
           type: string
+        night_by:
+          items:
+            type: string
+          type: array
         number:
           type: string
         timezone:
@@ -5032,6 +5036,10 @@ components:
           type: string
         night:
           type: boolean
+        night_by:
+          items:
+            type: string
+          type: array
         open:
           type: boolean
         timezone:
