@@ -23,7 +23,7 @@ var distant = []string{
 	"webcall check", "webcall missed done", "webcall missed list", "webcall missed show", "sms cancel", "sms list", "sms send",
 	"hss peers", "hss probe", "cluster takeover", "incident list",
 	"trunk add", "trunk list", "trunk remove", "trunk set", "trunk show", "trunk test",
-	"route add", "route explain", "route import", "route list", "route remove", "caller list", "caller set",
+	"route add", "route explain", "route import", "route list", "route remove", "caller list", "caller set", "emergency list",
 	"user services", "group list", "group remove", "group set", "room list", "room remove", "room set", "hours list", "hours night", "hours remove", "hours set",
 	"ifc add", "ifc check", "ifc export", "ifc import", "ifc list", "ifc remove", "ifc show", "user deregister",
 }

@@ -72,6 +72,10 @@ func (h *handler) dialPlanRoutes() []Route {
 			return h.src.DialPlan().Explain(r.Context(), q)
 		}),
 	}, {
+		ID: "listEmergencyNumbers", Method: "GET", Path: api.PathEmergencyNumbers, Role: api.Viewer,
+		Summary: "List the emergency numbers and help lines", Response: []api.EmergencyNumber{},
+		answer: func(r *http.Request) (any, error) { return listed(h.src.DialPlan().ListEmergencyNumbers(r.Context())) },
+	}, {
 		ID: "listCallers", Method: "GET", Path: api.PathCallers, Role: api.Viewer,
 		Summary: "List classes and caller ids",
 		Params:  []Param{optional("user", "One user. Absent: all with their own settings.", "alice")}, Response: []api.Caller{},

@@ -32,6 +32,7 @@ type DialPlanSource interface {
 	ImportRoutes(ctx context.Context, in RouteImport, progress func(RouteProgress)) (RouteImportResult, error)
 	RemoveRoutes(ctx context.Context, r RouteRemoval) (DialPlanResult, error)
 	Explain(ctx context.Context, q RouteQuery) (Explanation, error)
+	ListEmergencyNumbers(ctx context.Context) ([]EmergencyNumber, error)
 	Callers(ctx context.Context, user string) ([]Caller, error)
 	SetCaller(ctx context.Context, change CallerChange) (DialPlanResult, error)
 }

@@ -33,6 +33,7 @@ const (
 type clusterPlan struct {
 	Calls     bool     `cbor:"1,keyasint,omitempty"`
 	Emergency []string `cbor:"2,keyasint,omitempty"` // as they are dialled, if a trunk carries them
+	HelpLines []string `cbor:"3,keyasint,omitempty"` // likewise, for dialplan.MatchesAny
 }
 
 func isCluster(f sipmsg.Flow) bool { return isMedia(f) && f.Conn == clusterConn }
@@ -79,12 +80,14 @@ func (p *PN) phonesInCluster(m *sipmsg.Message, uri string) [][]hop {
 func (p *PN) withCluster(st *state.State, d dialplan.Decision, requestURI string) dialplan.Decision {
 	plan, identity := sharedRecord[clusterPlan](p, clusterPlanKey), p.identity(requestURI)
 	u, _ := sipmsg.ParseURI(requestURI)
-	switch listed := slices.Contains(plan.Emergency, countryCode.ReplaceAllString(u.User, "$1")); {
+	number, ours := countryCode.ReplaceAllString(u.User, "$1"), identity != "" || u.Scheme == "tel"
+	switch {
 	case d.Local != "" && dialplan.Exists(st, p.identity(d.Local)):
-	case d.Emergency || plan.Emergency != nil && sipmsg.Emergency(requestURI) || listed && (identity != "" || u.Scheme == "tel"):
+	case d.Emergency || plan.Emergency != nil && sipmsg.Emergency(requestURI) || ours && slices.Contains(plan.Emergency, number):
 		d.Emergency, d.Cluster = true, plan.Emergency != nil
 	default:
-		d.Cluster = plan.Calls && (d.Status == 0 || d.Reason == dialplan.ReasonNoRoute)
+		help := d.HelpLine || ours && len(d.Steps) == 0 && dialplan.MatchesAny(plan.HelpLines, number)
+		d.Cluster = (plan.Calls || help && plan.Emergency != nil) && (d.Status == 0 || d.Reason == dialplan.ReasonNoRoute)
 	}
 	if d.Cluster {
 		d.Local, d.Status, d.Reason = "", 0, ""
@@ -193,6 +196,7 @@ func (p *PN) planOf(st *state.State) any {
 	plan := clusterPlan{Calls: calls}
 	if domain := p.cfg.Home.Domain; sos {
 		plan.Emergency = slices.DeleteFunc(dialplan.EmergencyForms(st, domain), func(number string) bool { return !dialplan.Emergency(st, "sip:"+number+"@"+domain) })
+		plan.HelpLines = dialplan.HelpLineForms(st)
 	}
 	if !calls && len(plan.Emergency) == 0 {
 		return nil

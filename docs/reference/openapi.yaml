@@ -511,6 +511,23 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/emergency/numbers:
+    get:
+      operationId: listEmergencyNumbers
+      summary: List the emergency numbers and help lines
+      tags: [dial plan]
+      x-role: viewer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/EmergencyNumber'
+                type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/export:
     get:
       operationId: exportSubscribers
@@ -3556,6 +3573,24 @@ components:
         - calls_lost
         - addresses_moved
         - quorum_after
+      type: object
+    EmergencyNumber:
+      properties:
+        kinds:
+          items:
+            type: string
+          nullable: true
+          type: array
+        number:
+          type: string
+        sent_as:
+          type: string
+        set:
+          type: boolean
+      required:
+        - number
+        - kinds
+        - set
       type: object
     EndedCall:
       properties:

@@ -43,7 +43,7 @@ var pnPages = []string{"Users", "Calls", "Subscribers", "Alarms", "Settings", "G
 func AtPN(words string) bool {
 	group, _, _ := strings.Cut(words, " ")
 	return words != "settings confirm" && words != "settings rollback" && slices.Contains([]string{
-		"alarm", "attendant", "backup", "call", "caller", "cdr", "find", "group", "hours", "pn", "room", "route", "settings", "status", "subscriber", "trunk", "user", "version", "voicemail",
+		"alarm", "attendant", "backup", "call", "caller", "cdr", "emergency", "find", "group", "hours", "pn", "room", "route", "settings", "status", "subscriber", "trunk", "user", "version", "voicemail",
 	}, group)
 }
 

@@ -27,7 +27,7 @@ func TestEachEmergencyCallReachesTheAlarmTargets(t *testing.T) {
 	operate := func(words string) string {
 		return does(t, "", append([]string{"-c", c.Nodes[0].ConfigFile()}, strings.Fields(words)...)...)
 	}
-	if out := operate("settings set dial.country US"); !strings.Contains(out, "emergency numbers: 112, 911, 988") {
+	if out := operate("settings set dial.country US"); !strings.Contains(out, "emergency numbers: 112, 911;") {
 		t.Errorf("setting the country prints %q", out)
 	}
 	caller, _ := pairOf(t, c, "sos", "udp")

@@ -91,6 +91,7 @@ var Calls = []struct {
 	{api.Administrator, "POST /v1/import/routes", "{}"},
 	{api.Administrator, "DELETE /v1/routes", "{}"},
 	{api.Viewer, "POST /v1/routes/explain", "{}"},
+	{api.Viewer, "GET /v1/emergency/numbers", ""},
 	{api.Viewer, "GET /v1/callers", ""},
 	{api.Administrator, "PUT /v1/callers", "{}"},
 	{api.Viewer, "GET /v1/services", ""},

@@ -147,6 +147,8 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 		return refused + "no trunk carries this emergency call"
 	case d.Emergency:
 		return number + " is an emergency call, which every class may make"
+	case d.HelpLine && d.Status == 0:
+		return number + " is a help line, which every class may call"
 	case d.Reason == dialplan.ReasonClass:
 		return refused + classes
 	case d.Reason == dialplan.ReasonBlocked:

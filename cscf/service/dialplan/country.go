@@ -22,6 +22,9 @@ type country struct {
 	sos      string // the general emergency number
 
 	supplement []string // emergency numbers that the library lacks
+	services   services // their numbers; "": the general one
+	helpLines  []string // for MatchesAny
+	takenOff   []string // by CorrectionsSetting
 
 	exits, premium                     pattern // match the start of a number
 	emergency, short, free, costlyCode pattern // match a whole short number
@@ -31,17 +34,22 @@ type country struct {
 const northAmerica = "+1"
 
 // pattern matches nothing if it is zero.
-type pattern struct{ re *regexp.Regexp }
+type pattern struct {
+	re     *regexp.Regexp
+	except []string
+}
 
 func compile(expression, end string) pattern {
 	if expression == "" {
 		return pattern{}
 	}
 	re, _ := regexp.Compile("^(?:" + expression + ")" + end)
-	return pattern{re}
+	return pattern{re: re}
 }
 
-func (p pattern) matches(s string) bool { return p.re != nil && p.re.MatchString(s) }
+func (p pattern) matches(s string) bool {
+	return p.re != nil && p.re.MatchString(s) && !slices.Contains(p.except, s)
+}
 
 func (p pattern) cut(s string) (rest string, ok bool) {
 	if !p.matches(s) {
@@ -79,6 +87,7 @@ func newCountry(long, short *phonenumbers.PhoneMetadata) *country {
 		emergency: whole(short.GetEmergency()), short: whole(short.GetShortCode()),
 		free: whole(short.GetTollFree()), costlyCode: whole(short.GetPremiumRate()),
 		sos: short.GetEmergency().GetExampleNumber(), supplement: strings.Fields(supplement[long.GetId()]),
+		services: serviceNumbers[long.GetId()], helpLines: strings.Fields(helpLines[long.GetId()]),
 	}
 	if !isDigits(c.sos) && len(c.supplement) > 0 {
 		c.sos = c.supplement[0]
@@ -109,7 +118,11 @@ func countryByRegion(region string) *country {
 
 func countryOf(st *state.State) *country {
 	region, _ := st.Setting(state.CountrySetting)
-	return countryByRegion(region)
+	c := countryByRegion(region)
+	if corrections, _ := st.Setting(CorrectionsSetting); corrections != "" && c != noCountry {
+		return c.corrected(corrections)
+	}
+	return c
 }
 
 // format writes a number as the user part for a trunk.

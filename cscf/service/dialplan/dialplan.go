@@ -46,6 +46,7 @@ type Decision struct {
 	Caller string // calling, likewise; only from Incoming; "": anonymous or unusable
 
 	Emergency, International bool
+	HelpLine                 bool
 	Cluster                  bool // in a ring: the dial plan of the cluster beside it follows Steps
 
 	Class  string // of the caller, if a route to a trunk matched

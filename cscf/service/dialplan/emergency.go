@@ -63,7 +63,9 @@ func EmergencyForms(st *state.State, domain string) []string {
 }
 
 // candidates lists the emergency numbers, also behind the national prefix and what routes strip.
-func (c *call) candidates() (all []string) {
+func (c *call) candidates() []string { return c.behindPrefixes(EmergencyNumbers(c.st)) }
+
+func (c *call) behindPrefixes(numbers []string) (all []string) {
 	codes := []string{""}
 	for digit := '0'; digit <= '9'; digit++ {
 		scanned := 0
@@ -76,7 +78,6 @@ func (c *call) candidates() (all []string) {
 			}
 		}
 	}
-	numbers := EmergencyNumbers(c.st)
 	for _, code := range sorted(codes) {
 		for _, number := range numbers {
 			all = append(all, code+number, code+c.country.national+number)
@@ -112,18 +113,29 @@ func (c *call) emergency(s sos) bool {
 		c.addEmergency(s.via, s.number)
 		return c.Emergency
 	}
-	for _, match := range []string{s.number, state.MatchEmergency} {
-		for _, r := range c.ownFirst(shuffle(c.st.OutgoingRoutes(match), c.id)) {
-			// The route of a supplementary number may be that of an extension.
-			if match != s.number || c.country.reserved(c.st, match) || c.isProvider(r.Trunk) {
-				c.addEmergency(r, r.Rewrite(s.number))
-			}
+	c.addRoutesOf(s.number)
+	c.addRoutesOf(state.MatchEmergency)
+	c.addNational(s.via)
+	return c.Emergency
+}
+
+// addRoutesOf adds the trunks of the called number's own routes, or of state.MatchEmergency.
+func (c *call) addRoutesOf(match string) {
+	for _, r := range c.ownFirst(shuffle(c.st.OutgoingRoutes(match), c.id)) {
+		// The route of a supplementary number may be that of an extension.
+		if match != c.Number || c.country.reserved(c.st, match) || c.isProvider(r.Trunk) {
+			c.addEmergency(r, r.Rewrite(c.Number))
 		}
 	}
-	c.addAccessCode(s.via)
+}
+
+// addNational adds the trunks of the dialled access code, which may be nil, of the national routes,
+// and of the usual access codes.
+func (c *call) addNational(via *state.Route) {
+	c.addAccessCode(via)
 	for _, routes := range c.nationalRoutes() {
 		for _, r := range c.ownFirst(shuffle(routes, c.id)) {
-			c.addEmergency(r, s.number)
+			c.addEmergency(r, c.Number)
 		}
 	}
 	for _, code := range usualAccessCodes {
@@ -133,7 +145,6 @@ func (c *call) emergency(s sos) bool {
 			}
 		}
 	}
-	return c.Emergency
 }
 
 // addAccessCode adds the trunk of a route, which may be nil. It keeps an access code that the
@@ -148,10 +159,10 @@ func (c *call) addAccessCode(r *state.Route) {
 	}
 }
 
-// addEmergency adds the trunk of a route, once.
+// addEmergency adds the trunk of a route, once, to an emergency call or to one for a help line.
 func (c *call) addEmergency(r *state.Route, number string) {
 	if !r.Block && !slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Trunk == r.Trunk }) {
-		c.Emergency = true
+		c.Emergency = !c.HelpLine
 		c.addTrunk(r, number)
 		c.Steps[len(c.Steps)-1].Ring = 0 // the caller keeps the place in the queue
 	}

@@ -1,6 +1,7 @@
 package dialplan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,7 +47,7 @@ func TestEveryRegionReachesItsEmergencyNumbers(t *testing.T) {
 			}
 			expect(t, st, map[string]string{"urn:service:sos": "SOS a " + c.sos})
 			for _, number := range numbers {
-				sent := number
+				sent := cmp.Or(aliases[region][number], number)
 				if number == "112" && c.emergency.matches(number) {
 					sent = c.sos
 				}
@@ -63,16 +64,16 @@ func TestEveryRegionReachesItsEmergencyNumbers(t *testing.T) {
 }
 
 func TestEmergencyNumbersBehindPrefixes(t *testing.T) {
-	for region, number := range map[string]string{"ES": "091", "US": "988", "FR": "115", "AT": "140", "CH": "145"} {
+	for region, number := range map[string]string{"ES": "091", "JP": "118", "FR": "196", "AT": "140", "CH": "145"} {
 		expect(t, cluster(t, region, world), map[string]string{number: "SOS a " + number})
 	}
 	us := cluster(t, "US", outsideLine, state.Route{Match: "55", Trunk: "b", Strip: 2, Prepend: "911"})
-	expect(t, us, map[string]string{"9911": "SOS a 911", "1911": "SOS a 911", "988": "SOS a 988", "55": "SOS b 911", "99112": "a 9112", "9411": "a 411"})
+	expect(t, us, map[string]string{"9911": "SOS a 911", "1911": "SOS a 911", "988": "a 988", "55": "SOS b 911", "99112": "a 9112", "9411": "a 411"})
 	expect(t, apply(t, us, set(state.EmergencySetting, "9911")), map[string]string{"9911": "SOS a 911", "urn:service:sos": "SOS a 911"})
 	expect(t, cluster(t, "US", world, state.Route{Match: "7", Trunk: "a", Strip: 1, Prepend: "+1"}), map[string]string{"7911": "SOS a 911", "711": "a 711"})
 	expect(t, cluster(t, "DE", world, state.Route{Match: "9", Trunk: "pbx", Strip: 1, Prepend: "0"}), map[string]string{"9112": "SOS pbx 0112 a 112"})
 	expectFrom(t, cluster(t, "US", state.Route{Incoming: true, Match: "9*", From: "pbx", Trunk: "a", Strip: 1}), "pbx",
-		map[string]string{"9911": "SOS a 911", "988": "SOS a 988", "911": "SOS a 911"})
+		map[string]string{"9911": "SOS a 911", "988": "a 988", "911": "SOS a 911"})
 	expectFrom(t, office(t), "pbx", map[string]string{"0112": "SOS b 112", "+49112": "SOS b 112"})
 }
 
@@ -90,12 +91,12 @@ func TestAnExtensionKeepsItsNumber(t *testing.T) {
 	}}})
 	expect(t, st, map[string]string{
 		"140": "", "141": "", "9112": "", "128": "pbx 128", "8140": "pbx 140", "7133": "pbx 133",
-		"8133": "SOS pbx 133", "9140": "SOS a 140", "122": "SOS a 122", "142": "SOS a 142",
+		"8133": "SOS pbx 133", "9140": "SOS a 140", "122": "SOS a 122", "142": "a 142",
 	})
-	expectFrom(t, st, "pbx", map[string]string{"140": uri("140"), "142": "SOS a 142"})
+	expectFrom(t, st, "pbx", map[string]string{"140": uri("140"), "142": "a 142"})
 	expectFrom(t, st, "b", map[string]string{"142": "pbx 142"})
 	notes := strings.Join(Notes(st, domain, state.CountrySetting), "\n")
-	for _, want := range []string{"112, 122, 128, 133, 140, 141, 142, 144, 147;", "140 go to sip:140@", "141 go to", "9112 go to", "calls to 128, ", "8133 are emergency calls"} {
+	for _, want := range []string{"112, 122, 128, 133, 140, 144;", "140 go to sip:140@", "9112 go to", "calls to 128, ", "8133 are emergency calls"} {
 		if !strings.Contains(notes, want) {
 			t.Errorf("want %q in:\n%s", want, notes)
 		}

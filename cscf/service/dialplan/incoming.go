@@ -20,10 +20,18 @@ func Incoming(st *state.State, domain string, t *state.Trunk, called, calling, c
 		national, global := c.country.readings(t, calling)
 		c.Caller = likelier(national, global, n.text == "+"+dialled).text
 	}
-	if s := c.recognise(dialled, c.routesFrom(t, c.country.withoutCode(dialled))); s.applies() && c.transitEmergency(t, s) {
+	routes := c.routesFrom(t, c.country.withoutCode(dialled))
+	s := c.recognise(dialled, routes)
+	if s.number == "" {
+		s = c.helpLine(dialled, routes)
+		c.HelpLine, c.service = s.applies(), s.applies()
+	} else if !s.only {
+		s.number = c.country.sentAs(st, s.number)
+	}
+	if s.applies() && c.transitEmergency(t, s) {
 		return c.Decision
 	}
-	c.Number = n.text
+	c.Number, c.HelpLine, c.service = n.text, false, false
 	c.follow(c.routesFrom(t, n.text), n)
 	return c.decide()
 }
@@ -100,8 +108,8 @@ func (c *call) owns(r *state.Route, number string) bool {
 	return (len(r.Users) > 0 || r.Mailbox != "") && r.Match != "*" && r.Match != "+*"
 }
 
-// transitEmergency passes an emergency call on to the trunks that t may use for this
-// number or for national calls.
+// transitEmergency passes an emergency call, or one for a help line, on to the trunks that t may use
+// for this number or for national calls.
 func (c *call) transitEmergency(t *state.Trunk, s sos) bool {
 	if c.Number = s.number; s.only {
 		return c.emergency(s)
@@ -121,7 +129,7 @@ func (c *call) transitEmergency(t *state.Trunk, s sos) bool {
 			}
 		}
 	}
-	return c.Emergency
+	return len(c.Steps) > 0
 }
 
 // incomingRoutes returns the wanted routes of the whole number, and then those of each prefix.

@@ -46,7 +46,7 @@ func ParseMatch(st *state.State, text string, incoming bool) (string, error) {
 	c := countryOf(st)
 	if n, ok := c.public(digits); ok {
 		digits = n.text
-	} else if c.reserved(st, digits) || c.national == "" && c.isEmergency(st, digits) {
+	} else if c.reserved(st, digits) || c.national == "" && (c.isEmergency(st, digits) || c.isHelpLine(digits)) {
 		return digits + star, nil
 	} else if rest, ok := c.exits.cut(digits); ok {
 		digits = "+" + rest
@@ -87,6 +87,8 @@ func ParseSetting(st *state.State, name, value string) (string, error) {
 			return "", fmt.Errorf("%.40q is not a list of numbers; write one such as 112,19222", value)
 		}
 		return strings.Join(numbers, ","), nil
+	case CorrectionsSetting:
+		return checkCorrections(st, value)
 	}
 	return value, nil
 }
@@ -124,7 +126,7 @@ func Warnings(st *state.State, domain string) (out []string) {
 
 // Notes lists what an operator should know after the change of a setting.
 func Notes(st *state.State, domain, setting string) []string {
-	if setting != state.CountrySetting && setting != state.EmergencySetting {
+	if setting != state.CountrySetting && setting != state.EmergencySetting && setting != CorrectionsSetting {
 		return nil
 	}
 	notes := []string{"emergency numbers: " + cmp.Or(strings.Join(EmergencyNumbers(st), ", "), "none") + "; add others with the setting " + state.EmergencySetting}

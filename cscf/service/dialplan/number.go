@@ -91,6 +91,12 @@ func (c *country) public(dialled string) (number, bool) {
 	return c.classify(n), true
 }
 
+// isValid reports whether a dial string is a public number in an assigned range.
+func (c *country) isValid(dialled string) bool {
+	n, _ := c.public(dialled)
+	return n.valid
+}
+
 // needsNoPrefix reports whether the country writes n as it was dialled.
 func (c *country) needsNoPrefix(n *phonenumbers.PhoneNumber, dialled string) bool {
 	return phonenumbers.IsValidNumber(n) && nationalDigits(n) == dialled
@@ -141,6 +147,9 @@ func (c *country) private(dialled string) number {
 // costly reports whether a short number has a premium rate. The library does not give the
 // rates of all directory enquiries, which begin with 118 in Europe.
 func (c *country) costly(short string) bool {
+	if c.isHelpLine(short) {
+		return false
+	}
 	return c.costlyCode.matches(short) || strings.HasPrefix(short, "118") && c.short.matches(short) && !c.free.matches(short)
 }
 

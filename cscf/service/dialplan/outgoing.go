@@ -46,7 +46,7 @@ func outgoing(st *state.State, domain, caller, requestURI, callID string, limit 
 	case u.Scheme == "sips":
 		c.Local = strings.Replace(c.Local, "sip:", "sips:", 1)
 	}
-	return Decision{Local: c.Local, Number: c.Number}
+	return Decision{Local: c.Local, Number: c.Number, HelpLine: c.HelpLine}
 }
 
 // dialString returns what was dialled, without the # with which some phones end a number.
@@ -73,6 +73,9 @@ func (c *call) toDomain(u sipmsg.URI) {
 
 func (c *call) toNumber(dialled string) {
 	if c.Number, c.Local = dialled, Identity(c.st, c.domain, dialled); c.Local != "" {
+		return
+	}
+	if s := c.helpLine(dialled, c.st.MatchRoutes(nil, false, c.country.withoutCode(dialled))); s.applies() && c.toHelpLine(s) {
 		return
 	}
 	if called, ok := c.country.public(dialled); ok {
@@ -110,7 +113,7 @@ func (c *call) cutsServiceNumber(lists [][]*state.Route, dialled string) bool {
 	return !c.country.short.matches(rest) && (len(rest) < minService || c.country.free.matches(dialled))
 }
 
-// toShort sends a service number, such as 116117, unchanged over some routes and the national ones.
+// toShort sends a service number, such as 11833, unchanged over some routes and the national ones.
 func (c *call) toShort(dialled string, lists [][]*state.Route) {
 	c.service = true
 	called := number{text: dialled, tariff: National}

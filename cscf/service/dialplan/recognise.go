@@ -47,13 +47,10 @@ func (c *country) withoutCode(dialled string) string { return strings.TrimPrefix
 // sosOf reads a Request-URI. Any host may be an alias of the home domain, except one that has its
 // own route.
 func (c *call) sosOf(requestURI string) sos {
-	own := listed(c.st)
-	switch urn := sipmsg.Emergency(requestURI); {
-	case urn && own != nil:
-		return c.sosDialled(own[0])
-	case urn:
-		return sos{number: c.country.sos}
-	case c.country == noCountry && own == nil:
+	switch {
+	case sipmsg.Emergency(requestURI):
+		return c.sosOfURN(requestURI)
+	case c.country == noCountry && listed(c.st) == nil:
 		return sos{}
 	}
 	u, err := sipmsg.ParseURI(requestURI)
@@ -71,6 +68,23 @@ func (c *call) sosOf(requestURI string) sos {
 	return s
 }
 
+// sosOfURN reads an emergency URN. The general number stands in for a service that has no number,
+// or whose number alone has no trunk.
+func (c *call) sosOfURN(urn string) sos {
+	general, service := sos{number: c.country.sos}, sos{number: c.serviceNumber(urn)}
+	if own := listed(c.st); own != nil {
+		general = c.sosDialled(own[0])
+	}
+	hasTrunk := func(s sos) bool {
+		trial := call{st: c.st, country: c.country, domain: c.domain}
+		return trial.emergency(s)
+	}
+	if service.number == "" || !hasTrunk(service) && hasTrunk(general) {
+		return general
+	}
+	return service
+}
+
 // sosDialled reads what a user has dialled.
 func (c *call) sosDialled(dialled string) sos {
 	digits := c.country.withoutCode(dialled)
@@ -81,8 +95,8 @@ func (c *call) sosDialled(dialled string) sos {
 	if s.number != "" && !c.country.reserved(c.st, digits) {
 		s.holder = cmp.Or(Identity(c.st, c.domain, dialled), s.holder)
 	}
-	if s.number == "112" && !s.only && c.country.emergency.matches(s.number) {
-		s.number = c.country.sos
+	if !s.only {
+		s.number = c.country.sentAs(c.st, s.number)
 	}
 	return s
 }
@@ -95,6 +109,8 @@ func (c *call) recognise(dialled string, lists [][]*state.Route) sos {
 		return sos{}
 	case c.country.emergency.matches(digits):
 		return sos{number: digits}
+	case c.country.isHelpLine(digits) && !c.country.isEmergency(c.st, digits): // also if it begins like an access code
+		return sos{}
 	}
 	s := sos{number: c.withoutPrefix(digits)}
 	if r := c.firstRoute(lists, digits); r != nil {
@@ -103,7 +119,7 @@ func (c *call) recognise(dialled string, lists [][]*state.Route) sos {
 	switch {
 	case s.number == "":
 	case !c.country.reserved(c.st, digits):
-		if n, _ := c.country.public(dialled); n.valid && s.number != digits {
+		if s.number != digits && c.country.isValid(dialled) {
 			return sos{}
 		}
 	case s.holder != "":
@@ -140,7 +156,7 @@ func (c *call) firstRoute(lists [][]*state.Route, number string) *state.Route {
 func (c *call) byRoute(r *state.Route, digits, whole string) sos {
 	sent := r.Rewrite(digits)
 	behind := cmp.Or(c.withoutPrefix(digits[r.Strip:]), c.withoutPrefix(sent))
-	switch prefix := strings.TrimSuffix(r.Match, "*"); {
+	switch {
 	case whole == "" && behind == "":
 		return sos{}
 	case r.Trunk == "":
@@ -151,10 +167,16 @@ func (c *call) byRoute(r *state.Route, digits, whole string) sos {
 		return sos{number: cmp.Or(behind, whole), via: r}
 	case sent != digits && c.country.reserved(c.st, sent) && r.Class != state.ClassInternal:
 		return sos{number: sent, via: r, only: true}
-	case (prefix == "" || prefix == digits) && c.isProvider(r.Trunk), prefix == "" && len(c.providerRoutes()) == 0:
+	case c.leadsToProvider(r, digits):
 		return sos{number: whole, via: r}
 	}
 	return sos{number: cmp.Or(whole, behind), holder: "an extension at " + r.Target()}
+}
+
+// leadsToProvider reports whether a route that is no access code takes digits outside, and not to a PBX.
+func (c *call) leadsToProvider(r *state.Route, digits string) bool {
+	prefix := strings.TrimSuffix(r.Match, "*")
+	return (prefix == "" || prefix == digits) && c.isProvider(r.Trunk) || prefix == "" && len(c.providerRoutes()) == 0
 }
 
 // isAccessCode reports whether a route strips the code of an outside line, and not that of a PBX.

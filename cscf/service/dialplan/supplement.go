@@ -1,38 +1,56 @@
 package dialplan
 
 import (
+	"cmp"
 	"regexp/syntax"
 	"slices"
 	"strings"
+
+	"bellwether/controller/state"
 )
 
 const (
-	france  = "112 15 17 18 114 115 119 191 196 197 3114 116000"
-	crisis  = "988"
+	france  = "112 15 17 18 114 191 196 197"
 	britain = "112 999 18000"
 )
 
-// supplement has, by region, the numbers of rescue services and crisis lines that libphonenumber
-// lacks. Where the library has none, the first is the general one.
+// supplement has, by region, the numbers of rescue services that libphonenumber lacks.
+// Where the library has none, the first is the general one.
 var supplement = map[string]string{
-	"AF": "112", "AM": "112 911", "AR": "103 106", "AS": crisis, "AT": "128 140 141 142 147", "BA": "112", "BL": france,
-	"BR": "185 188 191 199", "BY": "104", "CA": crisis, "CH": "143 145 147 1414", "CI": "185", "CM": "118 119", "DZ": "1548",
-	"ES": "016 024 061 062 080 091 092 1006", "FR": france, "GA": "177", "GB": britain, "GF": france, "GG": britain, "GH": "112",
-	"GN": "117 18 122 1717", "GP": france, "GQ": "114 112 113 115", "GR": "108", "GT": "122", "GU": crisis, "HN": "911", "HR": "195",
-	"HT": "115 116", "IM": britain, "IO": "112", "IQ": "911", "IT": "114 1530", "JE": britain, "JP": "118", "KG": "112", "KR": "122",
-	"KZ": "104", "LA": "1190 1191 1195", "LI": "143 145 147 1414", "LS": "121 122 123", "LY": "1515", "MA": "150 190", "MF": france,
-	"MM": "191 192", "MP": crisis, "MQ": france, "MR": "117 118", "NC": "112", "NG": "112", "NL": "113", "PA": "103 104", "PE": "106 110",
-	"PF": "112", "PG": "112", "PL": "984 985 986 991 992", "PM": france, "PR": crisis, "RE": france, "RS": "192 193 194", "RU": "04 104",
-	"SA": "998", "SB": "911 988", "SD": "333", "SN": "15", "SX": "911 912", "SZ": "911 933", "TA": "999", "TK": "111", "TL": "110",
-	"TM": "001 002 003", "TT": "811", "UA": "104", "US": crisis, "UY": "104 105 106", "UZ": "101 102 103 104 112", "VI": crisis,
-	"VU": "111 113", "YT": france,
+	"AF": "112 020112", "AM": "112 911", "AR": "103 106", "AT": "128 140", "BA": "112", "BL": france, "BR": "185 191 199",
+	"BY": "104", "CH": "145 911 1414", "CI": "185", "CM": "118 119", "DZ": "1548", "EC": "115",
+	"ES": "061 062 080 091 092 1006", "FR": france, "GA": "177", "GB": britain, "GF": france, "GG": britain, "GH": "112",
+	"GM": "911", "GN": "117 18 122 1717 442020", "GP": france, "GQ": "114 112 113 115", "GR": "108", "GT": "122", "HN": "911",
+	"HR": "195", "HT": "115 116", "IM": britain, "IO": "112", "IQ": "130 911", "IT": "1530", "JE": britain, "JP": "118",
+	"KG": "112", "KR": "122", "KZ": "104", "LA": "1190 1191 1195", "LI": "145 1414", "LS": "121 122 123", "LY": "1515",
+	"MA": "150 190", "MF": france, "MM": "191 192", "MQ": france, "MR": "117 118", "NC": "112", "NG": "112", "NZ": "112 911",
+	"PA": "103 104", "PE": "106 110", "PF": "112", "PG": "112", "PL": "984 985 986 991 992", "PM": france, "PT": "911",
+	"RE": france, "RS": "192 193 194", "RU": "04 104", "SA": "998", "SB": "911 988", "SD": "333", "SN": "15",
+	"ST": "221222 222222", "SX": "911 912", "SZ": "911 933", "TA": "999", "TK": "111", "TL": "110", "TM": "001 002 003",
+	"TT": "811", "UA": "104", "UY": "104 105 106", "UZ": "101 102 103 104 112", "VU": "111 113", "YT": france,
+}
+
+// aliases has the numbers of the supplement that only mobile networks know, and what a trunk gets for them.
+var aliases = map[string]map[string]string{
+	"CH": {"911": "112"}, "GM": {"911": "117"}, "NZ": {"112": "111", "911": "111"}, "PT": {"911": "112"},
+}
+
+// sentAs returns what a trunk gets for an emergency number. An alias that the operator has named is sent as it is.
+func (c *country) sentAs(st *state.State, number string) string {
+	if number == "112" && c.emergency.matches(number) {
+		return c.sos
+	}
+	if slices.Contains(listed(st), number) || slices.Contains(c.services[:], number) {
+		return number
+	}
+	return cmp.Or(aliases[c.region][number], number)
 }
 
 // emergencyNumbers lists the library's numbers and the supplement.
 func (c *country) emergencyNumbers() (all []string) {
 	if c.emergency.re != nil {
 		re, _ := syntax.Parse(c.emergency.re.String(), syntax.Perl) // it has been compiled
-		all = slices.DeleteFunc(expand(re.Simplify()), func(s string) bool { return !isDigits(s) })
+		all = slices.DeleteFunc(expand(re.Simplify()), func(s string) bool { return !isDigits(s) || !c.emergency.matches(s) })
 	}
 	return append(all, c.supplement...)
 }
