@@ -82,6 +82,7 @@ func (a *app) accessGrant() *cobra.Command {
 	var days int
 	c := &cobra.Command{
 		Use: "grant NAME", Short: "Create an access file for use with --cluster", Args: exactly("the NAME of an operator"),
+		Annotations: runs(onNode),
 		Long: "Create an access file for working with the cluster from another machine. Run this on a voter.\n" +
 			"A viewer can only read; an operator can also fail over, drain, ban and see the SIP messages of\n" +
 			"calls; an administrator can do everything. The file contains a private key: transfer it securely,\n" +
@@ -175,6 +176,7 @@ func (a *app) grant(cmd *cobra.Command, of pki.Cluster, g api.Grant, text []byte
 func (a *app) accessRevoke() *cobra.Command {
 	return &cobra.Command{
 		Use: "revoke NAME", Short: "Revoke an operator's remote access", Args: exactly("the NAME of an operator"),
+		Annotations: runs(onNode | bySSH),
 		Long: "Revoke an operator's remote access. Open connections close within a second on every node that\n" +
 			"reaches a quorum.",
 		SuggestFor: []string{"remove", "delete"},
@@ -204,6 +206,7 @@ func (a *app) accessRevoke() *cobra.Command {
 func (a *app) accessList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the operators with remote access", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		RunE: a.askWithin(lookIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			all, err := c.Grants(ctx)
 			if err != nil {
@@ -224,7 +227,8 @@ func (a *app) accessList() *cobra.Command {
 func (a *app) accessShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show", Short: "Show your identity and role", Args: exactly(),
-		SuggestFor: []string{"whoami", "who", "me"},
+		Annotations: runs(onNode | bySSH),
+		SuggestFor:  []string{"whoami", "who", "me"},
 		RunE: a.askWithin(lookIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			is, err := c.Access(ctx)
 			if err != nil {

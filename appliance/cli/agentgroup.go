@@ -26,6 +26,7 @@ func (a *app) agentGroupAdd() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use: "add NAME --agent URI", Short: "Add or replace an agent group", Args: exactly(agentGroupArg),
+		Annotations: runs(onNode | bySSH),
 		Long: "Add a group of SIP agents that visitors of a web page may call. An agent is a SIP URI;\n" +
 			"1001@pbx.example.org means sip:1001@pbx.example.org. With --replace the whole group is replaced, and\n" +
 			"a flag that is left out has its default.\n\n" +
@@ -73,6 +74,7 @@ func (a *app) agentGroupAdd() *cobra.Command {
 func (a *app) agentGroupList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the agent groups", Args: exactly(),
+		Annotations:       runs(onNode | bySSH),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: a.askWithin(lookIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			groups, err := c.AgentGroups(ctx)
@@ -113,6 +115,7 @@ func (a *app) printAgentGroups(groups []api.AgentGroup, status api.WebCallStatus
 func (a *app) agentGroupShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show NAME", Short: "Show an agent group", Args: exactly(agentGroupArg),
+		Annotations:       runs(onNode | bySSH),
 		ValidArgsFunction: a.completed(agentGroupNames),
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.AgentGroup, error) {
 			return c.AgentGroup(ctx, args[0])
@@ -149,6 +152,7 @@ func (a *app) printAgentGroup(g api.AgentGroup) error {
 func (a *app) agentGroupRemove() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove NAME", Short: "Remove an agent group", Args: exactly(agentGroupArg),
+		Annotations:       runs(onNode | bySSH),
 		Long:              "Remove an agent group. Pages can no longer call the group. With --json the removed group is printed.",
 		ValidArgsFunction: a.completed(agentGroupNames),
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {

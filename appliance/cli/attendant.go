@@ -60,6 +60,7 @@ func (a *app) attendantSet() *cobra.Command {
 	var change api.AttendantChange
 	c := askMedia(a, &cobra.Command{
 		Use: "set NUMBER FILE", Short: "Assign a menu to a number", Args: exactly(attendantArg, menuArg),
+		Annotations: runs(onNode | onPN),
 		Long: "Assign a menu to a number, in place of its current menu or phones. The recordings that the menu\n" +
 			"names are read from the menu's folder, converted and stored. FILE may be the folder of an export.\nA menu looks like this:\n\n" +
 			"  menus:\n" +
@@ -93,7 +94,8 @@ func (a *app) attendantSet() *cobra.Command {
 func (a *app) attendantCheck() *cobra.Command {
 	return &cobra.Command{
 		Use: "check FILE", Short: "Check a menu and its prompts, and store nothing", Args: exactly(menuArg),
-		SuggestFor: []string{"validate", "test"}, ValidArgsFunction: menuFiles,
+		Annotations: runs(onNode | onPN),
+		SuggestFor:  []string{"validate", "test"}, ValidArgsFunction: menuFiles,
 		RunE: func(c *cobra.Command, args []string) error {
 			change, err := a.readMenu(c.Context(), args[0])
 			if err != nil {
@@ -111,7 +113,8 @@ func (a *app) attendantCheck() *cobra.Command {
 func (a *app) attendantShow() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "show NUMBER", Short: "Show the menu of a number", Args: exactly(attendantArg), SuggestFor: []string{"get"},
-		Long: "Show the menu of a number. The output is a menu file; its first lines are comments.",
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "Show the menu of a number. The output is a menu file; its first lines are comments.",
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Attendant, error) {
 		return s.Attendant(ctx, args[0])
 	}, func(at api.Attendant) error {
@@ -127,6 +130,7 @@ func (a *app) attendantShow() *cobra.Command {
 func (a *app) attendantRemove() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "remove NUMBER", Short: "Remove the menu of a number, with its prompts", Args: exactly(attendantArg),
+		Annotations: runs(onNode | bySSH | onPN),
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Attendant, error) {
 		at, err := s.Attendant(ctx, args[0])
 		if err != nil {

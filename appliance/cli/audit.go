@@ -16,6 +16,7 @@ func (a *app) audit() *cobra.Command {
 	var since time.Duration
 	c := &cobra.Command{
 		Use: "audit", Short: "Show the audit log", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "Show the audit log, oldest first: changes by operators, plans and their results, and failovers.\n" +
 			"WHO is a user of a node's machine, or \"cluster\" for automatic actions. The cluster keeps the last\n" +
 			"10,000 entries in a hash chain; the command fails if a listed entry was altered or is missing.",
@@ -64,6 +65,7 @@ func (a *app) alarmCommands() *cobra.Command {
 	one := func(verb, short string, known bool) *cobra.Command {
 		return &cobra.Command{
 			Use: verb + " KEY", Short: short, Args: exactly("the KEY of an alarm, as bellwether alarm list shows it"),
+			Annotations: runs(onNode | bySSH | onPN),
 			RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 				st, err := c.Status(ctx)
 				if err != nil {
@@ -104,7 +106,8 @@ func (a *app) alarmCommands() *cobra.Command {
 	}
 	list := &cobra.Command{
 		Use: "list", Short: "List the alarms", Args: exactly(),
-		Long: "List the alarms known to this node, most severe first, with consequences under their cause. --json is\na flat list. docs/reference/alarms.md gives the meaning and the remedy of each code.",
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "List the alarms known to this node, most severe first, with consequences under their cause. --json is\na flat list. docs/reference/alarms.md gives the meaning and the remedy of each code.",
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Alarm, error) {
 			st, err := c.Status(ctx)
 			if st.Alarms == nil {

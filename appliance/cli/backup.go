@@ -36,6 +36,7 @@ func (a *app) backups() *cobra.Command {
 func (a *app) backupCreate() *cobra.Command {
 	return &cobra.Command{
 		Use: "create [FILE]", Short: "Write a new backup file", Args: between(0, "a FILE"),
+		Annotations: runs(onNode | onPN),
 		Long: "Write a backup to a new file on the node: the cluster state with the subscribers' secrets, mailboxes,\n" +
 			"messages, attendants, call records, the node's configuration and certificates and, on a voter, the\n" +
 			"certificate authority. A part that cannot be fetched is left out, and named. Without FILE, the backup\n" +
@@ -127,7 +128,8 @@ func (a *app) dataDir() string {
 func (a *app) backupList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list [FOLDER]", Short: "List the backups of this node, or of a folder", Args: between(0, "a FOLDER"),
-		PreRunE: a.readsData,
+		Annotations: runs(onNode | onPN),
+		PreRunE:     a.readsData,
 		RunE: func(_ *cobra.Command, args []string) error {
 			all, err := backup.List(append(args, backup.Dir(a.dataDir()))[0])
 			if err != nil {
@@ -173,8 +175,9 @@ func (a *app) backupVerify() *cobra.Command {
 	var key string
 	c := &cobra.Command{
 		Use: "verify FILE", Short: "Verify a backup and show its contents", Args: exactly("a FILE"),
-		Long:       "Check and decrypt all of a backup, and count what it would restore. No running node is needed.",
-		SuggestFor: []string{"check", "test", "show"},
+		Annotations: runs(onNode | onPN),
+		Long:        "Check and decrypt all of a backup, and count what it would restore. No running node is needed.",
+		SuggestFor:  []string{"check", "test", "show"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			b, err := a.openBackup(cmd.Context(), args[0], key)
 			defer b.Close()
@@ -343,6 +346,7 @@ func (a *app) backupRestore() *cobra.Command {
 	var f consent
 	c := &cobra.Command{
 		Use: "restore FILE", Short: "Restore a backup, on a stopped node or at a running PN", Args: exactly("a FILE"),
+		Annotations: runs(onNode | onPN),
 		Long: "Restore the cluster from a backup, on a stopped node. The whole file is verified before anything\n" +
 			"is changed. The node then starts alone with that state; its old log and store are moved aside, and\n" +
 			"their new names are printed. The other controllers rejoin with empty logs; follow the printed steps.\n" +
@@ -442,6 +446,7 @@ func (a *app) clusterRecover() *cobra.Command {
 	var f consent
 	c := &cobra.Command{
 		Use: "recover", Short: "Recover with one controller after permanent loss of quorum", Args: exactly(),
+		Annotations: runs(onNode),
 		Long: "Continue with this controller alone after a majority of the controllers is permanently lost. This node\n" +
 			"must be stopped, and the others must stay down. Every entry of its log counts as committed, even if it\n" +
 			"was never acknowledged. If several controllers are left, run --dry-run on each and choose the one with\n" +

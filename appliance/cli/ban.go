@@ -28,6 +28,7 @@ func (a *app) bans() *cobra.Command {
 func (a *app) banList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List banned and allowed addresses", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "List the addresses that operators banned or allowed on all nodes, then each node's automatic bans for\n" +
 			"exceeding a limit. HITS counts the messages and connections that a ban refused.",
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) (api.BanList, error) { return c.Bans(ctx) }, a.printBans),
@@ -68,6 +69,7 @@ func (a *app) banAdd() *cobra.Command {
 	var lasts time.Duration
 	c := &cobra.Command{
 		Use: "add ADDRESS", Short: "Ban an address or a network, or allow it", Args: exactly("an address or a network, such as 192.0.2.7 or 2001:db8::/32"),
+		Annotations: runs(onNode | bySSH),
 		Long: "Ban an address or a network on all nodes: all its traffic is dropped, including that of registered\n" +
 			"phones. With --allow it is exempt from rate limits and bans instead, which suits trunks, load\n" +
 			"generators and addresses that many phones share. Where the two overlap, --allow wins.\n" +
@@ -117,6 +119,7 @@ func (a *app) banAdd() *cobra.Command {
 func (a *app) banRemove() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove ADDRESS", Short: "Remove a ban or an allow entry", Args: exactly("an address or a network, as bellwether ban list shows it"),
+		Annotations: runs(onNode | bySSH),
 		Long: "Remove the operator's ban or allow entry for exactly this address or network, and lift the automatic\n" +
 			"bans within it.",
 		SuggestFor: []string{"lift", "clear", "unban"},

@@ -38,6 +38,7 @@ func (a *app) benchLoad(kind, short string, rate int) *cobra.Command {
 	o := BenchOptions{Kind: kind}
 	c := &cobra.Command{
 		Use: kind, Short: short, Args: exactly(),
+		Annotations: runs(onNode | onPN),
 		Long: short + ".\n\n" +
 			"Start a temporary cluster on 127.0.1.1 and up, load it at a fixed rate, and print the throughput,\n" +
 			"the failures with their causes, the latency, and the CPU and memory of all node processes.\n" +

@@ -17,8 +17,9 @@ const (
 func (a *app) benchFront() *cobra.Command {
 	var messages int
 	c := &cobra.Command{
-		Use:   "front",
-		Short: "Compare a front with a bare datagram relay",
+		Use:         "front",
+		Short:       "Compare a front with a bare datagram relay",
+		Annotations: runs(onNode | onPN),
 		Long: "Measure the CPU that a front uses to forward a datagram to a worker and one back to the phone,\n" +
 			"alternating with a process that only reads and sends datagrams in batches.\n" +
 			"It takes a few seconds and needs no node.",
@@ -51,7 +52,7 @@ func (a *app) benchFront() *cobra.Command {
 
 // frontRelay is the process that bench front measures.
 func (a *app) frontRelay() *cobra.Command {
-	return &cobra.Command{Use: relayCommand, Hidden: true, Args: exactly("WHAT", "PHONE"),
+	return &cobra.Command{Use: relayCommand, Annotations: runs(onNode | onPN), Hidden: true, Args: exactly("WHAT", "PHONE"),
 		RunE: func(_ *cobra.Command, args []string) error { return relay.Serve(args[0], args[1], a.direct) },
 	}
 }

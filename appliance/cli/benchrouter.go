@@ -15,8 +15,9 @@ const benchSeeds = 200
 func (a *app) benchRouter() *cobra.Command {
 	var paper bool
 	c := &cobra.Command{
-		Use:   "router",
-		Short: "Measure the event router; it needs no node",
+		Use:         "router",
+		Short:       "Measure the event router; it needs no node",
+		Annotations: runs(onNode | onPN),
 		Long: "Measure the event router, which runs the events of each call in order: the cost of an event, and\n" +
 			"whether order holds while executors are added and removed. It takes a few seconds and needs no node.\n\n" +
 			"With --paper, simulate the published design that it replaces (executor = hash mod n, doubled when\n" +

@@ -26,8 +26,9 @@ const mostScaled = 16_000_000
 func (a *app) benchScale() *cobra.Command {
 	var o ScaleOptions
 	c := &cobra.Command{
-		Use:   "scale",
-		Short: "Measure memory, disk and restart for very many users",
+		Use:         "scale",
+		Short:       "Measure memory, disk and restart for very many users",
+		Annotations: runs(onNode | onPN),
 		Long: "Register users at an in-process P-, I- and S-CSCF with their store and HSS, without a network. Print\n" +
 			"the memory and disk per user, with and without the standby's replica, the time to restart from disk,\n" +
 			"and the time to look up a user.\n\n" +
@@ -55,7 +56,7 @@ func (a *app) benchScale() *cobra.Command {
 
 // scaleRestart is the process of which bench scale measures the start.
 func (a *app) scaleRestart() *cobra.Command {
-	return &cobra.Command{Use: scaleRestartCommand, Hidden: true, Args: exactly("FOLDER"),
+	return &cobra.Command{Use: scaleRestartCommand, Annotations: runs(onNode | onPN), Hidden: true, Args: exactly("FOLDER"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if a.hooks.ScaleRestart == nil {
 				return errors.New("this program has no bench scale; use a complete build of bellwether")

@@ -15,6 +15,7 @@ func (a *app) benchWebCall() *cobra.Command {
 	var d time.Duration
 	c := &cobra.Command{
 		Use: "webcall", Short: "Measure the CPU and memory of bridged web calls", Args: exactly(),
+		Annotations: runs(onNode | onPN),
 		Long: "Start one proxy, keep G.711 calls up between built-in visitors and an agent that echoes, and print\n" +
 			"what they cost the proxy's worker process. The visitors take several times the proxy's CPU.",
 		Example: "  bellwether bench webcall --calls 200 --json",
@@ -52,6 +53,7 @@ func (a *app) benchWebCallBalancer() *cobra.Command {
 	var d time.Duration
 	c := &cobra.Command{
 		Use: "webcall-lb", Short: "Measure how the balancer's policies spread web calls", Args: exactly(),
+		Annotations: runs(onNode | onPN),
 		Long: "Start three proxies, and send Poisson calls that last 2 s on average through one balancer, at each\n" +
 			"rate with each policy. Print the variance of the proxies' connections and the mean delay until the\n" +
 			"answer. The calls have no media.",

@@ -14,6 +14,7 @@ func (a *app) callers() *cobra.Command {
 	c := group("caller", "Set what users may call, and their caller ids", []string{"class"}, a.callerSet())
 	return plural(c, "callers", &cobra.Command{
 		Use: "list [USER]", Short: "List the users with their own settings, or one user", Args: between(0, "a USER"),
+		Annotations:       runs(onNode | bySSH | onPN),
 		ValidArgsFunction: a.completed(impis), SuggestFor: []string{"show"},
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) ([]api.Caller, error) {
 			return c.Callers(ctx, strings.Join(args, ""))
@@ -36,6 +37,7 @@ func (a *app) callerSet() *cobra.Command {
 	var change api.CallerChange
 	cmd := &cobra.Command{
 		Use: "set USER", Short: "Set a user's class, caller id or limits", Args: exactly("a USER, such as alice"), ValidArgsFunction: a.completed(impis),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Set what a user may call over trunks, and which number the callee sees. The classes are internal, national,\n" +
 			"international and premium; each includes those before it. Every class may make emergency calls.\n" +
 			"The limits apply to the outside calls that the user places, also after a transfer, but not to emergency calls.",

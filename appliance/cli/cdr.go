@@ -62,6 +62,7 @@ func (a *app) callRecords() *cobra.Command {
 	limit, after, asCSV := 100, "", false
 	list := &cobra.Command{
 		Use: "list", Short: "List call records, newest first", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "List the ended calls of all nodes, newest first: one line for each call, with its legs below. --json and\n" +
 			"--csv have one record for each leg, or with --by-call for each call. A call is missed if it came from a\n" +
 			"trunk or went to a user, and no person answered.\n\n" +

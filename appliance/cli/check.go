@@ -18,8 +18,9 @@ func (a *app) configs() *cobra.Command {
 
 func (a *app) configCheck() *cobra.Command {
 	return &cobra.Command{
-		Use:   "check",
-		Short: "Check a configuration without starting anything",
+		Use:         "check",
+		Short:       "Check a configuration without starting anything",
+		Annotations: runs(onNode),
 		Long: "Validate a configuration without starting anything. Print a summary, or each error with its line and\n" +
 			"a fix. Whether the addresses belong to this machine is checked when the node starts.",
 		Example:    "  bellwether config check -c n1.yaml",

@@ -304,9 +304,10 @@ func all[T any](ctx context.Context, limit time.Duration, page func(ctx context.
 
 func (a *app) version() *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version of this program and of the running node",
-		Args:  exactly(),
+		Use:         "version",
+		Short:       "Print the version of this program and of the running node",
+		Annotations: runs(onNode | bySSH | onPN),
+		Args:        exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v := struct {
 				Program api.Version  `json:"program"`

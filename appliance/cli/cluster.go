@@ -22,7 +22,7 @@ import (
 func (a *app) cluster() *cobra.Command {
 	status := a.status() // where some look for it first
 	status.Hidden = true
-	return group("cluster", "Create a cluster and issue node certificates", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterRenumber(), a.clusterIssue(), a.clusterRecover(), a.clusterTakeover(), a.clusterRejoin(), a.clusterMethod(), a.clusterSRV(), a.clusterUpgrade(), status)
+	return ofCluster(group("cluster", "Create a cluster and issue node certificates", nil, a.clusterInit(), a.clusterToken(), a.clusterJoin(), a.clusterRenew(), a.clusterRenumber(), a.clusterIssue(), a.clusterRecover(), a.clusterTakeover(), a.clusterRejoin(), a.clusterMethod(), a.clusterSRV(), a.clusterUpgrade(), status))
 }
 
 // caDir holds the cluster's own certificate authority, on the voters.
@@ -31,8 +31,9 @@ func caDir(c *config.Config) string { return identity.CADir(c.Node.DataDir) }
 func (a *app) clusterInit() *cobra.Command {
 	var name string
 	c := &cobra.Command{
-		Use:   "init",
-		Short: "Create a cluster on its first node",
+		Use:         "init",
+		Short:       "Create a cluster on its first node",
+		Annotations: runs(onNode),
 		Long: "Create a cluster on its first node: generate the cluster's certificate authority and this node's\n" +
 			"certificate in the configured data directory. Existing files are never overwritten.",
 		Example: "  bellwether cluster init -c n1.yaml",
@@ -119,8 +120,9 @@ func addresses(all ...netip.Addr) []netip.Addr {
 func (a *app) clusterIssue() *cobra.Command {
 	var out string
 	c := &cobra.Command{
-		Use:   "issue NODE",
-		Short: "Issue a certificate for another node, offline",
+		Use:         "issue NODE",
+		Short:       "Issue a certificate for another node, offline",
+		Annotations: runs(onNode),
 		Long: "Issue a certificate for another node in cluster.controllers. Run this on a voter when the\n" +
 			"machines cannot reach each other yet; otherwise use bellwether cluster token. The output file\n" +
 			"contains the node's private key: transfer it securely, run bellwether cluster join FILE there,\n" +

@@ -33,6 +33,7 @@ type consolePerson struct {
 func (a *app) console() *cobra.Command {
 	return &cobra.Command{
 		Use: "console", Short: "Show the SSH console's users and host key", Args: exactly(),
+		Annotations: runs(onNode),
 		Long: "Show the address of this node's SSH console, the fingerprint of its host key, which ssh shows at the first\n" +
 			"login, and the authorized users with their roles. It reads local files; the node need not be running.",
 		SuggestFor: []string{"ssh"},

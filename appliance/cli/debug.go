@@ -24,7 +24,8 @@ func (a *app) profile() *cobra.Command {
 	var file string
 	c := &cobra.Command{
 		Use: "profile", Short: "Profile a process of the node, for go tool pprof", Args: exactly(),
-		Example: "  bellwether debug profile --process worker --for 20s\n  bellwether debug profile --kind heap --out heap.pprof",
+		Annotations: runs(onNode | onPN),
+		Example:     "  bellwether debug profile --process worker --for 20s\n  bellwether debug profile --kind heap --out heap.pprof",
 		RunE: a.askWithin(time.Minute+changeIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			if err := q.Check(); err != nil {
 				return &usageError{err.Error()}

@@ -13,6 +13,7 @@ func (a *app) userDeregister() *cobra.Command {
 	var reregister bool
 	c := &cobra.Command{
 		Use: "deregister USER", Short: "End all registrations of a user", Args: exactly("a USER, such as alice"),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "End all registrations of a subscriber. Phones that subscribe to the reg event are notified; others register\n" +
 			"again at their next refresh. To keep a phone out, first change the password.",
 		Example:           "  bellwether user deregister alice\n  bellwether user deregister alice --reregister",

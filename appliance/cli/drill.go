@@ -31,8 +31,9 @@ func (a *app) drill() *cobra.Command {
 	var o DrillOptions
 	var yes bool
 	c := &cobra.Command{
-		Use:   "drill",
-		Short: "Rehearse the failover of every worker, measured by phones",
+		Use:         "drill",
+		Short:       "Rehearse the failover of every worker, measured by phones",
+		Annotations: runs(onNode),
 		Long: "Rehearse the failover of every worker of the running cluster: its group is switched to its standby\n" +
 			"and given back, while synthetic subscribers are registered, ring, talk and send messages. Phones\n" +
 			"in this process measure the outage and the losses. It kills nothing; users of the\n" +
@@ -108,7 +109,7 @@ const guardCommand = "drill-guard"
 
 // drillGuard cleans up behind a drill that was killed.
 func (a *app) drillGuard() *cobra.Command {
-	return &cobra.Command{Use: guardCommand, Hidden: true, Args: exactly(),
+	return &cobra.Command{Use: guardCommand, Annotations: runs(onNode), Hidden: true, Args: exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.hooks.DrillGuard == nil {
 				return errors.New("this program has no drill; use a complete build of bellwether")

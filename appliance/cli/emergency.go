@@ -16,6 +16,7 @@ func (a *app) emergency() *cobra.Command {
 func (a *app) emergencyList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the emergency numbers and help lines", Args: exactly(), SuggestFor: []string{"numbers", "show"},
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "List the emergency numbers and help lines of the setting dial.country. A handset that asks for a service\n" +
 			"gets the number of that kind, or else the general one. A help line is an ordinary call that every class may make.\n" +
 			"The setting dial.emergency_corrections gives a service its number, adds a help line, or takes a number off.",

@@ -17,8 +17,9 @@ import (
 
 func (a *app) subscriberExport() *cobra.Command {
 	return &cobra.Command{
-		Use:   "export",
-		Short: "Print all subscribers as CSV, without their secrets",
+		Use:         "export",
+		Short:       "Print all subscribers as CSV, without their secrets",
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Print all subscribers as CSV with the columns impi, impus and realm, or with --json one object\n" +
 			"a line (JSON lines; bellwether subscriber list --json is one array). A cell that a spreadsheet would\n" +
 			"take for a formula gets an apostrophe before it, which the import removes.\n\n" +

@@ -43,6 +43,7 @@ func (a *app) openingHours() *cobra.Command {
 func (a *app) extensionList(part, noun string, heads []string, row func(api.Extension) []any) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the " + noun, Args: exactly(), ValidArgsFunction: cobra.NoFileCompletions, SuggestFor: []string{"show"},
+		Annotations: runs(onNode | bySSH | onPN),
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Extension, error) {
 			all, err := c.Extensions(ctx)
 			return slices.DeleteFunc(all, func(e api.Extension) bool { return !e.Has(part) }), err
@@ -65,6 +66,7 @@ func (a *app) extensionList(part, noun string, heads []string, row func(api.Exte
 func (a *app) extensionRemove(part, short string) *cobra.Command {
 	return &cobra.Command{
 		Use: "remove NUMBER", Short: short, Args: exactly(extensionArg), ValidArgsFunction: a.completed(services.Numbers(part)),
+		Annotations: runs(onNode | bySSH | onPN),
 		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
 			return c.RemoveExtension(ctx, api.ExtensionRemoval{Number: args[0], Part: part})
 		}),
@@ -75,7 +77,8 @@ func (a *app) ringGroupSet() *cobra.Command {
 	var change api.RingGroupChange
 	cmd := &cobra.Command{
 		Use: "set NUMBER", Short: "Add or change a ring group", Args: exactly(extensionArg), SuggestFor: []string{"add", "edit"},
-		Long: "Add a ring group, or change what the flags name. Phones, routes, menus and forwardings reach it by its NUMBER.\n\n" + targetHelp,
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "Add a ring group, or change what the flags name. Phones, routes, menus and forwardings reach it by its NUMBER.\n\n" + targetHelp,
 		Example: "  bellwether group set 60 --name Sales --members 21,22 --overflow mailbox:21\n" +
 			"  bellwether group set 60 --strategy linear --ring 10s",
 		ValidArgsFunction: a.completed(services.Numbers(api.ExtensionGroup)),
@@ -98,8 +101,9 @@ func (a *app) roomSet() *cobra.Command {
 	var askPIN, pinStdin, noPIN bool
 	cmd := &cobra.Command{
 		Use: "set NUMBER", Short: "Add or change a conference room", SuggestFor: []string{"add", "edit"},
-		Long:    "Add a conference room, or change what the flags name. Whoever reaches a room without a PIN joins it.",
-		Example: "  bellwether room set 70 --name Board --pin", ValidArgsFunction: a.completed(services.Numbers(api.ExtensionRoom)),
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "Add a conference room, or change what the flags name. Whoever reaches a room without a PIN joins it.",
+		Example:     "  bellwether room set 70 --name Board --pin", ValidArgsFunction: a.completed(services.Numbers(api.ExtensionRoom)),
 		Args: func(c *cobra.Command, args []string) error {
 			if askPIN && len(args) > 1 { // the usual message would repeat the PIN
 				return usagef("--pin takes no value, and asks for the PIN; a script gives --pin-stdin")
@@ -135,6 +139,7 @@ func (a *app) hoursSet() *cobra.Command {
 	var week, closedDays []string
 	cmd := &cobra.Command{
 		Use: "set NUMBER", Short: "Set when a number is open, and where its calls go otherwise", Args: exactly(extensionArg), SuggestFor: []string{"add", "edit"},
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Give opening hours to a user, a group, a room, an attendant or a public number, or change what the flags name. " +
 			"With only --closed, the number is open until its night switch is turned on.\n\n" + targetHelp,
 		Example: "  bellwether hours set 60 --hours 'mon-fri 09:00-17:00' \\\n    --timezone Europe/Berlin --closed mailbox:21\n" +
@@ -162,8 +167,9 @@ func (a *app) hoursSet() *cobra.Command {
 func (a *app) hoursNight() *cobra.Command {
 	return &cobra.Command{
 		Use: "night NUMBER on|off", Short: "Close a number now, or return it to its hours", Args: exactly(extensionArg, "on or off"),
-		Long:    "While its night switch is on, a number is closed, whatever its hours say. The switch stays until it is turned off.",
-		Example: "  bellwether hours night 60 on",
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "While its night switch is on, a number is closed, whatever its hours say. The switch stays until it is turned off.",
+		Example:     "  bellwether hours night 60 on",
 		ValidArgsFunction: func(c *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 1 {
 				return []string{"on", "off"}, cobra.ShellCompDirectiveNoFileComp

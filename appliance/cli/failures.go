@@ -13,6 +13,7 @@ func (a *app) failures() *cobra.Command {
 	q := api.FailureQuery{Limit: 100}
 	c := &cobra.Command{
 		Use: "failures", Short: "List failed requests with their causes, newest first", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "List the requests that the failure counter counts: those of phones that a P-CSCF answered with 408 or 5xx.\n" +
 			"With --refused, list the other errors instead, such as 403, 404, 480 and 486, and emergency calls (380).\n" +
 			"Requests that a front refuses itself, such as malformed ones, are not listed.\n\n" +

@@ -20,7 +20,8 @@ func (a *app) hss() *cobra.Command {
 func (a *app) hssPeers() *cobra.Command {
 	return &cobra.Command{
 		Use: "peers", Short: "List the Diameter peers", Args: exactly(), SuggestFor: []string{"list", "status"},
-		Example: "  bellwether hss peers",
+		Annotations: runs(onNode | bySSH),
+		Example:     "  bellwether hss peers",
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			all, err := c.HSSPeers(ctx)
 			switch {
@@ -64,6 +65,7 @@ func (a *app) hssProbe() *cobra.Command {
 	var impi string
 	c := &cobra.Command{
 		Use: "probe IDENTITY", Short: "Ask the outside HSS about an identity", Args: exactly("an IDENTITY, such as alice"),
+		Annotations: runs(onNode | bySSH),
 		Long: "Send an LIR to the outside HSS, after a UAR if the private identity is given, stored or an IMSI. The probe fetches\n" +
 			"no secrets. Open5GS accepts any LIR, and pairs the identities of a UAR: name its subscribers by their IMSI.\n" +
 			"The exit code is 1 unless the HSS knows and admits the user.",

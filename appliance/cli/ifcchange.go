@@ -24,6 +24,7 @@ func (a *app) ifcAdd() *cobra.Command {
 	var methods, cases, registrations []string
 	cmd := &cobra.Command{
 		Use: "add", Short: "Add a criterion or a shared set", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "Add a criterion. A request goes to the server if all conditions hold; without any, every initial request\n" +
 			"does. Write 'not ' at the start of a condition to negate it. A new set or PSI is created.\n\n" +
 			"The session cases are orig (requests from the user) and term (to the user), or more exactly\n" +
@@ -75,7 +76,8 @@ func (a *app) ifcRemove() *cobra.Command {
 	var everything bool
 	cmd := &cobra.Command{
 		Use: "remove [PRIORITY]", Short: "Remove a criterion or a shared set", Args: between(0, "the PRIORITY of a criterion"),
-		Long: "Remove a criterion. A set or PSI ends with its last criterion. The server stays a trusted peer.",
+		Annotations: runs(onNode | bySSH),
+		Long:        "Remove a criterion. A set or PSI ends with its last criterion. The server stays a trusted peer.",
 		Example: "  bellwether ifc remove 10 --user alice\n  bellwether ifc remove --all --use-set 1\n" +
 			"  bellwether ifc remove --psi 800 --everything",
 		SuggestFor: []string{"delete", "rm"},
@@ -97,6 +99,7 @@ func (a *app) ifcImport() *cobra.Command {
 	var i api.IFCImport
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Replace criteria with those of an XML file", Args: exactly("an XML FILE, or - for standard input"),
+		Annotations: runs(onNode | bySSH),
 		Long: "Import User-Data (TS 29.228). Without an owner, the file is an IMSSubscription. It replaces the identities\n" +
 			"and criteria of its PrivateID, and the password stays.\n\n" +
 			"With an owner, only that owner's criteria and sets are replaced. The root of the file may then also be\n" +

@@ -15,8 +15,9 @@ const noCriteria = "There are no criteria; add one with 'bellwether ifc add'."
 func (a *app) ifcList() *cobra.Command {
 	return ifcCommand[api.IFCList]{ownerOptional: true, timeout: moveIn, query: allIFCs, print: a.printIFCs}.attach(a, &cobra.Command{
 		Use: "list", Short: "List criteria", Args: exactly(),
-		Long:    "List all criteria. With an owner, list those that apply to it, shared ones included, in the order of evaluation.",
-		Example: "  bellwether ifc list\n  bellwether ifc list --user alice",
+		Annotations: runs(onNode | bySSH),
+		Long:        "List all criteria. With an owner, list those that apply to it, shared ones included, in the order of evaluation.",
+		Example:     "  bellwether ifc list\n  bellwether ifc list --user alice",
 	})
 }
 
@@ -80,7 +81,8 @@ func (a *app) ifcShow() *cobra.Command {
 	}
 	return ifcCommand[api.IFCList]{query: query, print: a.printIFCDetails}.attach(a, &cobra.Command{
 		Use: "show [PRIORITY]", Short: "Show an owner's criteria in full", Args: between(0, "the PRIORITY of a criterion"),
-		Example: "  bellwether ifc show 10 --user alice\n  bellwether ifc show --set 1",
+		Annotations: runs(onNode | bySSH),
+		Example:     "  bellwether ifc show 10 --user alice\n  bellwether ifc show --set 1",
 	})
 }
 
@@ -121,8 +123,9 @@ func (a *app) ifcExport() *cobra.Command {
 		},
 	}.attach(a, &cobra.Command{
 		Use: "export", Short: "Print an owner's criteria as XML", Args: exactly(),
-		Long:    "Print the IMSSubscription of a user or PSI, or the ServiceProfile of a set or of all users.",
-		Example: "  bellwether ifc export --user alice > alice.xml",
+		Annotations: runs(onNode | bySSH),
+		Long:        "Print the IMSSubscription of a user or PSI, or the ServiceProfile of a set or of all users.",
+		Example:     "  bellwether ifc export --user alice > alice.xml",
 	})
 }
 
@@ -142,6 +145,7 @@ func (a *app) ifcCheck() *cobra.Command {
 	}
 	cmd := ifcCommand[api.IFCCheck]{query: query, print: a.printIFCCheck}.attach(a, &cobra.Command{
 		Use: "check", Short: "Show which criteria match a request, and why", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "Evaluate an owner's criteria for the SIP request in --request, and send nothing.\n" +
 			"The file needs only the request line.\n\n" +
 			"Without --case, a request to the user is term-registered, one for a PSI is term-unregistered, and any other\n" +

@@ -38,11 +38,12 @@ func (a *app) subscriberImport() *cobra.Command {
 	var keep provisioning.Algorithms
 	var dryRun bool
 	c := &cobra.Command{
-		Use:     "import FILE",
-		Short:   "Import subscribers from a file",
-		Long:    importHelp,
-		Example: "  bellwether subscriber import office.xlsx --dry-run\n  bellwether subscriber import sims.csv",
-		Args:    exactly("a FILE"),
+		Use:         "import FILE",
+		Short:       "Import subscribers from a file",
+		Annotations: runs(onNode | onPN),
+		Long:        importHelp,
+		Example:     "  bellwether subscriber import office.xlsx --dry-run\n  bellwether subscriber import sims.csv",
+		Args:        exactly("a FILE"),
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error {
 			file, err := a.readImport(ctx, c, args[0], keep)
 			if err != nil {

@@ -15,6 +15,7 @@ func (a *app) incidents() *cobra.Command {
 	var since time.Duration
 	list := &cobra.Command{
 		Use: "list", Short: "List failures and maintenance, with what they cost", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "List the last 200 incidents, newest first. The outage is the longest time for which a group had no\n" +
 			"service. Kept and lost count the records of the interrupted groups; a call has two legs. What the\n" +
 			"cluster could not measure is unknown, and absent with --json.",

@@ -36,8 +36,9 @@ func (a *app) clusterToken() *cobra.Command {
 	var role, revoke string
 	var list bool
 	c := &cobra.Command{
-		Use:   "token NODE",
-		Short: "Create a join token for another machine",
+		Use:         "token NODE",
+		Short:       "Create a join token for another machine",
+		Annotations: runs(onNode),
 		Long: "Create a token with which another machine joins the cluster. Run this on a voter, which must\n" +
 			"be running when the token is used. The token is valid once, for the named node and role, for the\n" +
 			"given time; it replaces any earlier token for that node. A new name adds a node to the running cluster;\n" +
@@ -187,8 +188,9 @@ func (a *app) revokeToken(book joining.Book, node string) error {
 
 func (a *app) clusterJoin() *cobra.Command {
 	return &cobra.Command{
-		Use:   "join TOKEN|FILE|-",
-		Short: "Join this machine to a cluster",
+		Use:         "join TOKEN|FILE|-",
+		Short:       "Join this machine to a cluster",
+		Annotations: runs(onNode),
 		Long: "Join this machine to a cluster, with a token from bellwether cluster token or a file from\n" +
 			"bellwether cluster issue, both run on a voter. With a token, that voter must be running;\n" +
 			"its identity and this machine's clock are checked first, and the key is generated locally.\n" +
@@ -279,8 +281,9 @@ func joinByFile(cfg *config.Config, path string, file []byte) (*pki.Bundle, erro
 
 func (a *app) clusterRenew() *cobra.Command {
 	return &cobra.Command{
-		Use:   "renew",
-		Short: "Renew this node's certificate now",
+		Use:         "renew",
+		Short:       "Renew this node's certificate now",
+		Annotations: runs(onNode),
 		Long: "Renew this node's certificate now. A node renews it automatically after two thirds of its lifetime.\n" +
 			"A node without the CA key needs a running voter. Connections switch to the new certificate automatically.",
 		Example: "  bellwether cluster renew -c n2.yaml",

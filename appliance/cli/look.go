@@ -51,6 +51,7 @@ func sorted(c *cobra.Command, to *api.Sort, columns []string) {
 func (a *app) nodeList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the nodes", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		RunE: a.askWithin(lookIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			s, err := c.Status(ctx) // a node's state depends on its workers
 			if err != nil {
@@ -82,6 +83,7 @@ func (a *app) printNodes(w io.Writer, s api.Status) error {
 func (a *app) workerList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the workers", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "List the workers. The columns:\n\n" +
 			"  STATE    of the worker's group: active, failed over, or no service\n" +
 			"  ACTIVE   the worker that is assigned to serve the group now\n" +
@@ -99,6 +101,7 @@ func (a *app) workerList() *cobra.Command {
 func (a *app) workerShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show ID", Short: "Show a worker", Args: exactly("the ID of a worker"),
+		Annotations: runs(onNode | bySSH),
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.Worker, error) {
 			return c.Worker(ctx, args[0])
 		},
@@ -146,6 +149,7 @@ func (a *app) calls() *cobra.Command {
 	limit := 0
 	list := &cobra.Command{
 		Use: "list", Short: "List the calls in progress", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "List the calls in progress, oldest first unless --sort is given. If nodes do not answer, their calls may be\n" +
 			"missing; the number of such nodes is printed on standard error, and is the JSON field silent.",
 		Example: "  bellwether call list --match alice\n  bellwether call list --newest --limit 20\n  bellwether call list --sort state",
@@ -216,7 +220,8 @@ func (a *app) printCalls(list api.CallList) error {
 func (a *app) reload() *cobra.Command {
 	return &cobra.Command{
 		Use: "reload", Short: "Reload the node's configuration", Args: exactly(),
-		Long: "Reload the node's configuration. The log level and the SIP timers are applied at once;\nchanges that need a restart are listed.",
+		Annotations: runs(onNode | bySSH),
+		Long:        "Reload the node's configuration. The log level and the SIP timers are applied at once;\nchanges that need a restart are listed.",
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			r, err := c.Reload(ctx)
 			if err != nil {

@@ -28,6 +28,7 @@ import (
 func (a *app) check() *cobra.Command {
 	return &cobra.Command{
 		Use: "check", Short: "Check that this machine is ready to run its node or PN", Args: exactly(), SuggestFor: []string{"doctor", "preflight"},
+		Annotations: runs(onNode | onPN),
 		Long: "Check this node's configuration, addresses, ports, clock, disk, kernel buffers and certificates, and print\n" +
 			"a remedy for each finding. The node need not be running. Warnings leave the exit code at 0.\n" +
 			"On a machine that runs only a PN, check that, and name the PNs that it cannot reach.",
@@ -65,6 +66,7 @@ func (a *app) supportBundle() *cobra.Command {
 	var since time.Duration
 	c := &cobra.Command{
 		Use: "support-bundle [FILE]", Short: "Collect diagnostics for support, without secrets", Args: between(0, "a FILE"),
+		Annotations: runs(onNode | onPN),
 		Long: "Write the version, checks, configuration, status, metrics and log of this node or PN into a new .tar.gz.\n" +
 			"Identities, credentials, URLs and all addresses but those of nodes are masked. If a secret is found in what\n" +
 			"is left, nothing is written. Nothing is sent anywhere.",
@@ -98,7 +100,7 @@ func (a *app) supportBundle() *cobra.Command {
 
 // banner is what bellwether-console@.service shows. It does nothing but lead to login(1).
 func (a *app) banner() *cobra.Command {
-	return &cobra.Command{Use: "console-banner", Hidden: true, Args: exactly(), RunE: func(cmd *cobra.Command, _ []string) error {
+	return &cobra.Command{Use: "console-banner", Annotations: runs(onNode | onPN), Hidden: true, Args: exactly(), RunE: func(cmd *cobra.Command, _ []string) error {
 		entered := make(chan error, 1)
 		go func() {
 			_, err := readLine(cmd.Context(), bufio.NewReader(a.in))

@@ -25,7 +25,8 @@ func listMedia[T any](a *app, c *cobra.Command, list func(context.Context, api.M
 
 func (a *app) voicemailList() *cobra.Command {
 	return listMedia(a, &cobra.Command{
-		Short: "List the mailboxes, with their use",
+		Annotations: runs(onNode | bySSH | onPN),
+		Short:       "List the mailboxes, with their use",
 		Long: "List the mailboxes, with their use and that of the store. The mailbox of a former subscriber is set aside, as\n" +
 			"USER~ID, until its retention ends; show, get, export, delete and remove take that name.",
 	}, func(ctx context.Context, s api.MediaCatalog, q api.MediaListQuery) (whole api.MailboxPage, err error) {
@@ -50,7 +51,8 @@ func (a *app) voicemailList() *cobra.Command {
 
 func (a *app) attendantList() *cobra.Command {
 	return listMedia(a, &cobra.Command{
-		Short: "List the attendants, with their use",
+		Annotations: runs(onNode | bySSH | onPN),
+		Short:       "List the attendants, with their use",
 	}, func(ctx context.Context, s api.MediaCatalog, q api.MediaListQuery) (whole api.AttendantPage, err error) {
 		whole.Attendants, err = all(ctx, a.lookTimeout(), func(ctx context.Context, after string) ([]api.AttendantSummary, string, error) {
 			q.After = after
@@ -84,6 +86,7 @@ func (a *app) printStorage(s *api.VoicemailStorage) error {
 func (a *app) voicemailExport() *cobra.Command {
 	return a.exportMedia(&cobra.Command{
 		Use: "export [USER]", Short: "Save a mailbox, or all, in a folder",
+		Annotations: runs(onNode | onPN),
 		Long: "Save a mailbox, or all, in a new folder that only you can read: messages and greetings as WAV files, and the tables\n" +
 			"mailboxes.csv and messages.csv. PINs are not exported. Messages stay new for their users.",
 		Example: "  bellwether voicemail export 1001\n  bellwether voicemail export -o all-mailboxes",
@@ -93,6 +96,7 @@ func (a *app) voicemailExport() *cobra.Command {
 func (a *app) attendantExport() *cobra.Command {
 	return a.exportMedia(&cobra.Command{
 		Use: "export [NUMBER]", Short: "Save an attendant, or all, in a folder",
+		Annotations: runs(onNode | onPN),
 		Long: "Save an attendant's menu and prompts in a new folder, which attendant set takes back. Without a number each\n" +
 			"attendant gets a folder below it. A prompt keeps its name in the menu, and is always WAV.",
 		Example: "  bellwether attendant export 100 -o office\n  bellwether attendant set 100 office",

@@ -20,6 +20,7 @@ type kindMethod struct {
 func (a *app) clusterMethod() *cobra.Command {
 	c := &cobra.Command{
 		Use: "method [KIND [one|two]]", Short: "Show or change how workers send to other nodes",
+		Annotations: runs(onNode | bySSH),
 		Long: "Show how the workers of each KIND, " + state.KindNames(state.Direct) + ", send to workers on other nodes, or change it.\n" +
 			"one: through a node's front, encrypted between nodes. two: directly from the worker's own address, as\n" +
 			"plain SIP over UDP, so use a private network. Calls are not interrupted.",

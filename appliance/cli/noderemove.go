@@ -22,6 +22,7 @@ const (
 func (a *app) nodeRemove() *cobra.Command {
 	c := a.plans(api.NodeRemove, &cobra.Command{
 		Use: "remove NAME", Short: "Remove a node permanently", Args: exactly("the NAME of a node"),
+		Annotations: runs(onNode | bySSH),
 		Long: "Remove a node that is up, down or joining, with its workers and its service address. The node is drained\n" +
 			"first. The leader removes it and revokes its certificate once its users have re-registered, its calls have\n" +
 			"ended, other nodes have its call records and mailboxes, and no phone uses its service address.\n" +
@@ -38,6 +39,7 @@ func (a *app) nodeRemove() *cobra.Command {
 func (a *app) nodeReplace() *cobra.Command {
 	return a.offNode(api.NodeReplace, &cobra.Command{
 		Use: "replace NAME", Short: "Revoke a node's certificate, for a new machine",
+		Annotations: runs(onNode | bySSH),
 		Long: "Drain the node if it is up, and revoke its certificate. Its name, workers and service address stay.\n" +
 			"Run this on another node. Then run bellwether cluster token NAME, join the new machine with the token,\n" +
 			"and run bellwether node resume NAME.",

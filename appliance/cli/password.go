@@ -15,6 +15,7 @@ func (a *app) subscriberPassword() *cobra.Command {
 	var secret secretFlags
 	c := &cobra.Command{
 		Use: "password IMPI", Short: "Set the password of a subscriber",
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Set the password of a subscriber, named by its IMPI, its short name or a public identity. Its identities\n" +
 			"and its SIM are unchanged. The command prompts for the password, and sends only its hashes.",
 		Example: "  bellwether subscriber password 1001\n  pass show 1001 | bellwether subscriber password 1001 --password-stdin",

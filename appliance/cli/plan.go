@@ -276,6 +276,7 @@ func (a *app) printResult(r api.PlanResult, shown map[int]api.Outcome) {
 func (a *app) ofWorker(kind, verb, short, long, force string, also ...string) *cobra.Command {
 	return a.plans(kind, &cobra.Command{
 		Use: verb + " ID", Short: short, Long: long, Args: exactly("the ID of a worker"), SuggestFor: also,
+		Annotations:       runs(onNode | bySSH),
 		Example:           "  bellwether worker " + verb + " p1 --dry-run\n  bellwether worker " + verb + " p1 --yes --json",
 		ValidArgsFunction: a.completed(workerIDs),
 	}, force, nil)
@@ -318,6 +319,7 @@ func (a *app) workerServeAlone() *cobra.Command {
 	var off bool
 	c := a.plans(api.WorkerServeAlone, &cobra.Command{
 		Use: "serve-alone [ID]", Short: "Keep a node in service without a quorum",
+		Annotations: runs(onNode | bySSH),
 		Long: "Keep the workers of this node, or one of them, active when both the quorum and their standbys are lost.\n" +
 			"Normally they stop serving then, to prevent a split brain. Run it on their own node, and only if the\n" +
 			"other nodes are down. Registered users of their groups can call and re-register; new users cannot\n" +
@@ -335,6 +337,7 @@ func (a *app) workerAdd() *cobra.Command {
 	var kind, node string
 	c := a.plans(api.WorkerAdd, &cobra.Command{
 		Use: "add ID --kind KIND --node NODE", Short: "Add a worker to the running cluster",
+		Annotations: runs(onNode | bySSH),
 		Long: "Add a worker to a running node. It is active at once, is paired automatically, and gets new users\n" +
 			"by min-user; the setting ha.fill_per_second bounds how fast. Its node starts it again after a restart,\n" +
 			"even if its configuration does not list it.",
@@ -354,23 +357,26 @@ func (a *app) workerAdd() *cobra.Command {
 func (a *app) controllers() *cobra.Command {
 	transfer := a.plans(api.ControllerTransfer, &cobra.Command{
 		Use: "transfer [NAME]", Short: "Transfer the leadership to another controller", Args: between(0, "the NAME of a controller"),
-		Long:       "Transfer the leadership to the named controller, or to the most up-to-date one. Calls are not affected.",
-		SuggestFor: []string{"move", "switch", "handover", "promote"}, ValidArgsFunction: a.completed(nodeNames),
+		Annotations: runs(onNode | bySSH),
+		Long:        "Transfer the leadership to the named controller, or to the most up-to-date one. Calls are not affected.",
+		SuggestFor:  []string{"move", "switch", "handover", "promote"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
 	remove := a.plans(api.ControllerRemove, &cobra.Command{
 		Use: "remove NAME", Short: "Remove a permanently lost controller from the quorum", Args: exactly("the NAME of a controller"),
+		Annotations: runs(onNode | bySSH),
 		Long: "Remove a permanently lost controller, so that it no longer counts for the quorum. It must be down.\n" +
 			"Its certificate stays valid; bellwether node remove and bellwether node replace revoke it.\n" +
 			"A replacement joins under the same name with a new token (see bellwether cluster token --help). The old\n" +
 			"machine can rejoin too, once raft and store are deleted from its data directory.",
 		SuggestFor: []string{"kick", "drop", "forget"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
-	return plural(group("controller", "List the controllers, and choose the leader", []string{"leader", "raft", "quorum"}, transfer, remove), "controllers", a.controllerList())
+	return plural(ofCluster(group("controller", "List the controllers, and choose the leader", []string{"leader", "raft", "quorum"}, transfer, remove)), "controllers", a.controllerList())
 }
 
 func (a *app) controllerList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the controllers", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Node, error) {
 			all, err := c.Nodes(ctx)
 			list := []api.Node{}

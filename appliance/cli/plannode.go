@@ -19,6 +19,7 @@ func (a *app) offNode(kind string, c *cobra.Command) *cobra.Command {
 func (a *app) nodeFailover() *cobra.Command {
 	return a.offNode(api.NodeFailover, &cobra.Command{
 		Use: "failover NAME", Short: "Fail a whole node over to its standbys",
+		Annotations: runs(onNode | bySSH),
 		Long: "Switch every group that the node serves to its standby, and move its service addresses and, if it is\n" +
 			"the leader, the leadership to other nodes. A group without a standby stays. The node remains up as a\n" +
 			"standby: it becomes active again if the node that took over fails or is stopped. Otherwise nothing\n" +
@@ -32,6 +33,7 @@ func (a *app) nodeFailover() *cobra.Command {
 func (a *app) nodeGiveback() *cobra.Command {
 	return a.plans(api.NodeGiveback, &cobra.Command{
 		Use: "giveback NAME", Short: "Give a node its groups and service addresses back", Args: exactly("the NAME of a node"),
+		Annotations: runs(onNode | bySSH),
 		Long: "Give a node its service addresses and its own groups back, after bellwether node failover or after a\n" +
 			"crash and restart. Its workers must be in sync. The leadership stays where it is.",
 		Example:    "  bellwether node giveback n2\n  bellwether node giveback n2 --dry-run",
@@ -42,6 +44,7 @@ func (a *app) nodeGiveback() *cobra.Command {
 func (a *app) nodeDrain() *cobra.Command {
 	return a.offNode(api.NodeDrain, &cobra.Command{
 		Use: "drain NAME", Short: "Move everything off a node, so that it can be stopped",
+		Annotations: runs(onNode | bySSH),
 		Long: "Move everything off a node, so that it can be stopped: its groups to their standbys, and its service\n" +
 			"addresses and, if it is the leader, the leadership to other nodes. Its workers stay drained, and are no\n" +
 			"standbys, until bellwether node resume. Of two nodes, the other one becomes the only voter.",
@@ -53,7 +56,8 @@ func (a *app) nodeDrain() *cobra.Command {
 func (a *app) nodeResume() *cobra.Command {
 	return a.plans(api.NodeResume, &cobra.Command{
 		Use: "resume NAME", Short: "Put a drained node back into service", Args: exactly("the NAME of a node"),
-		Long:       "Put the workers of a drained node back into service, and give it its service addresses back.\nThis also cancels a removal.",
-		SuggestFor: []string{"undrain", "enable"}, ValidArgsFunction: a.completed(nodeNames),
+		Annotations: runs(onNode | bySSH),
+		Long:        "Put the workers of a drained node back into service, and give it its service addresses back.\nThis also cancels a removal.",
+		SuggestFor:  []string{"undrain", "enable"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
 }

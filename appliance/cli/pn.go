@@ -78,6 +78,7 @@ func listPNs(ctx context.Context, c p2p.Client, _ []string) (api.Ring, error) { 
 func (a *app) pnList(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "list", Short: "List the PNs, with their share of the users", Args: exactly(), SuggestFor: []string{"status", "show"},
+		Annotations: runs(onPN),
 		Long: "List the PNs that this one knows. SHARE is a PN's part of the identifier space, USERS are those that it owns,\n" +
 			"and REPLICAS those that it stores for other PNs. CALL RECORDS are queued on its disk for the cluster.\n" +
 			"AUDIO is that of mailboxes and attendants, and how much its disk has room for.\n" +
@@ -114,6 +115,7 @@ func (a *app) pnList(dir *string) *cobra.Command {
 func (a *app) pnSRV(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "srv", Short: "Print the DNS records by which phones find the PNs", Args: exactly(), SuggestFor: []string{"dns", "zone"},
+		Annotations: runs(onPN),
 	}, func(ctx context.Context, c p2p.Client, _ []string) ([]string, error) {
 		l, err := c.Ring(ctx)
 		return zoneLines(l), err
@@ -145,6 +147,7 @@ func zoneLines(l api.Ring) (lines []string) {
 func (a *app) pnLookup(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "lookup USER", Short: "Show a user's owner, the lookup path, and the user's phones", Args: exactly(pnUserArg), SuggestFor: []string{"find"},
+		Annotations: runs(onPN),
 	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
 		return c.LookupUser(ctx, args[0])
 	},
@@ -173,7 +176,8 @@ func (a *app) pnLookup(dir *string) *cobra.Command {
 func (a *app) pnForget(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "forget ADDRESS", Short: "Forget a PN that is permanently down", Args: exactly("a PN as pn list shows it"),
-		Long: "Remove a PN that is down from the member lists of all running PNs. It keeps its certificate, and rejoins if started;\n'bellwether pn remove' locks it out.",
+		Annotations: runs(onPN),
+		Long:        "Remove a PN that is down from the member lists of all running PNs. It keeps its certificate, and rejoins if started;\n'bellwether pn remove' locks it out.",
 	}, func(ctx context.Context, c p2p.Client, args []string) (string, error) {
 		return args[0], c.Forget(ctx, args[0])
 	},
@@ -184,8 +188,9 @@ func (a *app) pnSubscriberAdd(dir *string) *cobra.Command {
 	var stdin, existed bool
 	c := askPN(a, dir, &cobra.Command{
 		Use: "add USER", Short: "Add a subscriber, or set its password", Args: exactly(pnUserArg), SuggestFor: []string{"password"},
-		Long:    "Add a subscriber to the ring, at any PN, or set its password. The password is asked for; only hashes are stored.",
-		Example: "  bellwether pn subscriber add 1001",
+		Annotations: runs(onPN),
+		Long:        "Add a subscriber to the ring, at any PN, or set its password. The password is asked for; only hashes are stored.",
+		Example:     "  bellwether pn subscriber add 1001",
 	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
 		u, err := c.LookupUser(ctx, args[0])
 		if err != nil {
@@ -211,6 +216,7 @@ func (a *app) pnSubscriberRemove(dir *string) *cobra.Command {
 	var force bool
 	c := askPN(a, dir, &cobra.Command{
 		Use: "remove USER", Short: "Remove a subscriber with its registrations and its mailbox", Args: exactly(pnUserArg),
+		Annotations: runs(onPN),
 	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
 		u, err := c.Remove(ctx, args[0], force)
 		if err == nil && !u.Subscriber {
@@ -223,7 +229,7 @@ func (a *app) pnSubscriberRemove(dir *string) *cobra.Command {
 }
 
 func (a *app) pnSubscriberList(dir *string) *cobra.Command {
-	return askPN(a, dir, &cobra.Command{Use: "list", Short: "List the subscribers", Args: exactly()},
+	return askPN(a, dir, &cobra.Command{Use: "list", Annotations: runs(onPN), Short: "List the subscribers", Args: exactly()},
 		func(ctx context.Context, c p2p.Client, _ []string) ([]string, error) { return c.Subscribers(ctx) },
 		func(users []string) error {
 			t := a.table(a.out, "SUBSCRIBER")

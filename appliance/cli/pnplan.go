@@ -64,6 +64,7 @@ func (a *app) pnLeave(dir *string) *cobra.Command {
 	var force bool
 	c := a.pnChange(dir, &cobra.Command{
 		Use: "leave [PN]", Short: "Hand over a PN's users and remove it from the ring",
+		Annotations: runs(onPN),
 		Long: "Make a PN, by default this one, hand its users over to the others, stop, and delete its settings. Phones that\n" +
 			"registered through it must register at another PN. Calls over its media relay or its trunks are released.",
 	}, "has left the ring", ring.PlanLeave, func(ctx context.Context, c p2p.Client, pn string) error { return c.LeaveRing(ctx, pn, force) })
@@ -74,6 +75,7 @@ func (a *app) pnLeave(dir *string) *cobra.Command {
 func (a *app) pnPromote(dir *string) *cobra.Command {
 	return a.pnChange(dir, &cobra.Command{
 		Use: "promote [PN]", Short: "Make an ordinary node a super node",
-		Long: "Promote an ordinary node, by default this one, to own a share of the ring's users. Phones and calls are not interrupted.",
+		Annotations: runs(onPN),
+		Long:        "Promote an ordinary node, by default this one, to own a share of the ring's users. Phones and calls are not interrupted.",
 	}, "is a super node", ring.PlanPromote, func(ctx context.Context, c p2p.Client, pn string) error { return c.Promote(ctx, pn) })
 }

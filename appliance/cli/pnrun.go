@@ -109,9 +109,10 @@ func (a *app) pnFound(dir *string) *cobra.Command {
 	var aliases []string
 	c := &cobra.Command{
 		Use: "found DOMAIN", Short: "Create a ring, and run its first PN", Args: exactly("the SIP domain, such as example.org"),
-		Long:       "Create a P2P-SIP ring for a SIP domain, and run its first PN until it is interrupted. That PN holds the key of\nthe ring's CA. See docs/guides/ring.md.",
-		Example:    "  bellwether pn found example.org --address 192.0.2.1",
-		SuggestFor: []string{"init", "create", "new"}, ValidArgsFunction: cobra.NoFileCompletions,
+		Annotations: runs(onPN),
+		Long:        "Create a P2P-SIP ring for a SIP domain, and run its first PN until it is interrupted. That PN holds the key of\nthe ring's CA. See docs/guides/ring.md.",
+		Example:     "  bellwether pn found example.org --address 192.0.2.1",
+		SuggestFor:  []string{"init", "create", "new"}, ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	complete := pnFlags(c, &s)
 	c.Flags().StringSliceVar(&aliases, "alias", nil, "another server `NAME` that phones use; repeatable")
@@ -132,6 +133,7 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 	var s p2p.Settings
 	c := &cobra.Command{
 		Use: "join [TOKEN]", Short: "Join a ring with a token, and run this PN", Args: between(0, "the token"),
+		Annotations: runs(onPN),
 		Long: "Join the ring whose token 'bellwether pn token' has printed, and run this PN until it is interrupted.\n" +
 			"The machine makes its own key, and a PN that holds the CA's key must be up to certify it.\n" +
 			"Other users of this machine can see an argument, so better set " + pnTokenVariable + ".",
@@ -164,8 +166,9 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 func (a *app) pnRun(dir *string) *cobra.Command {
 	return &cobra.Command{
 		Use: "run", Short: "Run a PN that has already created or joined a ring", Args: exactly(),
-		Long:       "Run the PN of --dir until it is interrupted. If no other PN answers it starts alone, and merges with them later.",
-		SuggestFor: []string{"start", "serve"}, ValidArgsFunction: cobra.NoFileCompletions,
+		Annotations: runs(onPN),
+		Long:        "Run the PN of --dir until it is interrupted. If no other PN answers it starts alone, and merges with them later.",
+		SuggestFor:  []string{"start", "serve"}, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(c *cobra.Command, _ []string) error { return a.runPN(c.Context(), *dir, nil) },
 	}
 }

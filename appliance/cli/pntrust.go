@@ -34,6 +34,7 @@ func (a *app) pnToken(dir *string) *cobra.Command {
 	var revoke string
 	c := &cobra.Command{
 		Use: "token", Short: "Create a token with which machines join the ring", Args: exactly(),
+		Annotations: runs(onPN),
 		Long: "Create a token for 'bellwether pn join' and 'bellwether pn ca install', at a PN that holds the CA's key. It admits\n" +
 			"any number of PNs until it expires or is revoked, so keep it like a password. In a ring that has\n" +
 			"no CA of its own yet, the token holds the ring's secret and does not expire. See docs/guides/ring-security.md.",
@@ -124,6 +125,7 @@ func (a *app) warnLines(lines []string) {
 func (a *app) pnRemove(dir *string) *cobra.Command {
 	return a.pnTrustChange(dir, &cobra.Command{
 		Use: "remove PN", Short: "Revoke a PN's certificate, so that every PN refuses it", Args: exactly(pnArg), SuggestFor: []string{"revoke", "stolen"},
+		Annotations: runs(onPN),
 		Long: "Lock a PN out, whether it is up or down, and forget it. Run this at a PN that holds the CA's key. It also revokes\n" +
 			"every token. A PN that is cut off refuses the removed one as soon as it reaches another PN again. To take a\n" +
 			"working PN out of the ring, run 'bellwether pn leave' first. See docs/guides/ring-security.md.",
@@ -135,6 +137,7 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 	replace, finish := &api.RingTrustChange{Op: api.ReplaceCAOp}, &api.RingTrustChange{Op: api.FinishCAOp}
 	replacing := a.pnTrustChange(dir, &cobra.Command{
 		Use: "replace", Short: "Make a new CA at this PN, and print the token that installs it", Args: exactly(), SuggestFor: []string{"new", "create", "rotate"},
+		Annotations: runs(onPN),
 		Long: "Make a new CA, whose key this PN holds: if the ring has none of its own, or when a holder is stolen or the last\n" +
 			"one is lost. Give the token to 'bellwether pn ca install' at every other PN, then run 'bellwether pn ca finish'.\n" +
 			"The ring serves meanwhile. Beside a cluster, run this at a pn worker.",
@@ -143,23 +146,27 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 	replacing.Flags().BoolVar(&replace.Force, "force", false, "even though the ring is beside a cluster, if that is permanently lost")
 	finishing := a.pnTrustChange(dir, &cobra.Command{
 		Use: "finish", Short: "End the trust in the old CA", Args: exactly(),
-		Long: "Have every PN trust only the new CA. Run this at a PN that holds its key. It is refused while a PN lacks the new CA.",
+		Annotations: runs(onPN),
+		Long:        "Have every PN trust only the new CA. Run this at a PN that holds its key. It is refused while a PN lacks the new CA.",
 	}, finish, nil)
 	finishing.Flags().BoolVar(&finish.Force, "force", false, "even though PNs lack the new CA, which locks them out until it is installed there")
 	return group("ca", "Show and replace the ring's CA, and name who holds its key", []string{"holder", "trust", "certificate"},
 		a.pnCAShow(dir), replacing, finishing,
 		a.pnTrustChange(dir, &cobra.Command{
 			Use: "install [TOKEN]", Short: "Trust a token's CA at this PN, and get a certificate of it", Args: between(0, "the token"),
+			Annotations: runs(onPN),
 			Long: "Install the CA of a token that 'bellwether pn ca replace' or 'bellwether pn token' has printed. It also readmits a PN\n" +
 				"that was locked out. Other users of this machine can see an argument, so better set " + pnTokenVariable + ".",
 		}, &api.RingTrustChange{Op: api.InstallCAOp}, nil),
 		a.pnTrustChange(dir, &cobra.Command{
 			Use: "add-holder PN", Short: "Give the CA's key to another PN", Args: exactly(pnArg),
+			Annotations: runs(onPN),
 			Long: "Give the CA's key to a PN that is up. A holder creates tokens, admits PNs and removes them; if it is stolen, the CA\n" +
 				"must be replaced. Run this at a holder.",
 		}, &api.RingTrustChange{Op: api.AddHolderOp}, nil),
 		a.pnTrustChange(dir, &cobra.Command{
 			Use: "remove-holder PN", Short: "Have a PN delete the CA's key", Args: exactly(pnArg),
+			Annotations: runs(onPN),
 			Long: "Have a holder delete the CA's key; one that is down does so when it is back. Run this at a holder. It does not\n" +
 				"help against a thief: see 'bellwether pn ca replace'.",
 		}, &api.RingTrustChange{Op: api.RemoveHolderOp}, nil))
@@ -168,6 +175,7 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 func (a *app) pnCAShow(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "show", Short: "Show the CA, who holds its key, and which PNs lack it", Args: exactly(), SuggestFor: []string{"list", "status"},
+		Annotations: runs(onPN),
 		Long: "Show the CA's fingerprint, and each PN that is in the ring or has been given a certificate. An absent PN has left,\n" +
 			"is forgotten, or is an ordinary node that is down. TOKEN is the one that admitted the PN.",
 	}, func(ctx context.Context, c p2p.Client, _ []string) (api.RingTrust, error) { return c.Trust(ctx) }, func(r api.RingTrust) error {

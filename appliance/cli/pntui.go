@@ -19,6 +19,7 @@ import (
 func (a *app) pnTUI(dir *string) *cobra.Command {
 	return &cobra.Command{
 		Use: "tui", Short: "Show the ring on one screen", Args: exactly(), ValidArgsFunction: cobra.NoFileCompletions,
+		Annotations: runs(onPN),
 		Long: "Show the ring of this machine's PN: arcs, PNs, fingers and lookups, with pages for users, calls, subscribers,\n" +
 			"alarms, settings, trunks and voicemail. A PN leaves or is promoted only after its plan was shown. ? lists\n" +
 			"the keys. Without a terminal this prints what 'bellwether pn list' does.",
@@ -49,13 +50,9 @@ func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
 		return err
 	}
 	defer admin.Close()
-	line := CommandLine()
-	line.Commands = slices.DeleteFunc(line.Commands, func(c screens.Command) bool {
-		return !screens.AtPN(c.Words)
-	})
 	return screens.Run(ctx, screens.Config{
 		Client: admin, Ring: pn, Voicemail: pnadmin.NewMedia(pn, r.Domain),
-		Name: "at PN " + r.Self, Aside: figures, CommandLine: line,
+		Name: "at PN " + r.Self, Aside: figures, CommandLine: commandLine(onPN),
 	})
 }
 

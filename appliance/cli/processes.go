@@ -24,13 +24,13 @@ func (a *app) node() *cobra.Command {
 		RunE:       func(c *cobra.Command, _ []string) error { return run(c) },
 	}
 	c.AddCommand(a.nodeFailover(), a.nodeGiveback(), a.nodeDrain(), a.nodeResume(), a.nodeRemove(), a.nodeReplace())
-	return plural(c, "nodes", a.nodeList())
+	return plural(ofCluster(c), "nodes", a.nodeList())
 }
 
 // hiddenProcess is one that the supervisor of a node starts, and nobody else.
 func (a *app) hiddenProcess(name string, hook func(context.Context, string) error) *cobra.Command {
 	run := a.process(name, hook)
-	return &cobra.Command{Use: name, Hidden: true, Args: exactly(),
+	return &cobra.Command{Use: name, Annotations: runs(onNode), Hidden: true, Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return run(c) }}
 }
 
@@ -55,8 +55,9 @@ func (a *app) demo() *cobra.Command {
 	var o DemoOptions
 	var none, ring bool
 	c := &cobra.Command{
-		Use:   "demo",
-		Short: "Run three nodes here, with phones that call each other",
+		Use:         "demo",
+		Short:       "Run three nodes here, with phones that call each other",
+		Annotations: runs(onNode | onPN),
 		Long: "Run a cluster of three nodes on 127.0.0.1, 127.0.0.2 and 127.0.0.3, with subscribers and\n" +
 			"built-in phones that register and call each other. On a terminal it opens the terminal UI, in which\n" +
 			"F fails the selected node over, B gives it back, K kills it and U restarts it. It ends when you quit.",

@@ -145,6 +145,7 @@ func (a *app) clusterRenumber() *cobra.Command {
 	var f consent
 	c := &cobra.Command{
 		Use: "renumber NODE=ADDRESS...", Short: "Give the nodes of a stopped cluster other addresses",
+		Annotations: runs(onNode),
 		Long: "Give the nodes of a stopped cluster other addresses, and keep all their data. Stop every node and change\n" +
 			"the machines' networks. Run this on every node, with the same list of new cluster addresses and with its own\n" +
 			"new service address, then start the nodes. The command rewrites the configuration file.",

@@ -40,6 +40,7 @@ func (a *app) routeAdd() *cobra.Command {
 	var r api.Route
 	cmd := &cobra.Command{
 		Use: "add MATCH", Short: "Add or change a route", Args: exactly(matchArg), SuggestFor: []string{"set", "edit"},
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Add a route, or replace the one with the same match, source and target. The longest match is tried first.\n\n" +
 			"For outgoing calls, MATCH is:\n" +
 			"  any          all public numbers\n" +
@@ -78,8 +79,9 @@ func (a *app) routeRemove() *cobra.Command {
 	var removal api.RouteRemoval
 	cmd := &cobra.Command{
 		Use: "remove MATCH", Short: "Remove a route", Args: exactly(matchArg),
-		Long:    "Remove a route. If several have the match, name one by its target, or give --all.",
-		Example: "  bellwether route remove +44\n  bellwether route remove any --trunk backup",
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "Remove a route. If several have the match, name one by its target, or give --all.",
+		Example:     "  bellwether route remove +44\n  bellwether route remove any --trunk backup",
 		ValidArgsFunction: a.completed(func(ctx context.Context, c *api.Client, begun string) (matches []string, err error) {
 			page, err := c.Routes(ctx, begun, "", enough)
 			for _, r := range page.Routes {
@@ -101,6 +103,7 @@ func (a *app) routeList() *cobra.Command {
 	var match string
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the routes", Args: exactly(), ValidArgsFunction: cobra.NoFileCompletions,
+		Annotations: runs(onNode | bySSH | onPN),
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			var warnings []string
 			routes, err := all(ctx, a.lookTimeout(), func(ctx context.Context, after string) ([]api.Route, string, error) {
@@ -132,6 +135,7 @@ func (a *app) routeExplain() *cobra.Command {
 	var q api.RouteQuery
 	cmd := &cobra.Command{
 		Use: "explain NUMBER", Short: "Show where a call would go, and why", ValidArgsFunction: cobra.NoFileCompletions,
+		Annotations: runs(onNode | bySSH | onPN),
 		Args: func(c *cobra.Command, args []string) error { // a number may have spaces
 			return exactly("a NUMBER, as a phone would dial it")(c, args[:min(len(args), 1)])
 		},

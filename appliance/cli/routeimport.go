@@ -18,6 +18,7 @@ func (a *app) routeImport() *cobra.Command {
 	var trunk string
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Add routes from a CSV or .xlsx file", Args: exactly("a FILE, or - for standard input"),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Add many routes. One row names the columns: prefix, and any flags of route add. A prefix needs no +;\n" +
 			"write 'ext 8' for extensions. Nothing is stored if a row is wrong. See docs/guides/import.md.",
 		Example:           "  bellwether route import prices.csv --trunk acme --replace",

@@ -17,8 +17,9 @@ type nodeRouter struct {
 }
 
 func (a *app) eventRouters() *cobra.Command {
-	return &cobra.Command{
+	return ofCluster(&cobra.Command{
 		Use: "router", Short: "Show each node's event router and what it shed", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "Show the event router of each node's worker process. The columns:\n\n" +
 			"  EXECUTORS  goroutines that run events; they double at 40 % occupancy\n" +
 			"  OCCUPANCY  events ready to run, as a share of the queue capacity\n" +
@@ -33,7 +34,7 @@ func (a *app) eventRouters() *cobra.Command {
 			}
 			return rows, err
 		}, a.printRouters),
-	}
+	})
 }
 
 func (a *app) printRouters(rows []nodeRouter) error {

@@ -43,6 +43,7 @@ func (a *app) settings() *cobra.Command {
 	}
 	set := changes(&cobra.Command{
 		Use: "set NAME VALUE", Short: "Change a cluster-wide setting", Args: exactly("the NAME of a setting", `a VALUE, or "" for the default`),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Change a cluster-wide setting. With --confirm the value applies at once, and is rolled back automatically\n" +
 			"unless bellwether settings confirm is run in time, even if your connection to the cluster is lost.",
 		Example: "  bellwether settings set ha.giveback manual\n  bellwether settings set ha.giveback \"\"\n" +
@@ -54,16 +55,19 @@ func (a *app) settings() *cobra.Command {
 	set.Flags().DurationVar(&confirm, "confirm", 0, "roll back unless confirmed within this `TIME`, 5s to 1h")
 	keep := changes(&cobra.Command{
 		Use: "confirm NAME", Short: "Keep a value that was set with --confirm", Args: exactly("the NAME of a setting"), SuggestFor: []string{"keep", "commit"},
+		Annotations: runs(onNode | bySSH),
 	}, func(ctx context.Context, c *api.Client, args []string) (api.Setting, error) {
 		return c.ConfirmSetting(ctx, args[0], time.Time{})
 	})
 	back := changes(&cobra.Command{
 		Use: "rollback NAME", Short: "Roll back a value that was set with --confirm", Args: exactly("the NAME of a setting"), SuggestFor: []string{"revert", "undo"},
+		Annotations: runs(onNode | bySSH),
 	}, func(ctx context.Context, c *api.Client, args []string) (api.Setting, error) {
 		return c.RollBackSetting(ctx, args[0], time.Time{})
 	})
 	list := &cobra.Command{
 		Use: "list", Short: "List the settings of the cluster", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Setting, error) { return c.Settings(ctx) }, func(l []api.Setting) error {
 			t := a.table(a.out, "SETTING", "VALUE", "MEANING")
 			for _, s := range l {

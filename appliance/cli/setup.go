@@ -32,7 +32,8 @@ func (a *app) setup() *cobra.Command {
 	var plain, confirm, revert bool
 	c := &cobra.Command{
 		Use: "setup", Short: "Set up this machine as a node (first-boot wizard)", Args: exactly(),
-		SuggestFor: []string{"wizard", "install", "configure"},
+		Annotations: runs(onNode | onPN),
+		SuggestFor:  []string{"wizard", "install", "configure"},
 		Long: "Make this machine the first node of a new cluster, or join it to one: ask for the settings, check the machine,\n" +
 			"write the configuration, start the service and report its status. An interactive setup is rolled back after\n" +
 			"120 s unless it is confirmed, in case the service address cuts you off.\n\n" +

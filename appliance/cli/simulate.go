@@ -18,8 +18,9 @@ func (a *app) capacity() *cobra.Command {
 	load, machine, costs := simulate.Usual, simulate.Small, simulate.Measured
 	var checkMedia func() error
 	c := &cobra.Command{
-		Use:   "capacity",
-		Short: "Estimate the nodes needed for a number of subscribers",
+		Use:         "capacity",
+		Short:       "Estimate the nodes needed for a number of subscribers",
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Estimate how many nodes and clusters a number of subscribers needs, and which limit is reached\n" +
 			"first, with room on each node for its partner's users. It uses measured costs (docs/reference/limits.md)\n" +
 			"or yours; nothing is started.",

@@ -12,8 +12,9 @@ import (
 func (a *app) simulateChord() *cobra.Command {
 	s := simulate.StandardChord
 	c := &cobra.Command{
-		Use:   "chord",
-		Short: "Run Chord rings in virtual time, and check their invariants",
+		Use:         "chord",
+		Short:       "Run Chord rings in virtual time, and check their invariants",
+		Annotations: runs(onNode | onPN),
 		Long: "Run the Chord protocol for rings of up to thousands of nodes in this process, in virtual time. It counts\n" +
 			"the hops of lookups, kills nodes, and checks the ring's invariants after every change. Nothing is started,\n" +
 			"and equal seeds give equal results. It takes about half a minute.",

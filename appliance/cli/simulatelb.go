@@ -24,8 +24,9 @@ type comparison struct {
 func (a *app) simulateLB() *cobra.Command {
 	s := simulate.Scenario{Servers: 5, Rho: 0.9, Balancers: 1, Runs: 12, Duration: 500_000 * time.Second, Seed: 1}
 	c := &cobra.Command{
-		Use:   "lb",
-		Short: "Compare the policies of the web-call balancer",
+		Use:         "lb",
+		Short:       "Compare the policies of the web-call balancer",
+		Annotations: runs(onNode | onPN),
 		Long: "Simulate how evenly the web-call balancer spreads calls over servers that each serve one call at\n" +
 			"a time, with each policy, and with counts that are ideal, polled, or polled and raised by 1 at each\n" +
 			"redirect. Print a standard set of systems, or the one system that --servers, --rho, --balancers and\n" +

@@ -13,8 +13,9 @@ import (
 func (a *app) simulateQueue() *cobra.Command {
 	servers, lambda, mu := 5, 0.9, 0.5
 	c := &cobra.Command{
-		Use:   "queue",
-		Short: "Compare separate queues (M/M/1) with a shared one (M/M/c)",
+		Use:         "queue",
+		Short:       "Compare separate queues (M/M/1) with a shared one (M/M/c)",
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Calculate queue lengths and waits for servers that each have a queue (M/M/1) and for servers that\n" +
 			"share one (M/M/c). Arrivals are Poisson and service times exponential; nothing is started.",
 		Example: "  bellwether simulate queue --servers 5 --lambda 0.9 --mu 0.5",

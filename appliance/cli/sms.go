@@ -31,6 +31,7 @@ func (a *app) smsSend() *cobra.Command {
 	var valid string
 	c := &cobra.Command{
 		Use: "send TO TEXT", Short: "Send a text to a subscriber's name or number", Args: exactly("TO", "TEXT"),
+		Annotations: runs(onNode | bySSH),
 		Long: "Send a text to a subscriber's name or number. The command ends when the text is stored;\n" +
 			"'bellwether sms list' shows its delivery. With - as TEXT, it is read from standard input.",
 		Example:           "  bellwether sms send +15550100002 'The gate is open.' --from Gate",
@@ -66,6 +67,7 @@ func (a *app) smsSend() *cobra.Command {
 func (a *app) smsCancel() *cobra.Command {
 	return &cobra.Command{
 		Use: "cancel ID", Short: "Cancel a text that waits", Args: exactly("ID"),
+		Annotations:       runs(onNode | bySSH),
 		Long:              "Cancel a text that waits, with all its waiting parts. One that is on its way to the phone may still arrive.",
 		Example:           "  bellwether sms cancel 17",
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -109,6 +111,7 @@ func (a *app) smsList() *cobra.Command {
 	var q api.SMSQuery
 	c := &cobra.Command{
 		Use: "list", Short: "List short messages and their delivery, newest first", Args: exactly(),
+		Annotations:       runs(onNode | bySSH),
 		Long:              "List the short messages that wait, and the last 10,000 others. Their text is never shown.",
 		Example:           "  bellwether sms list --user alice --waiting",
 		ValidArgsFunction: cobra.NoFileCompletions,

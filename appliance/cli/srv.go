@@ -11,6 +11,7 @@ import (
 func (a *app) clusterSRV() *cobra.Command {
 	return &cobra.Command{
 		Use: "srv", Short: "Print the DNS records by which phones find the nodes", SuggestFor: []string{"dns", "zone"},
+		Annotations: runs(onNode | bySSH),
 		Long: "Print the NAPTR, SRV, A and AAAA records of the SIP domain (RFC 3263), as lines of a zone file.\n" +
 			"They change when a node is added or removed, and not at a failover.",
 		Example: "  bellwether cluster srv\n  bellwether cluster srv --json",

@@ -31,6 +31,7 @@ func (a *app) status() *cobra.Command {
 	})
 	c := &cobra.Command{
 		Use: "status", Short: "Show the state of the cluster or ring, and its alarms", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Show the state of the cluster and its alarms, as seen by the node that answers. --watch runs until\n" +
 			"interrupted, also across a restart of the node: it redraws a terminal at each change, and otherwise\n" +
 			"prints one line per change, or one object with --json. bellwether worker list --help explains the\n" +

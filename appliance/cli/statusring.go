@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -53,15 +51,6 @@ func (a *app) localPN() string {
 		return ""
 	}
 	return pnDir()
-}
-
-// checkClusterCommand refuses at a PN the commands that would present its ring as a cluster.
-func (a *app) checkClusterCommand(c *cobra.Command) error {
-	words := append(strings.Fields(c.CommandPath()), "")
-	if !a.atPN || !slices.Contains([]string{"cluster", "controller", "node", "router"}, words[1]) {
-		return nil
-	}
-	return api.Errorf(api.Unsupported, "%s is for a cluster, and this is a PN", c.CommandPath()).Advise("see 'bellwether pn --help'")
 }
 
 // warnIfPartial says after the last page of a list that a PN may lack users of its ring.

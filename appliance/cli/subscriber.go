@@ -28,8 +28,9 @@ func (a *app) subscriberAdd() *cobra.Command {
 	var realm string
 	var replace bool
 	c := &cobra.Command{
-		Use:   "add IMPI [IMPU...]",
-		Short: "Add a subscriber",
+		Use:         "add IMPI [IMPU...]",
+		Short:       "Add a subscriber",
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Add a subscriber: its private identity (IMPI) and its public ones (IMPU), by default sip:IMPI.\n" +
 			"An IMPI without @domain is of the home domain. The phone authenticates with the IMPI or with its\n" +
 			"short name, the part before the @.\n" +
@@ -168,6 +169,7 @@ func (a *app) subscriberList() *cobra.Command {
 	var q api.SubscriberQuery
 	c := &cobra.Command{
 		Use: "list", Short: "List the subscribers", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "List the subscribers, with the digest algorithms for which a secret is stored, and whether they have a\n" +
 			"USIM. No secret is shown. With --json it is one array; bellwether subscriber export --json prints one\n" +
 			"object a line, as a stream.",
@@ -202,6 +204,7 @@ func (a *app) printSubscribers(all []api.Subscriber) error {
 func (a *app) subscriberShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show IMPI", Short: "Show a subscriber, named by its IMPI or a public identity", Args: exactly("the IMPI or a public identity of a subscriber"),
+		Annotations: runs(onNode | bySSH | onPN),
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.Subscriber, error) {
 			return subscriber(ctx, c, args[0])
 		}, func(s api.Subscriber) error {
@@ -247,7 +250,8 @@ func (a *app) subscriberRemove() *cobra.Command {
 	var f consent
 	c := &cobra.Command{
 		Use: "remove IMPI", Short: "Remove a subscriber, named by its IMPI or a public identity", Args: exactly("the IMPI or a public identity of a subscriber"),
-		Long: "Remove a subscriber, named by its IMPI or a public identity. At a terminal it asks first.\nIts calls end within 10 s, except emergency calls.\nIts mailbox is set aside until its retention ends; the number's next holder does not get it.",
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "Remove a subscriber, named by its IMPI or a public identity. At a terminal it asks first.\nIts calls end within 10 s, except emergency calls.\nIts mailbox is set aside until its retention ends; the number's next holder does not get it.",
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error { // time to think
 			s, err := subscriber(ctx, c, args[0])
 			if err != nil {

@@ -18,6 +18,7 @@ import (
 func (a *app) clusterTakeover() *cobra.Command {
 	return a.plans(api.ClusterTakeover, &cobra.Command{
 		Use: "takeover [NAME]", Short: "Serve all users on this node when the other of two is off",
+		Annotations: runs(onNode | bySSH),
 		Long: "Make this running node the only voter of a cluster of two, and give it all groups and both service\n" +
 			"addresses, with the registrations, calls and mailboxes of its copies. The other node, NAME, must be\n" +
 			"switched off, which --yes confirms: if it is only cut off, both serve the same users. A takeover is\n" +
@@ -46,6 +47,7 @@ func (a *app) clusterRejoin() *cobra.Command {
 	var f consent
 	c := &cobra.Command{
 		Use: "rejoin", Short: "Rejoin the cluster after the other node has taken over", Args: exactly(),
+		Annotations: runs(onNode),
 		Long: "Bring back a node that has stopped because the other one has taken over. Its log and its store are set\n" +
 			"aside, not deleted, and it copies everything from the other node. A packaged node is started at once.",
 		Example: "  bellwether cluster rejoin\n  bellwether cluster rejoin --yes -c n1.yaml",

@@ -20,6 +20,7 @@ func (a *app) trace() *cobra.Command {
 	whole, file := false, ""
 	c := &cobra.Command{
 		Use: "trace [CALL-ID]", Short: "Show the SIP messages of a call, or the calls of a user",
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Show the SIP messages of a call on every hop, from the phone through the P-, S- and I-CSCFs to the other\n" +
 			"phone, including those sent over TLS, with the failovers and leader changes between them. AFTER is the time\n" +
 			"since the previous line.\n\n" +

@@ -19,7 +19,8 @@ func (a *app) trunks() *cobra.Command {
 		a.trunkAdd(), a.trunkSet(), a.trunkShow(), a.trunkTest(), a.trunkRemove())
 	return plural(c, "trunks", &cobra.Command{
 		Use: "list", Short: "List the trunks and their state", Args: exactly(), ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Trunk, error) { return c.Trunks(ctx) }, a.printTrunks),
+		Annotations: runs(onNode | bySSH | onPN),
+		RunE:        show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.Trunk, error) { return c.Trunks(ctx) }, a.printTrunks),
 	})
 }
 
@@ -71,6 +72,7 @@ func (a *app) printTrunks(all []api.Trunk) error {
 func (a *app) trunkShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show NAME", Short: "Show a trunk, and the address to give its provider", Args: exactly(trunkArg),
+		Annotations:       runs(onNode | bySSH | onPN),
 		ValidArgsFunction: a.completed(trunks.Names),
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.Trunk, error) {
 			return c.Trunk(ctx, args[0])
@@ -89,6 +91,7 @@ func (a *app) trunkShow() *cobra.Command {
 func (a *app) trunkTest() *cobra.Command {
 	return &cobra.Command{
 		Use: "test NAME", Short: "Resolve, probe and register a trunk now", Args: exactly(trunkArg),
+		Annotations:       runs(onNode | bySSH | onPN),
 		Long:              "Look the trunk up in DNS, send OPTIONS, and register if the trunk does. No call is made.\nThe exit code is 1 unless the trunk is up.",
 		ValidArgsFunction: a.completed(trunks.Names),
 		RunE: a.askWithin(api.TrunkTestTimeout, func(ctx context.Context, c *api.Client, args []string) error {
@@ -117,6 +120,7 @@ func (a *app) trunkRemove() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use: "remove NAME", Short: "Remove a trunk, and end its calls", Args: exactly(trunkArg), ValidArgsFunction: a.completed(trunks.Names),
+		Annotations: runs(onNode | bySSH | onPN),
 		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
 			return c.RemoveTrunk(ctx, api.TrunkRemoval{Name: args[0], Force: force})
 		}),

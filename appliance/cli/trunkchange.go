@@ -94,6 +94,7 @@ func applyTrunkFlags(given *pflag.FlagSet, s *api.TrunkSettings) (err error) {
 func (a *app) trunkAdd() *cobra.Command {
 	return a.trunkChange(false, &cobra.Command{
 		Use: "add NAME --server HOST", Short: "Add a trunk", ValidArgsFunction: cobra.NoFileCompletions,
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Add a trunk to a provider, a PBX or another cluster. With --user the command prompts for the password.\n" +
 			"The trunk carries no call until a route names it; see bellwether route add.",
 		Example: "  bellwether trunk add acme --server sip.example.net --user 5550100 \\\n    --register --number +49305550100\n" +
@@ -104,8 +105,9 @@ func (a *app) trunkAdd() *cobra.Command {
 func (a *app) trunkSet() *cobra.Command {
 	return a.trunkChange(true, &cobra.Command{
 		Use: "set NAME", Short: "Change a trunk", ValidArgsFunction: a.completed(trunks.Names), SuggestFor: []string{"edit", "change", "password"},
-		Long:    "Change the settings that the flags name. An empty value removes a setting, and --register=false ends the registration.",
-		Example: "  bellwether trunk set acme --max-calls 30\n  bellwether trunk set acme --ask-password",
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "Change the settings that the flags name. An empty value removes a setting, and --register=false ends the registration.",
+		Example:     "  bellwether trunk set acme --max-calls 30\n  bellwether trunk set acme --ask-password",
 	})
 }
 

@@ -31,6 +31,7 @@ func (a *app) tui() *cobra.Command {
 	var plain bool
 	c := &cobra.Command{
 		Use: "tui", Short: "Run the cluster from one screen", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Run the cluster from one screen: watch nodes, workers, users and calls, and fail over with a plan that\n" +
 			"is shown first. ? lists the keys. With --plain, or on a dumb terminal, each change is\n" +
 			"one line, as with bellwether status --watch.\n\nOn a machine with a PN and no node, this is bellwether pn tui.",
@@ -62,7 +63,10 @@ func Commands() *cobra.Command {
 }
 
 // CommandLine is what the palette of the screens knows of this command line.
-func CommandLine() screens.CommandLine {
+func CommandLine() screens.CommandLine { return commandLine(onNode | onPN) }
+
+// commandLine has only the commands that run in one of some places.
+func commandLine(where places) screens.CommandLine {
 	root := Commands()
 	line := screens.CommandLine{Refuse: func(words []string) string {
 		c, rest, err := root.Find(words)
@@ -75,19 +79,12 @@ func CommandLine() screens.CommandLine {
 		why, _, _ := strings.Cut(err.Error(), "; see ") // the help of the screens is another
 		return why
 	}}
-	var walk func(c *cobra.Command)
-	walk = func(c *cobra.Command) {
-		for _, sub := range c.Commands() {
-			switch {
-			case sub.HasSubCommands():
-				walk(sub)
-			case !sub.Hidden:
-				_, takes, _ := strings.Cut(sub.Use, " ")
-				line.Commands = append(line.Commands, screens.Command{Words: strings.TrimPrefix(sub.CommandPath(), root.Name()+" "), Takes: takes, Does: sub.Short, Flags: flags(sub)})
-			}
+	for _, sub := range leaves(root) {
+		if !sub.Hidden && placesOf(sub)&where != 0 {
+			_, takes, _ := strings.Cut(sub.Use, " ")
+			line.Commands = append(line.Commands, screens.Command{Words: wordsOf(sub), Takes: takes, Does: sub.Short, Flags: flags(sub)})
 		}
 	}
-	walk(root)
 	slices.SortStableFunc(line.Commands, func(a, b screens.Command) int { // "check" before "attendant check"
 		return min(strings.Count(a.Words, " "), 1) - min(strings.Count(b.Words, " "), 1)
 	})

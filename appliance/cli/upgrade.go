@@ -21,6 +21,7 @@ func (a *app) clusterUpgrade() *cobra.Command {
 	var patience time.Duration
 	c := &cobra.Command{
 		Use: "upgrade", Short: "Restart the nodes one by one with the installed version", Args: exactly(),
+		Annotations: runs(onNode),
 		Long: "Restart the nodes that have a new package installed, one by one and the leader last. Each node makes a backup and\n" +
 			"hands over its users, calls and addresses, and must be up and in sync before the next one restarts; otherwise the\n" +
 			"upgrade stops. If it is interrupted, run it again. Afterwards groups are given back according to ha.giveback.",

@@ -201,8 +201,9 @@ func flagError(c *cobra.Command, err error) error {
 // help is bellwether help, which refuses what does not exist.
 func help(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
-		Use:   "help [COMMAND]",
-		Short: "Help about a command",
+		Use:         "help [COMMAND]",
+		Short:       "Help about a command",
+		Annotations: runs(onNode | bySSH | onPN),
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, rest, err := root.Find(args)
 			if err != nil {
@@ -240,7 +241,7 @@ func tidy(root *cobra.Command) {
 			return usagef("%s needs a shell; write one of %s", c.CommandPath(), names(c))
 		}
 		for _, shell := range c.Commands() {
-			shell.Args = exactly()
+			shell.Args, shell.Annotations = exactly(), runs(onNode|onPN)
 			if script := shell.RunE; shell.Name() == "bash" {
 				shell.RunE = func(c *cobra.Command, args []string) error {
 					if err := script(c, args); err != nil {

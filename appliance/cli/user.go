@@ -15,6 +15,7 @@ func (a *app) users() *cobra.Command {
 	var q api.UserQuery
 	users := &cobra.Command{
 		Use: "list", Short: "List registered users", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "List registered users, with the public identity that each phone registered and the assigned workers.\n" +
 			"With --match, names that begin with the text come first, unless --sort is given.",
 		RunE: list(a, func(ctx context.Context, c *api.Client, after string) ([]api.Registration, string, error) {
@@ -50,8 +51,9 @@ func serving(s api.Serving) string {
 func (a *app) userShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show IDENTITY", Short: "Show a registered user", Args: exactly("the IDENTITY of a user, such as sip:alice@example.org"),
-		Long:    "Show a registered user. If a phone of the user was refused since the last successful registration, show when\nand why, also for a user who is not registered.",
-		Example: "  bellwether user show 1001\n  bellwether user show sip:alice@example.org\n  bellwether user show tel:+4930123456",
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "Show a registered user. If a phone of the user was refused since the last successful registration, show when\nand why, also for a user who is not registered.",
+		Example:     "  bellwether user show 1001\n  bellwether user show sip:alice@example.org\n  bellwether user show tel:+4930123456",
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (shownUser, error) {
 			id, err := nameForNode(args[0])
 			if err != nil {

@@ -19,6 +19,7 @@ func (a *app) userServices() *cobra.Command {
 	var change api.ServicesChange
 	cmd := &cobra.Command{
 		Use: "services [USER]", Short: "Show or set forwarding, do not disturb and blocked callers", Args: between(0, "a USER"),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "List the users that have a service, or show one user. With flags, change those services and keep the others.\n\n" +
 			targetHelp + " The word mailbox is the user's own, and off removes the target. A call to an outside number has the user's class and limits.\n\n" +
 			"Users set these with feature codes, on and off: forward always *72NUMBER *73, when busy *90NUMBER *91, without an answer *52NUMBER *53, " +

@@ -33,6 +33,7 @@ func (a *app) voicemailSet() *cobra.Command {
 	var ring time.Duration
 	c := askMedia(a, &cobra.Command{
 		Use: "set USER", Short: "Give a subscriber or a group a mailbox, or change it", Args: exactly(pnUserArg),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Give a subscriber a mailbox, or change it. Options that are not given are unchanged. The mailbox takes a call when\n" +
 			"the user is busy, does not answer, or is not registered. The user's phones reach it at " + service.OwnMailboxCode + "; with a PIN any\n" +
 			"phone does, at " + service.AnyMailboxCode + ".",
@@ -99,6 +100,7 @@ func (a *app) pin(ctx context.Context, user string, stdin bool) (pin string, err
 func (a *app) voicemailShow() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "show USER", Short: "Show a mailbox with its messages", Args: exactly(pnUserArg), SuggestFor: []string{"status"},
+		Annotations: runs(onNode | bySSH | onPN),
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Mailbox, error) {
 		return s.Mailbox(ctx, args[0])
 	}, a.printMailbox)
@@ -153,9 +155,10 @@ func (a *app) voicemailGet() *cobra.Command {
 	var output string
 	c := askMedia(a, &cobra.Command{
 		Use: "get USER ID", Short: "Save a message as a WAV file", Args: exactly(pnUserArg, messageArg),
-		Long:       "Save a message as a new WAV file that only you can read. The message stays new for its user.",
-		Example:    "  bellwether voicemail get 1001 q3k7m2ab -o - | aplay",
-		SuggestFor: []string{"play", "save", "download"},
+		Annotations: runs(onNode | bySSH | onPN),
+		Long:        "Save a message as a new WAV file that only you can read. The message stays new for its user.",
+		Example:     "  bellwether voicemail get 1001 q3k7m2ab -o - | aplay",
+		SuggestFor:  []string{"play", "save", "download"},
 		PreRunE: func(*cobra.Command, []string) error {
 			switch {
 			case output == "-" && a.json:
@@ -193,6 +196,7 @@ func (a *app) voicemailGet() *cobra.Command {
 func (a *app) voicemailDelete() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "delete USER ID", Short: "Delete a message", Args: exactly(pnUserArg, messageArg),
+		Annotations: runs(onNode | bySSH | onPN),
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.VoiceMessage, error) {
 		m, err := findMessage(ctx, s, args[0], args[1])
 		if err != nil {
@@ -206,6 +210,7 @@ func (a *app) voicemailRemove() *cobra.Command {
 	var force bool
 	c := askMedia(a, &cobra.Command{
 		Use: "remove USER", Short: "Remove a mailbox", Args: exactly(pnUserArg), SuggestFor: []string{"disable"},
+		Annotations: runs(onNode | bySSH | onPN),
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Mailbox, error) {
 		b, err := s.Mailbox(ctx, args[0])
 		if err != nil {

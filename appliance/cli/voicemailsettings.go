@@ -15,6 +15,7 @@ import (
 func (a *app) voicemailSettings() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "settings", Short: "Show the mail server, the operator and the language", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 	}, func(ctx context.Context, s api.MediaCatalog, _ []string) (api.VoicemailSettings, error) {
 		return s.VoicemailSettings(ctx)
 	}, a.printVoicemailSettings)
@@ -33,6 +34,7 @@ func (a *app) voicemailConfigure() *cobra.Command {
 	var passwordStdin bool
 	c := askMedia(a, &cobra.Command{
 		Use: "configure", Short: "Set the mail server, the operator or the language", Args: exactly(),
+		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Set what all mailboxes and attendants share. Options that are not given are unchanged, and an empty one is reset.\n" +
 			"The certificate of the mail server is always verified. A new server or CA needs the password again.",
 		Example: "  bellwether voicemail configure --smtp-server smtp.example.org \\\n" +
@@ -83,6 +85,7 @@ func (a *app) readMailCA(file string) (string, error) {
 func (a *app) voicemailTestEmail() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "test-email ADDRESS", Short: "Send a test mail, and name the cause of a failure", Args: exactly("an e-mail address"),
+		Annotations: runs(onNode | bySSH | onPN),
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.TestEmail, error) {
 		return api.TestEmail{To: args[0]}, s.SendTestEmail(ctx, args[0])
 	}, func(t api.TestEmail) error {

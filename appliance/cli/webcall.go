@@ -26,6 +26,7 @@ func (a *app) webcall() *cobra.Command {
 func (a *app) webcallStatus() *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show the proxies, the queue, the calls and the agents", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "Show the web-call proxies, the queue, the calls and the agents.\n\n" +
 			"CONNECTIONS is the load by which the balancer picks a proxy, and REDIRECTED counts the calls that the\n" +
 			"balancer sent there. REFUSED counts those refused for their origin, token, group or a limit.\n" +

@@ -18,6 +18,7 @@ func (a *app) webcallCheck() *cobra.Command {
 	var check api.WebCheck
 	c := &cobra.Command{
 		Use: "check", Short: "Try the certificate, the PBX, each agent and the audio", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "Have the running proxies try their URL and certificate, the PBX and the registration, each agent, the audio\n" +
 			"and the webhook, and print a remedy for each finding.\n\n" +
 			"The agents' phones ring. Answer one, speak, and press a key when you hear the tone. With --echo they ring\n" +

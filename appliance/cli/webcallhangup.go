@@ -13,8 +13,9 @@ func (a *app) webcallHangUp() *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use: "hangup CALL-ID|--all", Short: "End a web call, for the visitor and the agent",
-		Long:       "End a web call, for the visitor and the agent. 'bellwether webcall status' shows the Call-IDs.\nWith --json the ended calls are printed.",
-		SuggestFor: []string{"end", "kill", "drop"},
+		Annotations: runs(onNode | bySSH),
+		Long:        "End a web call, for the visitor and the agent. 'bellwether webcall status' shows the Call-IDs.\nWith --json the ended calls are printed.",
+		SuggestFor:  []string{"end", "kill", "drop"},
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 || all == (len(args) == 1) {
 				return usagef("%s takes one Call-ID, or --all", c.CommandPath())

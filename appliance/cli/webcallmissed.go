@@ -28,6 +28,7 @@ func (a *app) missedList() *cobra.Command {
 	limit, asCSV := 100, false
 	c := &cobra.Command{
 		Use: "list", Short: "List the open missed calls and messages, newest first", Args: exactly(),
+		Annotations: runs(onNode | bySSH),
 		Long: "List the web calls that no agent answered and the messages that visitors left, newest first.\n" +
 			"A call and its message are one row. They are kept for cdr.keep_days days, done or not.",
 		Example:           "  bellwether webcall missed list --group sales\n  bellwether webcall missed list --all --csv --limit 100000 > missed.csv",
@@ -140,6 +141,7 @@ func writeMissed(out io.Writer, calls []api.MissedCall) error {
 func (a *app) missedShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show ID", Short: "Show a missed call with its whole message", Args: exactly("ID"),
+		Annotations:       runs(onNode | bySSH),
 		ValidArgsFunction: a.completed(webcalls.MissedIDs),
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 			m, err := c.MissedCall(ctx, args[0])
@@ -161,8 +163,9 @@ func (a *app) missedDone() *cobra.Command {
 	var undo bool
 	c := &cobra.Command{
 		Use: "done ID...", Short: "Mark missed calls as done, or as open again",
-		Long:       "Mark missed calls as done, which takes them off the list. Who did it, and when, is kept with the\ncall and in the audit log.",
-		SuggestFor: []string{"undo", "undone", "reopen", "close", "remove", "delete", "ack"},
+		Annotations: runs(onNode | bySSH),
+		Long:        "Mark missed calls as done, which takes them off the list. Who did it, and when, is kept with the\ncall and in the audit log.",
+		SuggestFor:  []string{"undo", "undone", "reopen", "close", "remove", "delete", "ack"},
 		Args: func(c *cobra.Command, args []string) error {
 			return exactly("ID")(c, args[:min(len(args), 1)])
 		},

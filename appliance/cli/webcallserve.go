@@ -41,6 +41,7 @@ var serveKeyFlags = []struct{ flag, usage string }{
 func (a *app) webcallServe() *cobra.Command {
 	c := &cobra.Command{
 		Use: "serve", Short: "Take web calls for an existing PBX, on this machine alone", Args: exactly(),
+		Annotations: runs(onNode),
 		Long: "Run one web-call proxy in front of an existing SIP system, until it is interrupted, and print the\n" +
 			"address of its page and the tag to embed. With a password it registers.\n\n" +
 			"With --data-dir it keeps its settings, groups, call records and visitors' messages, and a later start\n" +
@@ -94,9 +95,6 @@ func serveGroupFlags(c *cobra.Command) func() standalone.GroupFlags {
 }
 
 func (a *app) serveWebCalls(c *cobra.Command, group standalone.GroupFlags) (err error) {
-	if a.distant != nil {
-		return usagef("%s works on the machine itself, not by SSH", c.CommandPath())
-	}
 	o := standalone.Options{Group: group, Found: foundStandalone}
 	if c.Flags().Changed("config") { // the variable and the default name the file of a running node
 		o.File = a.config
