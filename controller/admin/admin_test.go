@@ -27,7 +27,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-var _ admin.Source = (*admintest.Source)(nil)
+var _ admin.Cluster = (*admintest.Source)(nil)
 
 // serve runs the API on a unix socket until the test ends.
 func serve(t *testing.T, src admin.Source) *api.Client {

@@ -1,17 +1,31 @@
 package admin
 
 import (
+	"context"
 	"net/http"
+	"net/netip"
 
 	"bellwether/controller/api"
 )
 
-func (h *handler) banRoutes() []Route {
+// BanSource has the bans.
+type BanSource interface {
+	// Bans lists what is banned and allowed.
+	Bans(ctx context.Context) (api.BanList, error)
+	// AddBan stores a ban that has passed Check.
+	AddBan(ctx context.Context, b api.NewBan) (api.Ban, error)
+	// RemoveBan ends one, given as api.ParsePrefix gives it.
+	RemoveBan(ctx context.Context, p netip.Prefix) (api.Unban, error)
+}
+
+var errBans = RingLacks("list of bans", "each PN limits floods by itself; block an address in the firewall")
+
+func banRoutes(src BanSource) []Route {
 	return []Route{{
 		ID: "listBans", Method: "GET", Path: api.PathBans, Role: api.Viewer,
 		Summary: "List the banned and the allowed networks", Response: api.BanList{},
 		answer: func(r *http.Request) (any, error) {
-			list, err := h.src.Bans(r.Context())
+			list, err := src.Bans(r.Context())
 			list.Bans, list.Silent = notNil(list.Bans), notNil(list.Silent)
 			return list, err
 		},
@@ -23,7 +37,7 @@ func (h *handler) banRoutes() []Route {
 			if err := b.Check(); err != nil {
 				return nil, err
 			}
-			return h.src.AddBan(r.Context(), b)
+			return src.AddBan(r.Context(), b)
 		}),
 	}, {
 		ID: "deleteBan", Method: "DELETE", Path: api.PathBans, Role: api.Operator,
@@ -34,7 +48,7 @@ func (h *handler) banRoutes() []Route {
 			if err != nil {
 				return nil, err
 			}
-			return h.src.RemoveBan(r.Context(), p)
+			return src.RemoveBan(r.Context(), p)
 		}),
 	}}
 }

@@ -1,10 +1,34 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 
 	"bellwether/controller/api"
 )
+
+// CallSource has the registered users and their calls.
+type CallSource interface {
+	// Users returns a page of those who are registered; q.Limit is 1 to api.MaxPage,
+	// here and below, and of q.After and q.Before at most one is set.
+	Users(ctx context.Context, q api.UserQuery) (api.UserPage, error)
+	// User returns who is registered under a public identity.
+	User(ctx context.Context, identity string) (api.User, error)
+	// Deregister is that of api.Client.
+	Deregister(ctx context.Context, identity string, reregister bool) (api.Deregistration, error)
+	// Calls returns a page of the calls in progress.
+	Calls(ctx context.Context, q api.CallQuery) (api.CallList, error)
+	// HangUp is that of api.Client. The request is valid.
+	HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, error)
+	// CallRecords returns calls that have ended, at most q.Limit (1 to
+	// api.MaxPage), the newest first. q.After is what the page before named, or "".
+	CallRecords(ctx context.Context, q api.CallRecordQuery) (api.CallRecordPage, error)
+	// Failures returns failed or refused requests, at most q.Limit (1 to api.MaxPage).
+	Failures(ctx context.Context, q api.FailureQuery) (api.FailurePage, error)
+	// Trace returns the messages of a call or a user, of which q names one, at most
+	// q.Limit (1 to api.MaxTrace).
+	Trace(ctx context.Context, q api.TraceQuery) (api.Trace, error)
+}
 
 func (h *handler) callRoutes() []Route {
 	worker := optional("worker", "Only entries of this P-CSCF or S-CSCF.", "p1")
@@ -42,17 +66,6 @@ func (h *handler) callRoutes() []Route {
 				return nil, err
 			}
 			return h.src.HangUp(r.Context(), order)
-		}),
-	}, {
-		ID: "listHSSPeers", Method: "GET", Path: api.PathHSSPeers, Role: api.Viewer,
-		Summary: "List the Diameter peers", Response: api.HSSPeers{},
-		answer: func(r *http.Request) (any, error) { return h.src.HSSPeers(r.Context()) },
-	}, {
-		ID: "probeHSS", Method: "GET", Path: api.PathHSSProbe, Role: api.Viewer,
-		Summary: "Ask the outside HSS about an identity", Response: api.HSSProbe{},
-		Params: []Param{required("identity", "A public identity.", "sip:alice@example.org"), optional("impi", "The private identity.", "alice@example.org")},
-		answer: named("identity", func(r *http.Request, identity string) (any, error) {
-			return h.src.ProbeHSS(r.Context(), identity, r.URL.Query().Get("impi"))
 		}),
 	}, {
 		ID: "getUser", Method: "GET", Path: api.PathUser, Role: api.Viewer,

@@ -114,12 +114,12 @@ func timed(r *http.Request, key string) (time.Time, error) {
 	return t, nil
 }
 
-func (h *handler) endTrial(r *http.Request, name string, confirm bool) (any, error) {
+func endTrial(src TrialSource, r *http.Request, name string, confirm bool) (any, error) {
 	until, err := timed(r, "until")
 	if err != nil {
 		return nil, err
 	}
-	return h.src.EndTrial(r.Context(), name, until, confirm)
+	return src.EndTrial(r.Context(), name, until, confirm)
 }
 
 // received passes a body that holds one T.

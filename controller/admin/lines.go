@@ -65,7 +65,7 @@ func (l *lines) send(v any) error {
 
 // runPlan answers with a line for each step as it begins and ends, and one for the
 // result. What fails before the first step is an answer like any other.
-func (h *handler) runPlan(w http.ResponseWriter, r *http.Request) {
+func runPlan(src PlanSource, w http.ResponseWriter, r *http.Request) {
 	var run api.PlanRun
 	_, err := received(func(r *http.Request, q api.PlanRun) (any, error) {
 		run = q
@@ -76,7 +76,7 @@ func (h *handler) runPlan(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	out := lines{w: w}
-	res, err := h.src.RunPlan(r.Context(), run, func(p api.PlanProgress) {
+	res, err := src.RunPlan(r.Context(), run, func(p api.PlanProgress) {
 		_ = out.send(api.PlanLine{Progress: &p}) // the plan goes on without whoever asked
 	})
 	switch {

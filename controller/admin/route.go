@@ -2,6 +2,7 @@ package admin
 
 import (
 	"net/http"
+	"slices"
 
 	"bellwether/controller/api"
 )
@@ -42,21 +43,63 @@ func Sections() []Section { return new(handler).sections() }
 
 func (h *handler) sections() []Section {
 	return []Section{
-		{"cluster", h.clusterRoutes()},
-		{"plans", h.planRoutes()},
-		{"calls", h.callRoutes()},
+		{"cluster", slices.Concat(h.clusterRoutes(), resource(h, historyRoutes, errHistory),
+			resource(h, workerRoutes, errWorkers), resource(h, auditRoutes, errAudit))},
+		{"plans", resource(h, planRoutes, errWorkers)},
+		{"calls", slices.Concat(h.callRoutes(), resource(h, hssRoutes, errHSS))},
 		{"subscribers", h.subscriberRoutes()},
-		{"bans", h.banRoutes()},
-		{"settings", h.settingRoutes()},
-		{"access", h.grantRoutes()},
-		{"node", h.nodeRoutes()},
-		{"web calls", h.webCallRoutes()},
-		{"missed web calls", h.missedRoutes()},
-		{"SMS", h.smsRoutes()},
-		{"filter criteria", h.ifcRoutes()},
+		{"bans", resource(h, banRoutes, errBans)},
+		{"settings", slices.Concat(h.settingRoutes(), resource(h, trialRoutes, ErrTrial))},
+		{"access", slices.Concat(h.accessRoutes(), resource(h, grantRoutes, errRemote))},
+		{"node", slices.Concat(h.nodeRoutes(), resource(h, tokenRoutes, errToken),
+			resource(h, reloadRoutes, errReload), resource(h, upgradeRoutes, errUpgrade))},
+		{"web calls", resource(h, webCallRoutes, errWebCalls)},
+		{"missed web calls", resource(h, missedRoutes, errWebCalls)},
+		{"SMS", resource(h, smsRoutes, errSMS)},
+		{"filter criteria", resource(h, ifcRoutes, errCriteria)},
 		{"dial plan", h.dialPlanRoutes()},
 		{"call services", h.serviceRoutes()},
 		{"voicemail", h.voicemailRoutes()},
 		{"ring", h.ringRoutes()},
 	}
+}
+
+// Cluster is the Source of a cluster's node, which has every resource.
+type Cluster interface {
+	Source
+	AuditSource
+	BanSource
+	CriteriaSource
+	GrantSource
+	HistorySource
+	HSSSource
+	MissedSource
+	PlanSource
+	ReloadSource
+	SMSSource
+	TokenSource
+	TrialSource
+	UpgradeSource
+	WebCallSource
+	WorkerSource
+}
+
+// resource returns the routes of a resource with the interface S. Where the Source is no S,
+// each of them answers lacking.
+func resource[S any](h *handler, routes func(S) []Route, lacking error) []Route {
+	src, has := h.src.(S)
+	all := routes(src)
+	if !has {
+		for i := range all {
+			all[i].stream, all[i].answer = nil, func(*http.Request) (any, error) { return nil, lacking }
+		}
+	}
+	return all
+}
+
+const seeModes = "docs/start/modes.md says what a cluster has beyond it"
+
+// RingLacks returns the error of a PN for something that only a cluster has.
+func RingLacks(what, instead string) error {
+	return api.Errorf(api.Unsupported, "a ring has no %s", what).Advise(instead)
 }

@@ -7,7 +7,15 @@ import (
 	"bellwether/controller/api"
 )
 
-func (h *handler) smsRoutes() []Route {
+// SMSSource has an SMS centre.
+type SMSSource interface {
+	// SMS returns the SMS centre, for one request.
+	SMS() api.SMSSource
+}
+
+var errSMS = RingLacks("SMS centre", seeModes)
+
+func smsRoutes(src SMSSource) []Route {
 	return []Route{{
 		ID: "listSMS", Method: "GET", Path: api.PathSMS, Role: api.Viewer,
 		Summary: "List short messages without their text, the newest first",
@@ -19,13 +27,13 @@ func (h *handler) smsRoutes() []Route {
 			if err != nil {
 				return nil, err
 			}
-			return h.src.SMS().ListSMS(r.Context(), api.SMSQuery{User: r.URL.Query().Get("user"), Waiting: waiting, After: after, Limit: limit})
+			return src.SMS().ListSMS(r.Context(), api.SMSQuery{User: r.URL.Query().Get("user"), Waiting: waiting, After: after, Limit: limit})
 		}),
 	}, {
 		ID: "sendSMS", Method: "POST", Path: api.PathSMS, Role: api.Operator,
 		Summary: "Send a text to a subscriber", Description: "Answers with the first part of the text once that is stored. Delivery follows.",
 		Request: api.NewSMS{}, Example: `{"to":"alice","text":"The gate is open."}`, Response: api.SMS{},
-		answer: received(func(r *http.Request, text api.NewSMS) (any, error) { return h.src.SMS().SendSMS(r.Context(), text) }),
+		answer: received(func(r *http.Request, text api.NewSMS) (any, error) { return src.SMS().SendSMS(r.Context(), text) }),
 	}, {
 		ID: "cancelSMS", Method: "DELETE", Path: api.PathSMS, Role: api.Operator,
 		Summary: "Cancel a text that waits", Params: []Param{required("id", "The ID of any waiting part of the text.", "1")}, Response: api.SMSCancellation{},
@@ -34,7 +42,7 @@ func (h *handler) smsRoutes() []Route {
 			if err != nil {
 				return nil, api.Errorf(api.Invalid, "id is %.40q, not a number", text)
 			}
-			return h.src.SMS().CancelSMS(r.Context(), id)
+			return src.SMS().CancelSMS(r.Context(), id)
 		}),
 	}}
 }

@@ -1,11 +1,36 @@
 package admin
 
 import (
+	"context"
 	"fmt"
+	"iter"
 	"net/http"
 
 	"bellwether/controller/api"
 )
+
+// SubscriberSource has the subscribers. A q.Limit is as in CallSource.
+type SubscriberSource interface {
+	// Subscribers returns a page of the subscribers.
+	Subscribers(ctx context.Context, q api.SubscriberQuery) (api.SubscriberPage, error)
+	// Subscriber finds by IMPI or by public identity.
+	Subscriber(ctx context.Context, name string) (api.Subscriber, error)
+	// AddSubscriber stores s; without replace, one of the same IMPI is a Conflict, and so
+	// is one who is another by now than s.Was.
+	AddSubscriber(ctx context.Context, s api.NewSubscriber, replace bool) error
+	RemoveSubscriber(ctx context.Context, impi string) error
+	// RemoveSubscribers removes those that there are.
+	RemoveSubscribers(ctx context.Context, impis []string) error
+	// ImportSubscribers stores all or none; each one has passed Check and has
+	// its Line, and no IMPI or identity comes twice in all.
+	ImportSubscribers(ctx context.Context, all []api.NewSubscriber) (api.ImportResult, error)
+	// MergeSubscribers applies all updates or none, and none in a dry run; each one
+	// has passed Check and has its Line. It calls progress one call at a time, and
+	// not after it has returned.
+	MergeSubscribers(ctx context.Context, all []api.SubscriberUpdate, dryRun bool, progress func(api.MergeProgress)) (api.MergeResult, error)
+	// ExportSubscribers returns all, ordered by IMPI, as they are now.
+	ExportSubscribers(ctx context.Context) (iter.Seq[api.Subscriber], error)
+}
 
 func (h *handler) subscriberRoutes() []Route {
 	const alice = `{"impi":"alice@example.org","realm":"example.org","identities":[{"uri":"sip:alice@example.org"}],"ha1":{"md5":"0123456789abcdef0123456789abcdef"}}`

@@ -7,7 +7,7 @@ import (
 	"bellwether/controller/backend"
 )
 
-// source is the backend and what needs the machine: together, an admin.Source.
+// source is the backend and what needs the machine: together, an admin.Cluster.
 type source struct {
 	*backend.Backend
 	p *Process

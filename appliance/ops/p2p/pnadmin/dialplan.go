@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/controller/backend/trunking"
 	"bellwether/controller/state"
@@ -63,7 +64,7 @@ func (s *Source) Set(ctx context.Context, name, value string, was *string, withi
 	case i < 0:
 		return x, api.Errorf(api.NotFound, "a ring has no setting %.60q", name).Advise("list them with 'bellwether settings list'")
 	case within != 0:
-		return x, errTrial
+		return x, admin.ErrTrial
 	}
 	if now := trunking.InForce(st, settings[i]).Value; was != nil && *was != now {
 		return x, api.Errorf(api.Conflict, "%s has been changed to %q meanwhile", name, now).Advise("check it, and set it again")

@@ -40,9 +40,8 @@ type Config struct {
 	BackupHook string         // the program that copies each backup; "": none
 }
 
-// Source is the admin.Source of a PN. Its own methods replace those of lacking.
+// Source is the admin.Source of a PN.
 type Source struct {
-	lacking
 	pn      *pn.PN
 	cfg     Config
 	survey  survey

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/ha/chord"
 )
@@ -35,7 +36,7 @@ func (s *Source) User(ctx context.Context, identity string) (api.User, error) {
 // Deregister is that of admin.Source.
 func (s *Source) Deregister(ctx context.Context, identity string, reregister bool) (api.Deregistration, error) {
 	if reregister {
-		return api.Deregistration{}, lacks("way to ask a phone to register again", "de-register without that; the phone returns with its next refresh")
+		return api.Deregistration{}, admin.RingLacks("way to ask a phone to register again", "de-register without that; the phone returns with its next refresh")
 	}
 	u, err := s.subscriber(ctx, identity)
 	if err != nil {
