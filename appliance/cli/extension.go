@@ -35,8 +35,8 @@ func (a *app) rooms() *cobra.Command {
 func (a *app) openingHours() *cobra.Command {
 	return group("hours", "Manage opening hours and night switches", []string{"night", "schedule"},
 		a.hoursSet(), a.hoursNight(), a.extensionRemove(api.ExtensionHours, "Remove the opening hours of a number"),
-		a.extensionList(api.ExtensionHours, "opening hours", []string{"NUMBER", "NOW", "OPEN", "WHEN CLOSED"}, func(e api.Extension) []any {
-			return []any{e.Number, e.Hours.State(), e.Hours.Schedule(), e.Hours.Closed.String()}
+		a.extensionList(api.ExtensionHours, "opening hours", []string{"NUMBER", "NOW", "OPEN", "WHEN CLOSED", "NIGHT BY"}, func(e api.Extension) []any {
+			return []any{e.Number, e.Hours.State(), e.Hours.Schedule(), e.Hours.Closed.String(), e.Hours.NightUsers()}
 		}))
 }
 
@@ -141,9 +141,11 @@ func (a *app) hoursSet() *cobra.Command {
 		Use: "set NUMBER", Short: "Set when a number is open, and where its calls go otherwise", Args: exactly(extensionArg), SuggestFor: []string{"add", "edit"},
 		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Give opening hours to a user, a group, a room, an attendant or a public number, or change what the flags name. " +
-			"With only --closed, the number is open until its night switch is turned on.\n\n" + targetHelp,
+			"With only --closed, the number is open until its night switch is turned on. " +
+			"The users whom the number rings, its callees, can set that switch by *28 and *29; --night-by names others.\n\n" + targetHelp,
 		Example: "  bellwether hours set 60 --hours 'mon-fri 09:00-17:00' \\\n    --timezone Europe/Berlin --closed mailbox:21\n" +
-			"  bellwether hours set 60 --closed-days 12-24..01-01",
+			"  bellwether hours set 60 --closed-days 12-24..01-01\n" +
+			"  bellwether hours set 60 --night-by callees,25",
 		ValidArgsFunction: a.completed(internalNumbers),
 		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
 			if change.Number = args[0]; week != nil {
@@ -151,6 +153,9 @@ func (a *app) hoursSet() *cobra.Command {
 			}
 			if closedDays != nil {
 				change.ClosedDays = new(strings.Join(closedDays, ", "))
+			}
+			if change.NightBy != nil && len(change.NightBy) == 0 {
+				return api.DialPlanResult{}, usagef("--night-by is empty; give users, or callees, anybody or nobody")
 			}
 			return c.SetHours(ctx, change)
 		}),
@@ -161,6 +166,8 @@ func (a *app) hoursSet() *cobra.Command {
 	offerWords(cmd, "closed-days")
 	changeFlag(cmd, &change.Timezone, parseText, "timezone", "time `ZONE` of --hours and --closed-days, such as Europe/Berlin")
 	a.targetFlag(cmd, &change.Closed, "closed", "`TARGET` of the calls while the number is closed")
+	cmd.Flags().StringSliceVar(&change.NightBy, "night-by", nil, "all `USERS` who may set the night switch, also callees (initially); or anybody or nobody")
+	offerWords(cmd, "night-by", api.NightByCallees, api.NightByAnybody, api.NightByNobody)
 	return cmd
 }
 

@@ -95,7 +95,7 @@ func (s *Backend) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { s.alone.run(ctx) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.trials.lead) })
-	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.cfg.Controller.FinishUpgrade) })
+	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.finishUpgrade) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.finishRemovals) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.addVoicemailStandby) })
 	s.board.run(ctx, s.pulse, func() api.Status {

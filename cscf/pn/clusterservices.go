@@ -49,6 +49,7 @@ func (p *PN) CopyServices(ctx context.Context, current func() *state.State) {
 func servicesToCopy(st *state.State, domain string) changeSet {
 	all := changeSet{}
 	for u := range st.AllMMTel() {
+		u.Internal = goneFrom(st, domain, u.Internal)
 		sub, _ := st.Subscription(u.IMPI)
 		for _, id := range sub.Identities {
 			if impi, ok := strings.CutPrefix(id.URI, "sip:"); ok && !id.Barred && strings.HasSuffix(impi, "@"+domain) {
@@ -57,6 +58,7 @@ func servicesToCopy(st *state.State, domain string) changeSet {
 		}
 	}
 	for e := range st.Extensions() {
+		e.Internal = goneFrom(st, domain, e.Internal)
 		_, user := st.SubscriptionByIdentity("sip:" + e.Number + "@" + domain)
 		if user { // who gets the calls
 			e.Group, e.Room = nil, nil
@@ -130,6 +132,7 @@ func extensionInForce(own, copied state.Extension, hasUser bool) state.Extension
 
 // differing returns the set of the fields in which the services of one user differ.
 func differing(a, b state.MMTel) (fields uint64) {
+	a.Internal, b.Internal = nil, nil // which is no service
 	x, y := reflect.ValueOf(a), reflect.ValueOf(b)
 	for i := range x.NumField() {
 		if !reflect.DeepEqual(x.Field(i).Interface(), y.Field(i).Interface()) {
@@ -163,6 +166,7 @@ func (p *PN) checkOwnEdit(d *state.DialPlanChange) error {
 // overrides reports whether the ring's setting for an IMPI or a number hides the cluster's. mu is held.
 func (p *plan) overrides(name string) bool {
 	if own, copied := p.extensions(name); !own.Empty() && !copied.Empty() {
+		own.Internal, copied.Internal = nil, nil
 		return !reflect.DeepEqual(own, copied)
 	}
 	own, copied := p.services(name)

@@ -1,8 +1,10 @@
 package pn
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/fxamacker/cbor/v2"
@@ -76,7 +78,7 @@ func (p *PN) storeServices(ctx context.Context, d *state.DialPlanChange) error {
 			return fmt.Errorf("store the dial plan: %w", err)
 		}
 	}
-	return nil
+	return p.keepNightRight(ctx, d.PutExtension)
 }
 
 // merge answers a mergeOp.
@@ -156,7 +158,42 @@ func (p *PN) dropServices(changes changeSet, aor string, withHours bool) {
 		}
 	}
 	if e, _ := p.plan.extensions(userPart(impi)); withHours && e.Hours != nil && !e.Answers() && !strings.HasPrefix(e.Number, "+") {
-		changes.add(extensionKey(e.Number), e.Number, nil)
+		changes.replace(extensionKey(e.Number), kv.Record{Name: e.Number})
+	}
+	p.plan.dropNightRights(changes, impi)
+}
+
+// dropNightRights adds the extensions that name a subscriber for their night switch to some changes,
+// without that subscriber. mu is held.
+func (p *plan) dropNightRights(changes changeSet, impi string) {
+	for key, records := range p.applied {
+		if !strings.HasPrefix(key, extensionsPrefix) {
+			continue
+		}
+		for number, value := range records {
+			if !bytes.Contains(value, []byte(impi)) {
+				continue
+			}
+			if i := changes.index(key, number); i >= 0 { // another subscriber leaves at the same time
+				value = changes[key][i].Value
+			}
+			if e, named := decodeExtension(number, value).WithoutNightUser(impi); named {
+				changes.replace(key, serviceRecord(number, e))
+			}
+		}
+	}
+}
+
+func (c changeSet) index(key, name string) int {
+	return slices.IndexFunc(c[key], func(r kv.Record) bool { return r.Name == name })
+}
+
+// replace adds a record in place of an earlier one of its name.
+func (c changeSet) replace(key string, r kv.Record) {
+	if i := c.index(key, r.Name); i >= 0 {
+		c[key][i] = r
+	} else {
+		c[key] = append(c[key], r)
 	}
 }
 

@@ -157,6 +157,8 @@ func (p *PN) keepDirectory() {
 		}
 		if p.storePlan(p.ctx, p.directoryChanges(changed, audit)) != nil {
 			audits.Reset(auditRetry)
+		} else if audit {
+			p.markInternalTargets()
 		}
 	}
 }

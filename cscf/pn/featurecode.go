@@ -27,6 +27,10 @@ func (p *PN) applyCode(j *job, m *sipmsg.Message, code string) {
 			return
 		}
 		o := call.ApplyCode(invite, code)
+		if o.Status != 0 {
+			p.post(func() { p.refuse(j, o.Status) })
+			return
+		}
 		if o.Command != nil {
 			ctx, cancel := context.WithTimeout(p.ctx, codeTimeout)
 			defer cancel()

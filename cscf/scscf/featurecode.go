@@ -12,6 +12,10 @@ import (
 // applyCode stores what a feature code sets, and then has it confirmed. half and impi are those of follow.
 func (c *CSCF) applyCode(r *transaction.Request, m *sipmsg.Message, code, half, impi string) {
 	o := c.callOf(m).ApplyCode(m, code)
+	if o.Status != 0 {
+		r.Reply(o.Status, "", nil)
+		return
+	}
 	confirm := func(result state.Result, err error) {
 		if err == nil {
 			err = result.Check()

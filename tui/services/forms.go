@@ -157,15 +157,22 @@ func roomForm(old api.Extension) view.Ask {
 }
 
 func hoursForm(old api.Extension) view.Ask {
-	h := cmp.Or(old.Hours, new(api.OpeningHours))
+	h := cmp.Or(old.Hours, &api.OpeningHours{NightBy: []string{api.NightByCallees}})
 	return dialog(form.Spec{Title: "opening hours", Verb: "set", Fields: []form.Field{
 		numberField(old, "an extension or a public number"),
 		{Name: "hours", Label: "Hours", Value: h.Hours, Hint: "always; mon-fri 09:00-17:00", List: true},
 		{Name: "zone", Label: "Time zone", Value: h.Timezone, Hint: "such as Europe/Berlin"},
 		{Name: "days", Label: "Closed days", Value: h.ClosedDays, Hint: "none; 12-24..01-01", List: true},
 		{Name: "closed", Label: "When closed", Value: h.Closed.To, Hint: "a number or mailbox:USER"},
+		{Name: "night", Label: "Night by", Value: h.NightUsers(), Hint: "nobody; users, callees, anybody", List: true},
 	}}, func(ctx context.Context, c *api.Client, e edits) (api.DialPlanResult, error) {
-		return c.SetHours(ctx, api.HoursChange{Number: *e["number"], Hours: e["hours"], Timezone: e["zone"], ClosedDays: e["days"], Closed: e["closed"]})
+		nightBy := e.list("night")
+		if nightBy != nil && len(nightBy) == 0 {
+			nightBy = []string{api.NightByNobody}
+		}
+		return c.SetHours(ctx, api.HoursChange{
+			Number: *e["number"], Hours: e["hours"], Timezone: e["zone"], ClosedDays: e["days"], Closed: e["closed"], NightBy: nightBy,
+		})
 	})
 }
 

@@ -183,7 +183,8 @@ func (s Groups) Detail(_ *view.Context, w, h int) (string, []string) {
 		rows = append(rows, view.Prop("Room", e.Room.String()))
 	}
 	if e.Hours != nil {
-		rows = append(rows, view.Prop("Open", e.Hours.Schedule()), view.Property{Label: "When closed", Value: targetCell(e.Hours.Closed)})
+		rows = append(rows, view.Prop("Open", e.Hours.Schedule()), view.Property{Label: "When closed", Value: targetCell(e.Hours.Closed)},
+			view.Prop("Night by", e.Hours.NightUsers()))
 	}
 	part, _ := kind(e)
 	return part + " " + draw.Clean(e.Number), draw.Crop(view.Properties(w, rows...), w, h)

@@ -47,7 +47,7 @@ func TestServicesAndGroupsAreOnEveryPNAndInABackup(t *testing.T) {
 	done(here.SetVoicemailSettings(ctx, server.Settings()))
 	done(here.SetMailbox(ctx, "60", api.MailboxChange{Members: []string{"bob"}}))
 	done(here.SetRoom(ctx, api.RoomChange{Number: "70", PIN: new("4711")}))
-	done(here.SetHours(ctx, api.HoursChange{Number: "alice", Hours: new("mon 09:00-17:00"), Timezone: new("UTC"), Closed: new("bob")}))
+	done(here.SetHours(ctx, api.HoursChange{Number: "alice", Hours: new("mon 09:00-17:00"), Timezone: new("UTC"), Closed: new("bob"), NightBy: []string{"bob"}}))
 	var made api.Backup
 	eventually.NoError(t, soak.HangTimeout, func() (err error) {
 		if made, err = here.Backup(ctx, ""); err == nil && len(made.Contents.Lacks) > 0 {
@@ -64,7 +64,7 @@ func TestServicesAndGroupsAreOnEveryPNAndInABackup(t *testing.T) {
 	eventually.NoError(t, soak.HangTimeout, func() error { return fresh.Restore(ctx, b, nil) })
 	restored := operate(t, fresh)
 	restored.hasServices(all + " 70  [<nil>] alice  [<nil>]")
-	if e, err := restored.Extensions(ctx); err != nil || !e[1].Room.HasPIN || e[2].Hours.Hours != "mon 09:00-17:00" {
+	if e, err := restored.Extensions(ctx); err != nil || !e[1].Room.HasPIN || e[2].Hours.Hours != "mon 09:00-17:00" || e[2].Hours.NightUsers() != "bob" {
 		t.Errorf("the restored room and hours are %+v, %v", e, err)
 	}
 	if box, err := restored.Mailbox(ctx, "60"); err != nil || len(box.Members) != 1 {

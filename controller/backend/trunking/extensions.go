@@ -98,6 +98,7 @@ func (a *Admin) claim(number string, name *string) (state.Extension, error) {
 // putExtension stores an extension, and warns if calls do not reach it.
 func (a *Admin) putExtension(ctx context.Context, what string, e state.Extension, text func(api.Extension) string) (api.DialPlanResult, error) {
 	base, _ := a.State.Extension(e.Number)
+	e.Internal = a.call().Internal(base.Internal, e.Targets()...)
 	if err := a.stage(*e.PutOver(base).DialPlan); err != nil {
 		return api.DialPlanResult{}, err
 	}
@@ -139,8 +140,11 @@ func (a *Admin) members(group string, before []state.Target, texts []string) (al
 		return nil, api.Errorf(api.Invalid, "a group has 1 to %d members, not %d", state.MaxGroupMembers, len(texts)).Advise("give such as --members 21,22")
 	}
 	for _, text := range texts {
-		member := state.Target(a.number(text))
-		if all = append(all, member); member == "" || slices.Contains(before, member) { // the state refuses an empty one
+		member, gone := a.goneTarget(a.identityOf(group), text)
+		if !gone {
+			member = state.Target(a.number(text))
+		}
+		if all = append(all, member); gone || member == "" || slices.Contains(before, member) { // the state refuses an empty one
 			continue
 		}
 		if a.leadsTo(member, group, map[string]bool{}) {

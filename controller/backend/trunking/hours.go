@@ -20,7 +20,7 @@ func (a *Admin) openingHours(e state.Extension) *api.OpeningHours {
 	}
 	return &api.OpeningHours{
 		Hours: h.Week, Timezone: h.Timezone, ClosedDays: h.ClosedDays, Closed: a.apiTarget(a.identityOf(e.Number), h.Closed),
-		Night: h.Night, Open: !reach.IsClosed(h, time.Now()),
+		Night: h.Night, Open: !reach.IsClosed(h, time.Now()), NightBy: a.nightBy(h.NightBy),
 	}
 }
 
@@ -49,7 +49,7 @@ func (a *Admin) SetHours(ctx context.Context, c api.HoursChange) (result api.Dia
 	if e.Empty() && a.hoursProblem(e.Number) == noSuchTarget {
 		return result, api.Errorf(api.NotFound, "%.60q does not exist", c.Number).Advise("give a user, a group, a room, an attendant or a public number")
 	}
-	var h state.OpeningHours
+	h, added := state.OpeningHours{NightBy: a.initialNightRight()}, e.Hours == nil
 	assign(&h, e.Hours)
 	assign(&h.Week, c.Hours)
 	assign(&h.Timezone, c.Timezone)
@@ -63,8 +63,19 @@ func (a *Admin) SetHours(ctx context.Context, c api.HoursChange) (result api.Dia
 	if h.Closed == "" {
 		return result, api.Errorf(api.Invalid, "opening hours need a target for the calls outside them").Advise("give such as --closed mailbox:21")
 	}
+	if len(c.NightBy) > 0 {
+		if h.NightBy, err = a.readNightBy(c.NightBy, h.NightBy); err != nil {
+			return result, err
+		}
+	}
 	e.Hours = &h
-	return a.putExtension(ctx, "hours set", e, hoursText)
+	result, err = a.putExtension(ctx, "hours set", e, func(e api.Extension) string {
+		return hoursText(e) + "; night switch by " + e.Hours.NightUsers()
+	})
+	if err == nil && (added || len(c.NightBy) > 0) {
+		result.Warnings = append(result.Warnings, a.nightWarnings(e)...)
+	}
+	return result, err
 }
 
 // SetNight sets the night switch of a number that has opening hours.

@@ -102,6 +102,7 @@ func (a *Admin) SetUserServices(ctx context.Context, c api.ServicesChange) (resu
 		return result, err
 	}
 	base, _ := a.State.MMTel(u.IMPI)
+	u.Internal = a.call().Internal(base.Internal, u.Targets()...)
 	if err := a.stage(*u.PutOver(base).DialPlan); err != nil {
 		return result, err
 	}

@@ -16,7 +16,7 @@ import (
 
 // The problems of a target that have an advice of their own.
 const (
-	noSuchTarget = "does not exist"
+	noSuchTarget = reach.Gone
 	noMailbox    = "has no mailbox"
 	needsClass   = "needs the class "
 )
@@ -85,10 +85,23 @@ func (a *Admin) setTarget(field *state.Target, owner string, text *string) error
 	if text == nil {
 		return nil
 	}
+	if target, gone := a.goneTarget(owner, *text); gone {
+		*field = target
+		return nil
+	}
 	if *field = a.readTarget(owner, *text); *field == "" {
 		return nil
 	}
 	return a.checkTarget(owner, *field)
+}
+
+// goneTarget reports whether a text repeats an internal target of the identity owner that no longer
+// exists, as the edit of a list does. That is not the outside number with the same digits.
+func (a *Admin) goneTarget(owner, text string) (state.Target, bool) {
+	target := state.Target(a.userPart(text))
+	u, _ := a.State.MMTelOf(owner)
+	e, _ := a.State.Extension(dialplan.UserOf(owner))
+	return target, slices.Contains(slices.Concat(u.Targets(), e.Targets()), target) && a.call().Stored(owner, target).Refusal == reach.Gone
 }
 
 func (a *Admin) checkTarget(owner string, target state.Target) error {
@@ -115,7 +128,7 @@ func (a *Admin) checkTarget(owner string, target state.Target) error {
 
 // problem says why no call of the identity owner reaches a target now, or is "".
 func (a *Admin) problem(owner string, target state.Target) string {
-	t := a.call().Resolve(owner, target)
+	t := a.call().Stored(owner, target)
 	switch reason := t.Decision.Reason; {
 	case t.Refusal != "":
 		return t.Refusal

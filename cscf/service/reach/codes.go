@@ -139,6 +139,7 @@ type Outcome struct {
 	Command *state.Command // to store before the caller is told; nil: the code is refused
 	Says    service.Announcement
 	Digits  string
+	Status  int // refuses the call in place of an announcement, unless it is 0
 }
 
 // ApplyCode decides the DialledCode of an INVITE of c.Caller. One that another party has made the phone
@@ -154,11 +155,15 @@ func (c Call) ApplyCode(m *sipmsg.Message, dialled string) Outcome {
 	if strings.Trim(s.number, "+0123456789") != "" || !code.apply(&s) || s.user.Validate() != nil {
 		return Outcome{Says: service.InvalidNumber}
 	}
+	s.user.Internal = c.Internal(user.Internal, s.user.Targets()...)
 	cmd := s.user.PutOver(user)
 	if extension, ok := c.State.Extension(s.extension.Number); ok {
+		if !c.maySwitch(impi, extension) {
+			return Outcome{Status: 403}
+		}
 		cmd = s.extension.PutOver(extension)
 	}
-	return Outcome{&cmd, code.says, s.number}
+	return Outcome{Command: &cmd, Says: code.says, Digits: s.number}
 }
 
 func set[T any](s *setting, field *T, value T) bool {

@@ -168,7 +168,7 @@ func (c Call) userPlan(p Plan, u state.MMTel) (Plan, bool) {
 		u.ForwardBusy, u.ForwardNoAnswer, u.ForwardUnreachable = "", "", ""
 	}
 	switch {
-	case u.ForwardAlways != "" && !c.isCaller(c.Resolve(p.Identity, u.ForwardAlways)): // who takes the calls can put one through
+	case u.ForwardAlways != "" && !c.isCaller(c.Stored(p.Identity, u.ForwardAlways)): // who takes the calls can put one through
 		c.divert(&p, Step{Reason: Unconditional}, u.ForwardAlways)
 	case u.DoNotDisturb:
 		p.Event = service.Busy
@@ -216,11 +216,15 @@ func (c Call) deflection(identity string, to state.Target) Plan {
 
 // divert adds a step with some targets, unless it would have nothing to ring.
 func (c Call) divert(p *Plan, s Step, targets ...state.Target) {
+	resolve := c.Stored
+	if s.Reason == Deflection { // a phone has just named it
+		resolve = c.Resolve
+	}
 	for _, name := range targets {
 		if name == "" {
 			continue
 		}
-		t := c.Resolve(p.Identity, name)
+		t := resolve(p.Identity, name)
 		switch {
 		case t.Refusal != "":
 		case t.Kind == Mailbox && c.Member:

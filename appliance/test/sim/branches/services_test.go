@@ -36,7 +36,9 @@ func (f *firm) agree(u state.MMTel, e state.Extension) {
 		return concurrently(f.branches, func(b *branch) error {
 			st, _ := b.DialPlan()
 			services, _ := st.MMTel(u.IMPI)
-			if extension, _ := st.Extension(e.Number); !reflect.DeepEqual(services, u) || !reflect.DeepEqual(extension, e) {
+			extension, _ := st.Extension(e.Number)
+			services.Internal, extension.Internal = nil, nil // which an audit adds
+			if !reflect.DeepEqual(services, u) || !reflect.DeepEqual(extension, e) {
 				return fmt.Errorf("%v has %+v, %+v and %+v", b, services, extension.Group, extension.Hours)
 			}
 			return nil

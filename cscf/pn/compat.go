@@ -1,0 +1,23 @@
+package pn
+
+import (
+	"context"
+
+	"bellwether/controller/state"
+)
+
+// keepNightRight follows the merge of an extension, which may be nil. An owner of version 0.2.0
+// drops who may set the night switch, but stores a whole record as it is.
+func (p *PN) keepNightRight(ctx context.Context, edited *state.Extension) error {
+	if edited == nil || edited.Hours == nil || edited.Hours.NightBy == nil {
+		return nil
+	}
+	p.plan.mu.Lock()
+	merged, _ := p.plan.extensions(edited.Number)
+	p.plan.mu.Unlock()
+	if merged.Hours == nil || merged.Hours.NightBy != nil {
+		return nil
+	}
+	merged.Hours.NightBy, merged.Internal = edited.Hours.NightBy, edited.Internal
+	return p.storePlan(ctx, changeSet{extensionKey(merged.Number): {serviceRecord(merged.Number, merged)}})
+}

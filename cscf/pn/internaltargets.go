@@ -1,0 +1,44 @@
+package pn
+
+import (
+	"slices"
+	"strings"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/reach"
+)
+
+// markInternalTargets adds the marks that a PN of version 0.2.0 has left out of the ring's records.
+// It waits for the end of a partition, since its edit could replace one of the other side.
+func (p *PN) markInternalTargets() {
+	if !p.ring.Complete() {
+		return
+	}
+	var users []state.MMTel
+	var extensions []state.Extension
+	p.plan.mu.Lock()
+	for key, records := range p.plan.applied {
+		for name, value := range records {
+			if strings.HasPrefix(key, mmtelPrefix) {
+				users = append(users, decodeMMTel(name, value))
+			} else if strings.HasPrefix(key, extensionsPrefix) {
+				extensions = append(extensions, decodeExtension(name, value))
+			}
+		}
+	}
+	p.plan.mu.Unlock()
+	call := reach.Call{State: p.state(), Domain: p.cfg.Home.Domain}
+	if cmds := call.MarkInternal(users, extensions); len(cmds) > 0 {
+		_ = p.ChangeDialPlan(p.ctx, cmds, dialplan.Sites{}) // the next audit tries again
+	}
+}
+
+// goneFrom returns the marked targets that a cluster no longer has. Only these marks are copied
+// to the ring, which does not know every number of the cluster.
+func goneFrom(st *state.State, domain string, marked state.Names) state.Names {
+	existing := func(name string) bool {
+		return reach.Call{State: st, Domain: domain}.Internal(nil, state.Target(name)) != nil
+	}
+	return state.NamesOf(slices.DeleteFunc(slices.Clone(marked), existing)...)
+}
