@@ -27,6 +27,7 @@ it, an .xlsx workbook, or the JSON of Open5GS. One line names the columns; other
               each; ki in place of k, op in place of opc
   amf         of the USIM: 4 hex digits; default: ` + provisioning.DefaultAMF + `
   realm       default: the domain of the IMPI
+  enabled     or disabled, active, status: a disabled account is skipped
 
 What the file leaves out, as a column or an empty cell, stays as it is stored. If any line is wrong, nothing
 is imported. If the cluster fails meanwhile, a part may be: import the same file again.

@@ -59,6 +59,8 @@ type importer struct {
 	seen       map[string]int // line of each IMPI and identity
 	identities int
 	errs       Faults
+
+	skipped, lastSkipped int // how many subscribers, and the index of the last one's warning
 }
 
 // headings has the file's own name for each of its columns.
@@ -72,6 +74,8 @@ type record struct {
 	err   error // why its row cannot be read
 	// exported is true for the JSON of an export, which no spreadsheet has touched.
 	exported bool
+	skip     string // why the subscriber is left out
+	doubt    string // why it may be disabled, though it is imported
 }
 
 func (p *importer) fault(line int, format string, args ...any) {
@@ -134,6 +138,7 @@ func (p *importer) records(h *header) []*record {
 	var records []*record
 	skipped := 0
 	body, namesUser := h.Body(), make([]bool, len(h.Names))
+	status, passwords := statusColumns(h), passwordColumnsOf(h)
 	for kind, row := range body.Rows {
 		if row.SpansRows {
 			p.Warnings.Add("quotes", row.Line, "a quoted cell spans lines that look like rows, and these are not imported; if they are subscribers, remove the stray quotes")
@@ -150,7 +155,16 @@ func (p *importer) records(h *header) []*record {
 		case sheet.Note:
 			p.Warnings.Add("skipped", row.Line, "skipped: a note below the table")
 		default:
-			records = append(records, newRecord(h, row, namesUser))
+			r := newRecord(h, row, namesUser)
+			passwords.apply(r, row.Cells)
+			for _, c := range status {
+				cell := ""
+				if c.index < r.width {
+					cell = row.Cells[c.index].Text
+				}
+				c.apply(r, cell)
+			}
+			records = append(records, r)
 		}
 		if len(records) > api.MaxImport {
 			break
@@ -171,6 +185,10 @@ var looksLikeUser = regexp.MustCompile(`^(\S+@\S+|\+?\d{3,15})$`)
 func (p *importer) subscriber(r *record) {
 	if r.err != nil {
 		p.fault(r.line, "%v", r.err)
+		return
+	}
+	if r.skip != "" {
+		p.warnOfSkipped(r)
 		return
 	}
 	u, errs := (&row{record: r, headings: &p.headings, domain: p.domain, keep: p.keep, warnings: &p.Warnings}).update()
@@ -194,6 +212,9 @@ func (p *importer) subscriber(r *record) {
 	p.identities += len(u.Identities) + len(u.Numbers)
 	p.Updates = append(p.Updates, u)
 	p.warnOfIMSI(u)
+	if r.doubt != "" {
+		p.Warnings.Add("status", r.line, "%s is imported as a working account, though %s", u.IMPI, r.doubt)
+	}
 }
 
 // warnOfIMSI gives the IMSIWarning of the first row that has one. Only the node knows

@@ -46,7 +46,7 @@ var columnNames = [numColumns][]string{
 	colIMPUs:     {"impus", "impu", "identities", "public identity", "public identities", "public id", "public user identity", "sip uri", "aor"},
 	colMSISDN:    {"msisdn", "msisdns", "e164"},
 	colRealm:     {"realm"},
-	colPassword:  {"password", "passwd", "pwd", "pw", "pass", "secret", "sip password", "auth password"},
+	colPassword:  slices.Concat(plainPasswords, phonePasswords),
 	colMD5:       {"ha1_md5", "md5secret", "md5_cred"},
 	colSHA256:    {"ha1_sha256"},
 	colHA1:       {"ha1"},
@@ -60,7 +60,7 @@ var columnNames = [numColumns][]string{
 func (c column) String() string { return columnNames[c][0] }
 
 var tableFormat = sheet.Format[column]{
-	Names: columnNames[:], Keys: userColumns,
+	Names: columnNames[:], Keys: userColumns, Rank: rankOf,
 	IsKey: regexp.MustCompile(`^\+?\d|@`).MatchString,
 }
 
@@ -133,7 +133,8 @@ func (p *importer) warnOfUnused(h *header, body *sheet.Body[column], namesUser [
 	hint := ""
 	unused := h.List(func(i int) bool {
 		c, known := h.Column(i)
-		unused := body.Unknown(i) || known && slices.Contains(userColumns, c) && body.Filled[i] && !namesUser[i]
+		passedOver := known && c == colPassword && body.Filled[i] && (h.Index[c] != i || rankOf(c, h.Names[i]) == rankPIN)
+		unused := body.Unknown(i) && senseOf(h.Names[i]) == 0 || passedOver || known && slices.Contains(userColumns, c) && body.Filled[i] && !namesUser[i]
 		if unused && hint == "" && body.Filled[i] && !h.Has(colIMPUs) && slices.Contains(numberHeadings, sheet.Fold(h.Names[i])) {
 			hint = fmt.Sprintf("; to make %s the user's number, name that column impus", h.Heading(i))
 		}

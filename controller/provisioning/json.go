@@ -20,6 +20,7 @@ type document struct {
 		OP  string `json:"op"`
 		AMF string `json:"amf"`
 	} `json:"security"`
+	Status json.RawMessage `json:"subscriber_status"`
 
 	IMPI       string         `json:"impi"`
 	Realm      string         `json:"realm"`
@@ -62,6 +63,7 @@ func jsonRecords(text string) []*record {
 			r.err = errJSON // the decoder's own error may quote a key
 			return records
 		}
+		statusColumn{heading: "subscriber_status", sense: meansDisabled}.apply(r, jsonScalar(d.Status))
 		r.exported = d.IMPI != "" && d.IMSI == ""
 		for c, value := range map[column]string{
 			colIMSI: d.IMSI, colMSISDN: strings.Join(d.MSISDN, ","),

@@ -202,7 +202,7 @@ func TestAnAmbiguousFileIsRefusedWithLineAndCause(t *testing.T) {
 		{"no header, and a user named like a column", "user,hush", "f:1: the line with the names of the columns is missing"},
 		{"a header that was sorted among the rows", "ann@b.test,hush\nimpi,password\nzoe@b.test,hush", "f:1: this subscriber is above the column names of line 2"},
 		{"a misspelt column", "impi,pasword\nann,hush", `f:1: there is no column "pasword"; write password`},
-		{"two names of one column", "impi,secret,password\nann,hush,hush", "f:1: the columns secret and password both mean password"},
+		{"two names of one column", "impi,secret,sip password\nann,hush,hush", "f:1: the columns secret and sip password both mean password"},
 		{"no column names the user", "Name;Phone number;Password\nAnna;1002;hush", "f:1: the column that names the user is missing; name it extension"},
 		{"no header, and a password named like a column", "1001,secret\n1002,hush", "f:1: the line with the names of the columns is missing"},
 		{"a row is the title of a section", "Name;Extension;Password\nSales;;", "f:2: the column Extension is empty"},

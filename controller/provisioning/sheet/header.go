@@ -16,6 +16,8 @@ type Format[C ~int] struct {
 	Keys []C
 	// IsKey reports whether a text has the form of a key, so that its row is no note.
 	IsKey func(string) bool
+	// Rank, if not nil, decides between two names for one column that both have values: the higher wins.
+	Rank func(c C, name string) int
 }
 
 // Header is the row that names the columns of a table.
@@ -132,7 +134,7 @@ func (h *Header[C]) Heading(i int) string {
 	return strings.Join(strings.FieldsFunc(name, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 }
 
-// Resolve chooses, of two names for one column, the one that has values. It returns the
+// Resolve chooses, of two names for one column, the one that has values, or else the higher rank. It returns the
 // faults that remain: a column that is given twice, or misspelt.
 func (h *Header[C]) Resolve() (faults []error) {
 	body := h.Body()
@@ -141,13 +143,17 @@ func (h *Header[C]) Resolve() (faults []error) {
 	}
 	for _, i := range h.twice {
 		c, _ := h.Column(i)
+		lead := 0
+		if rank := h.format.Rank; rank != nil {
+			lead = rank(c, h.Names[i]) - rank(c, h.Names[h.Index[c]])
+		}
 		switch first, second := h.Heading(h.Index[c]), h.Heading(i); {
-		case first == second:
+		case first == second && lead == 0:
 			faults = append(faults, fmt.Errorf("the column %s appears twice; write it once", first))
 		case !body.Filled[i]:
-		case !body.Filled[h.Index[c]]:
+		case !body.Filled[h.Index[c]], lead > 0:
 			h.Index[c] = i
-		default:
+		case lead == 0:
 			faults = append(faults, fmt.Errorf("the columns %s and %s both mean %s; remove or rename one of them", first, second, h.format.Names[c][0]))
 		}
 	}
