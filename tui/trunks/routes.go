@@ -58,6 +58,7 @@ func (s Routes) Keys(c *view.Context) []view.Key {
 		key(s, "d", "remove", api.Administrator, when(!ok, "no route is selected"), dialog(removeRouteForm(r))),
 		key(s, "x", "explain", "", "", Explain("")),
 		key(s, "I", "import a file", api.Administrator, c.NoFiles, dialog(importForm())),
+		key(s, "E", "emergency numbers", "", "", view.Open{Screen: NewEmergencyNumbers()}),
 	}, s.window.Keys(c, c.Height, func(w view.Window[api.Route]) view.Screen { return Routes{w} })...)
 }
 
