@@ -262,6 +262,7 @@ func tagsOf(m *sipmsg.Message, from Direction) (tags [2]string) {
 func (a *ALG) begin(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
 	g := a.newLeg(m, from, e)
 	a.place(g, m, e)
+	g.Transcodes = a.widensFirstOffer(g, m)
 	refusal = 503
 	if a.allocate(g, 0) { // also without SDP, since an offer in the response cannot be refused
 		refusal = a.negotiate(g, "", m, from)

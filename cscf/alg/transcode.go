@@ -4,14 +4,22 @@ import (
 	"cmp"
 	"slices"
 
+	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/media/codec"
 	codecs "bellwether/media/offer"
 	"bellwether/media/relay/session"
 )
 
-// A session transcodes only after an offer was refused. From then on, an offer
-// that its receiver is not known to take gets the relay's other codecs; see widen.go.
+// A session transcodes only after an offer was refused, or for a handset's emergency call. From then
+// on, an offer that its receiver is not known to take gets the relay's other codecs; see widen.go.
+
+// widensFirstOffer reports whether a new session is that of a handset's emergency call to a trunk.
+// A provider may refuse AMR with any status, so such a call does not wait for a 488, nor for
+// processor time.
+func (a *ALG) widensFirstOffer(g *leg, invite *sipmsg.Message) bool {
+	return g.Emergency && g.Trunk != "" && g.Caller == core && g.AMR && !a.hostOf(g.Host).codecsDown && voiceOf(invite).needsAMR()
+}
 
 // Transcode is called when an offer of a call was refused for its media. It reports whether the
 // offer is worth passing again: there are codecs to add, and the processor time is set aside.

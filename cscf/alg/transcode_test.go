@@ -79,6 +79,15 @@ func TestASessionTranscodesOnlyWithoutACommonCodec(t *testing.T) {
 		w.equal(w.transcodes("emergency", onlyOpus), true)
 		w.hasRefused(session.Refusals{CPU: 1})
 	})
+	run(t, "from a handset's first offer in an emergency call, beyond the budget", func(w *world) {
+		const onlyAMR = "m=audio 4000 RTP/AVP 96\r\na=rtpmap:96 AMR/8000"
+		w.alg.own.codecs = &codec.Budget{Limit: codec.Cost("opus")}
+		w.equal(w.transcodes("first", onlyOpus), true)
+		w.alg.gatewayHasAMR.Store(true)
+		w.callID, w.edge.Emergency = "emergency", true
+		w.has(w.pass(core, 0, "1 INVITE", far(onlyAMR)), "AVP 96 8 0 ")
+		w.has(w.pass(access, 200, "1 INVITE", near(onlyPCMA)), "AVP 96\r", "!PCMA")
+	})
 	run(t, "not while the codec process is down", func(w *world) {
 		w.locked(func() { w.totals.CodecsDown = true })
 		w.hasRefused(session.Refusals{})

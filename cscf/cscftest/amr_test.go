@@ -107,6 +107,33 @@ func TestAHandsetCallsAPartyWithoutAMR(t *testing.T) {
 	}
 }
 
+func TestAHandsetsEmergencyCallOffersG711AtOnce(t *testing.T) {
+	const sos = "urn:service:sos.police"
+	runBorder(t, "and is converted", state.Trunk{Relay: state.RelayNAT}, func(t *testing.T, b *border) {
+		b.wantConversion(t, "")
+		k := trunkCall{sent: offersFormats(b.alice, sos, amrtest.Offer)}
+		k.got = wantText(t, b.provider.Expect(0, "INVITE"), "INVITE sip:110@", " 105 100 8 0 ")
+		b.provider.Send(withFormats(b.provider.Response(k.got, 200), b.provider, deskFormats))
+		k.ok = wantText(t, b.alice.Expect(200, "INVITE"), "AVP 104 105\r")
+		b.alice.Send(b.alice.InDialog("ACK", k.sent, k.ok))
+		b.provider.Expect(0, "ACK")
+		b.wantConversion(t, "PCMA AMR-WB;mode-set=0,1,2")
+		k.end(b.alice, b.provider)
+		b.wantConversion(t, "")
+	})
+	runBorder(t, "and is not converted for a provider with AMR", state.Trunk{Relay: state.RelayNAT}, func(t *testing.T, b *border) {
+		b.wantConversion(t, "")
+		offersFormats(b.alice, sos, amrtest.Offer)
+		b.provider.Send(withFormats(b.provider.Response(b.provider.Expect(0, "INVITE"), 200), b.provider, "104\r\na=rtpmap:104 AMR-WB/16000/1\r\na=fmtp:104 mode-set=0,1,2"))
+		wantText(t, b.alice.Expect(200, "INVITE"), "AVP 104\r")
+		b.wantConversion(t, "")
+	})
+	runBorder(t, "but not without the package", state.Trunk{Relay: state.RelayAlways}, func(t *testing.T, b *border) {
+		offersFormats(b.alice, sos, amrtest.Offer)
+		wantText(t, b.provider.Expect(0, "INVITE"), " 105 100\r", "!PCMA")
+	})
+}
+
 func TestAPartyWithoutAMRCallsAHandset(t *testing.T) {
 	for name, c := range map[string]struct{ relay, uri, converts string }{
 		"a desk phone":    {"", aliceAOR, "AMR-WB;mode-set=0,1,2 PCMA"},

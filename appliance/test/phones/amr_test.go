@@ -77,6 +77,11 @@ func TestAMRWithBaresip(t *testing.T) {
 		}
 	})
 	amrtest.Build(t, program)
+	police, dir := account{user: "110", server: lan.Addr(50).String()}, t.TempDir()
+	config := listenerConfig(dir, writeFile(t, dir, "microphone.wav", toneFile(600, 300*g711.Rate))) + "sip_listen " + police.server + ":5060\n"
+	provider := listener{startBaresipWith(t, lan.NewHost(t, 50), police, config, "<sip:110@"+police.server+">;regint=0").phone, dir}
+	operate(t, node, "settings set dial.country DE", "trunk add acme --probe 0 --transport udp --number "+staticNumber+" --server "+police.server,
+		"route add emergency --trunk acme")
 	for i, codec := range []string{"AMR/8000/1", "AMR-WB/16000/1"} {
 		handset, scale := startHandset(t, codec), float64(i+1) // it records at the codec's rate
 		step(t, codec+" leaves a message", func(t *testing.T) {
@@ -103,6 +108,21 @@ func TestAMRWithBaresip(t *testing.T) {
 				handset.hearsCoded(t, 600/scale)
 				desk.hearsCoded(t, callerHz)
 				hangUp(t, pair[0].phone, pair[1].phone)
+			}
+		})
+		step(t, codec+" makes an emergency call, whose first offer a G.711 provider takes", func(t *testing.T) {
+			provider.deleteRecordings(t)
+			handset.place(t, police.user)
+			provider.await(t, incoming, staticNumber)
+			provider.answer(t, staticNumber)
+			handset.hearsCoded(t, 600/scale)
+			provider.hearsCoded(t, callerHz)
+			handset.hangUp(t, police.user)
+			provider.await(t, ended, staticNumber)
+			provider.mu.Lock()
+			defer provider.mu.Unlock()
+			if strings.Contains(strings.Join(provider.output, "\n"), "SIP/2.0 488") {
+				t.Error("the provider has refused an offer")
 			}
 		})
 	}
