@@ -37,6 +37,13 @@ func TestTrunkCommands(t *testing.T) {
 	s.expect(OK, "routes", "No route")
 }
 
+func TestTheEmergencyNumbersAreListed(t *testing.T) {
+	s := newDialShell(t)
+	s.expect(OK, "emergency list", "110 police built in", "112 general, ambulance, fire built in", "116xxx help line built in")
+	s.expect(OK, "emergency list --json", `"number": "110"`, `"police"`, `"set": false`)
+	s.expect(OK, "route explain 116117", "is a help line", "1. trunk acme as 116117")
+}
+
 func TestRouteCommands(t *testing.T) {
 	s := newDialShell(t)
 	s.expect(OK, "trunk add b --server b.test --format national")

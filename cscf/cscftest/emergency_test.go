@@ -62,6 +62,15 @@ func TestEachEmergencyCallIsReportedAndRecorded(t *testing.T) {
 		ordinary.end(alice, provider)
 		c.wantEmergency(t, alice.AOR, "[] []")
 	})
+	runTrunks(t, "but no call to a help line, whose caller may be anonymous", func(t *testing.T, c *ims) {
+		alice, provider := c.alice(), c.trunk(1, state.Trunk{})
+		registered(alice)
+		c.Apply(state.Command{Set: &state.Set{Name: state.ClassSetting, Value: state.ClassInternal}})
+		k := answers(alice, provider, alice.Call("INVITE", "tel:116111", "Privacy: id"))
+		wantText(t, k.got, "INVITE sip:116111@", "Privacy: id", "anonymous@")
+		k.end(alice, provider)
+		c.wantEmergency(t, alice.AOR, "[] []")
+	})
 	runTrunks(t, "refused, and cancelled", func(t *testing.T, c *ims) {
 		alice, provider := c.alice(), c.trunk(1, state.Trunk{})
 		registered(alice)

@@ -288,6 +288,20 @@ func TestWhichBranchsTrunkACallTakes(t *testing.T) {
 		}
 		bob.expect(486)
 
+		north.set("dial.emergency_corrections", "help=1221,marine=124124")
+		south.explains(api.RouteQuery{Number: "1221"}, "is a help line")
+		if all, err := south.ListEmergencyNumbers(t.Context()); err != nil || !strings.Contains(fmt.Sprint(all), "{1221 [help]  true}") {
+			t.Errorf("the numbers are %v, %v", all, err)
+		}
+		for uri, sent := range map[string]string{"urn:service:sos.police": "110", "urn:service:sos.marine": "124124", number("1221"): "1221"} {
+			bob = dial(uri)
+			own.refuses(503)
+			if invite := first.refuses(486); !strings.HasPrefix(invite.RequestURI(), "sip:"+sent+"@") {
+				t.Errorf("for %s the provider gets\n%s", uri, invite.Bytes())
+			}
+			bob.expect(486)
+		}
+
 		// Alone, and after a restart.
 		newPhone(t, "1002", ring[1], false).register(200)
 		for _, n := range ring {

@@ -156,5 +156,15 @@ func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
 	atCluster("settings set pn.emergency_calls on")
 	explains("110", "the dial plan of the cluster")
 	talk(t, guest, "110")
+	talk(t, guest, "116111")
+	if r, err := guest.Call(within(t, upWithin), "urn:service:sos.police", phone.CallOptions{}); err != nil || r.Status != 200 {
+		t.Errorf("the call for the police: %+v, %v", r, err)
+	}
+	eventually.Empty(t, soak.Timeout(upWithin), func() string {
+		if got := atCluster("cdr list"); !strings.Contains(got, "116111") {
+			return got
+		}
+		return ""
+	})
 	ends(desk, "0891234567", 404)
 }
