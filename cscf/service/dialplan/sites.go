@@ -47,6 +47,9 @@ func (s Sites) Allows(trunk string, emergency bool) bool {
 // the status 380. withheld are the steps over trunks that the caller may not use.
 func (s Sites) Outgoing(st *state.State, domain, caller, requestURI, callID string) (d Decision, withheld []Step) {
 	d, withheld = s.Arrange(outgoing(st, domain, caller, requestURI, callID, state.MaxTrunks*MaxSteps))
+	if d.Emergency {
+		s.showOwnNumber(st, callerOf(st, caller), d.Steps)
+	}
 	if len(d.Steps) > 0 || !IsEmergency(st, domain, requestURI) {
 		return d, withheld
 	}

@@ -1,0 +1,80 @@
+package dialplan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"bellwether/controller/state"
+)
+
+// Emergency services take the caller's address from the caller id. So in a ring an emergency call
+// shows a number of the site that it comes from, whoever makes it and whichever trunk carries it.
+
+// blockDigits is in how many final digits the numbers of a DID block differ from its main number.
+const blockDigits = 4
+
+// showOwnNumber sets the caller ids of a subscriber's emergency call from Self.
+func (s Sites) showOwnNumber(st *state.State, sub state.Subscriber, steps []Step) {
+	var direct, main string
+	for _, t := range st.Trunks() {
+		if !s.Own(t.Name) {
+			continue
+		}
+		if number := CallerID(st, sub, t.Name); s.siteOf(st, number) == s.Self {
+			direct = cmp.Or(direct, number)
+		}
+		main = cmp.Or(main, t.Number)
+	}
+	for i, step := range steps {
+		t, _ := st.Trunk(step.Trunk)
+		usual := CallerID(st, sub, t.Name)
+		number := cmp.Or(direct, main, usual, t.Number) // a site without a number has nothing better
+		if s.Own(t.Name) {
+			switch s.siteOf(st, usual) {
+			case s.Self:
+				number = usual
+			case "":
+				number = cmp.Or(t.Number, main, usual)
+			default:
+				number = cmp.Or(t.Number, main) // without one the provider shows that of the line
+			}
+		}
+		steps[i].CallerID = Format(st, t, number)
+	}
+}
+
+// siteOf returns the PN whose trunks have a number, or "" if that is not known of exactly one. A trunk
+// has its main number, those that are routed from it alone, and else those of its main number's block.
+func (s Sites) siteOf(st *state.State, number string) (pn string) {
+	if !IsPublic(number) {
+		return ""
+	}
+	routes := slices.Concat(incomingRoutes(st, number, func(r *state.Route) bool { return r.From != "" && len(r.Match) > len("+*") && isGlobal(r.Match) })...)
+	best := 0
+	for _, t := range st.Trunks() {
+		fit := commonPrefix(t.Number, number)
+		switch {
+		case t.Number == number:
+			fit += 2
+		case slices.ContainsFunc(routes, func(r *state.Route) bool { return r.From == t.Name }):
+			fit = len(number) + 1
+		case fit < len(t.Number)-blockDigits:
+			fit = 0
+		}
+		if site := s.Trunks[t.Name].PN; fit > best {
+			best, pn = fit, site
+		} else if fit == best && site != pn {
+			pn = ""
+		}
+	}
+	return pn
+}
+
+// commonPrefix returns the length of what two numbers begin with alike.
+func commonPrefix(a, b string) (n int) {
+	for n < len(a) && strings.HasPrefix(b, a[:n+1]) {
+		n++
+	}
+	return n
+}
