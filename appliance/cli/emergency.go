@@ -10,7 +10,7 @@ import (
 )
 
 func (a *app) emergency() *cobra.Command {
-	return group("emergency", "Show how emergency calls are handled", []string{"sos"}, a.emergencyList())
+	return group("emergency", "Show how emergency calls are handled", []string{"sos"}, a.emergencyList(), a.emergencyEndCallback())
 }
 
 func (a *app) emergencyList() *cobra.Command {

@@ -84,6 +84,7 @@ func refused(s api.Status) string {
 
 func (a *app) printStatus(s api.Status) error {
 	head(a.out, s)
+	printCallbacks(a.out, s.Callbacks)
 	if o := s.Offload; o != nil {
 		fmt.Fprintf(a.out, "RTP offload  %s\n", clean(strings.TrimSuffix(o.Summary()+": "+o.Cause, ": ")))
 	}

@@ -76,6 +76,13 @@ func (h *handler) dialPlanRoutes() []Route {
 		Summary: "List the emergency numbers and help lines", Response: []api.EmergencyNumber{},
 		answer: func(r *http.Request) (any, error) { return listed(h.src.DialPlan().ListEmergencyNumbers(r.Context())) },
 	}, {
+		ID: "endCallback", Method: "DELETE", Path: api.PathCallbacks, Role: api.Operator,
+		Summary: "Return a number to its routes after an emergency call",
+		Request: api.CallbackEnd{}, Example: `{"number":"+4930555010"}`, Response: api.DialPlanResult{},
+		answer: received(func(r *http.Request, end api.CallbackEnd) (any, error) {
+			return h.src.DialPlan().EndCallback(r.Context(), end)
+		}),
+	}, {
 		ID: "listCallers", Method: "GET", Path: api.PathCallers, Role: api.Viewer,
 		Summary: "List classes and caller ids",
 		Params:  []Param{optional("user", "One user. Absent: all with their own settings.", "alice")}, Response: []api.Caller{},

@@ -33,6 +33,7 @@ type DialPlanSource interface {
 	RemoveRoutes(ctx context.Context, r RouteRemoval) (DialPlanResult, error)
 	Explain(ctx context.Context, q RouteQuery) (Explanation, error)
 	ListEmergencyNumbers(ctx context.Context) ([]EmergencyNumber, error)
+	EndCallback(ctx context.Context, end CallbackEnd) (DialPlanResult, error)
 	Callers(ctx context.Context, user string) ([]Caller, error)
 	SetCaller(ctx context.Context, change CallerChange) (DialPlanResult, error)
 }

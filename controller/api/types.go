@@ -23,6 +23,8 @@ type Status struct {
 	TLS bool `json:"tls,omitempty"`
 	// Trunks is the number of trunks.
 	Trunks int `json:"trunks,omitempty"`
+	// Callbacks are those of the emergency calls of the last 30 minutes, the newest first.
+	Callbacks []Callback `json:"callbacks,omitempty"`
 	// DesiredVoters is how many nodes should vote.
 	DesiredVoters int `json:"desired_voters,omitempty"`
 	// Schema is that of the cluster state, which all nodes know.

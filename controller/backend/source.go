@@ -10,6 +10,7 @@ import (
 
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
+	"bellwether/controller/backend/trunking"
 	"bellwether/controller/failover"
 	"bellwether/controller/hub"
 	"bellwether/controller/link/rpc"
@@ -56,6 +57,7 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 	out.Spread = spreadOf(st)
 	now := time.Now()
 	out.Incident, out.Incidents = incident.Recent(st, now)
+	out.Callbacks = trunking.Callbacks(s.cfg.Monitor.LastTrunkReport(now))
 	s.cfg.Monitor.Evaluate(now)
 	out.Alarms = s.cfg.Monitor.Alarms(now)
 	for i := range out.Alarms {

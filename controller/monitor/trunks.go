@@ -55,6 +55,9 @@ func (mon *Monitor) Trunks(ctx context.Context, q trunkstatus.Query) (trunkstatu
 	return mon.queryTrunks(ctx, role.Ask, q)
 }
 
+// LastTrunkReport returns the latest answer to Trunks or to a poll, without waiting.
+func (mon *Monitor) LastTrunkReport(now time.Time) trunkstatus.Report { return mon.trunks.get(now) }
+
 func (mon *Monitor) queryTrunks(ctx context.Context, ask role.Asker[trunkstatus.Query, trunkstatus.Report], q trunkstatus.Query) (report trunkstatus.Report, err error) {
 	st := mon.cfg.Controller.State()
 	if len(st.Trunks()) == 0 {
@@ -70,6 +73,7 @@ func (mon *Monitor) queryTrunks(ctx context.Context, ask role.Asker[trunkstatus.
 	if err != nil {
 		return trunkstatus.Report{}, fmt.Errorf("worker %s, which runs the trunks, did not answer: %w", g.Home, err)
 	}
+	mon.trunks.set(report, time.Now())
 	return report, nil
 }
 
@@ -80,9 +84,7 @@ func (mon *Monitor) pollTrunks(ctx context.Context) {
 			return
 		case <-cadence.After(trunkInterval):
 		}
-		if report, err := mon.queryTrunks(ctx, role.AskOnce, trunkstatus.Query{}); err == nil {
-			mon.trunks.set(report, time.Now())
-		}
+		_, _ = mon.queryTrunks(ctx, role.AskOnce, trunkstatus.Query{}) // the last report stays for trunkMaxAge
 	}
 }
 

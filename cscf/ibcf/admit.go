@@ -70,6 +70,7 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 		return
 	}
 	d, more := b.decide(m, caller)
+	c.Callback = emergency.IsCallback(m)
 	if c.More = more; len(d.Steps) == 0 {
 		r.Reply(cmp.Or(d.Status, 404), d.Reason, nil)
 		return
@@ -112,7 +113,7 @@ func (b *IBCF) incoming(r *transaction.Request, c *call) {
 	case t == nil:
 		r.ReplyStateless(403, "", nil)
 		return
-	case len(d.Steps) == 0:
+	case !d.rings():
 		r.ReplyStateless(cmp.Or(d.Status, 404), d.Reason, nil)
 		return
 	case slices.ContainsFunc(b.calls.withCallID(c.CallID), func(other *call) bool {
@@ -121,7 +122,8 @@ func (b *IBCF) incoming(r *transaction.Request, c *call) {
 		r.ReplyStateless(482, "", nil)
 		return
 	}
-	c.Number, c.Emergency, c.Attempts, c.Outside = d.Number, d.Emergency, coreAttempts(d.Steps), anonymousAddress
+	c.Number, c.Emergency, c.Attempts, c.Outside = d.Number, d.Emergency, append(d.callbacks, coreAttempts(d.Steps)...), anonymousAddress
+	c.Callback = len(d.callbacks) > 0
 	if user := callingUser(m); !anonymous(m) && user != "" {
 		c.Outside = nameAddr(firstAddress(m, sipmsg.From).Display, b.outsideURI(d.Caller, user, domainOf(t)))
 	}
@@ -144,17 +146,25 @@ func (b *IBCF) incoming(r *transaction.Request, c *call) {
 	b.hunt(r, c).try()
 }
 
-// seize takes a channel of a trunk. An emergency call ignores the limit.
+// seize takes a channel of a trunk. An emergency call and its callback ignore the limit.
 func (b *IBCF) seize(c *call, t *state.Trunk, flow sipmsg.Flow) bool {
 	limit := t.MaxCalls
-	if c.Emergency {
+	if c.Emergency || c.Callback {
 		limit = 0
 	}
 	return b.calls.seize(c, channel{t.Name, flow.Remote}, limit)
 }
 
+// incomingPlan is where a call from a trunk rings.
+type incomingPlan struct {
+	callbacks []attempt // before the steps
+	dialplan.Decision
+}
+
+func (p incomingPlan) rings() bool { return len(p.callbacks)+len(p.Steps) > 0 }
+
 // identify finds the trunk of an INVITE among those that have its source address, and the route.
-func (b *IBCF) identify(m *sipmsg.Message, flow sipmsg.Flow) (best *state.Trunk, route dialplan.Decision) {
+func (b *IBCF) identify(m *sipmsg.Message, flow sipmsg.Flow) (best *state.Trunk, route incomingPlan) {
 	st := b.env.State()
 	u, _ := sipmsg.ParseURI(m.RequestURI())
 	line, _ := u.Params.Value(lineParam)
@@ -166,7 +176,7 @@ func (b *IBCF) identify(m *sipmsg.Message, flow sipmsg.Flow) (best *state.Trunk,
 		d := b.incomingRoute(st, t, m)
 		score := 0
 		for _, match := range [...]bool{
-			strings.EqualFold(line, t.Name), t.User != "" && u.User == t.User, slices.Contains(st.TrunkAddresses(t.Name), flow.Remote), len(d.Steps) > 0,
+			strings.EqualFold(line, t.Name), t.User != "" && u.User == t.User, slices.Contains(st.TrunkAddresses(t.Name), flow.Remote), d.rings(),
 		} {
 			if score *= 2; match {
 				score++
@@ -181,7 +191,7 @@ func (b *IBCF) identify(m *sipmsg.Message, flow sipmsg.Flow) (best *state.Trunk,
 
 // incomingRoute asks the dial plan. A provider that addresses a call to the registered Contact has
 // the called number in another header. After a diversion that may not be a number of ours.
-func (b *IBCF) incomingRoute(st *state.State, t *state.Trunk, m *sipmsg.Message) (d dialplan.Decision) {
+func (b *IBCF) incomingRoute(st *state.State, t *state.Trunk, m *sipmsg.Message) (d incomingPlan) {
 	called := []string{userOf(m.RequestURI())}
 	if called[0] == "" || called[0] == t.User {
 		called = []string{userOf(firstAddress(m, sipmsg.PCalledPartyID).URI), userOf(firstAddress(m, sipmsg.To).URI), t.User}
@@ -194,13 +204,14 @@ func (b *IBCF) incomingRoute(st *state.State, t *state.Trunk, m *sipmsg.Message)
 		calling = ""
 	}
 	for _, user := range called {
-		if user != "" && len(d.Steps) == 0 && d.Status != 403 {
-			d = dialplan.Incoming(st, b.cfg.Home.Domain, t, user, calling, m.CallID())
+		if user != "" && !d.rings() && d.Status != 403 {
+			d.Decision = dialplan.Incoming(st, b.cfg.Home.Domain, t, user, calling, m.CallID())
+			d.callbacks = b.callbackAttempts(st, t, d.Decision)
 		}
 	}
-	d = reach.Closed(st, b.cfg.Home.Domain, d, time.Now())
+	d.Decision = reach.Closed(st, b.cfg.Home.Domain, d.Decision, time.Now())
 	if site := b.cfg.Site; site != nil {
-		d, _ = site.Trunks().Arrange(d)
+		d.Decision, _ = site.Trunks().Arrange(d.Decision)
 	}
 	return d
 }

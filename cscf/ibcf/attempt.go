@@ -29,6 +29,9 @@ type attempt struct {
 	Users   []string
 	Mailbox string
 	Ring    time.Duration
+
+	Callback bool     `cbor:",omitempty"` // it rings emergency callers
+	Contacts []string `cbor:",omitempty"` // of their phones, one for each of Users
 }
 
 func attemptOf(s dialplan.Step) attempt {

@@ -12,6 +12,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -34,6 +35,9 @@ type call struct {
 	Number    string // called
 	Outside   string // the party behind the trunk, as a name-addr for phones
 	Emergency bool
+
+	Callback  bool                   `cbor:",omitempty"` // it is a PSAP callback
+	Callbacks []trunkstatus.Callback `cbor:",omitempty"` // to the numbers that this emergency call has shown
 
 	Numbers cdr.Numbers `cbor:",omitempty"` // for the call records
 

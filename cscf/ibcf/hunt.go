@@ -124,6 +124,9 @@ func (h *hunt) toTrunk(a attempt, m *sipmsg.Message) []transaction.Target {
 	if first {
 		h.count(t.Name, func(s *status) { s.Outgoing++ })
 	}
+	if h.c.Emergency {
+		h.expectCallback(h.c, t, a, m)
+	}
 	out, invite := h.trunkInvite(h.c, t, a, m)
 	a.CallerID = h.shownNumber(h.c, t, a, m)
 	h.c.Numbers = outgoingNumbers(invite, a)
@@ -146,6 +149,7 @@ func (h *hunt) toCore(a attempt, m *sipmsg.Message) (targets []transaction.Targe
 		out := h.c.newLeg(i, h.coreLeg(h.c, uri))
 		invite := out.request(m, out.number(m, false).CSeq)
 		h.enterCore(h.c, h.c.caller().Trunk, invite)
+		a.markCallback(i, invite)
 		if a.Trunk != "" {
 			h.divertByRoute(h.c, a, invite)
 			step := dialplan.Step{Trunk: a.Trunk, Number: a.Number, Domain: a.Domain, CallerID: a.CallerID}
@@ -276,6 +280,7 @@ func (h *hunt) advance(m *sipmsg.Message) bool {
 	switch {
 	case code == 422: // the caller tries again
 		return false
+	case a.Callback: // whatever the refusal, the number's routes follow
 	case a.Trunk == "":
 		h.redirect(m)
 	case h.outgoing() && h.followRedirection(m):

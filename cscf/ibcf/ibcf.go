@@ -26,6 +26,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
+	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/role"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/routing/locate"
@@ -54,6 +55,7 @@ type IBCF struct {
 	calls         callTable
 	joins         joinTable
 	connections   connections
+	callbacks     callbacks
 	international burstCounter
 
 	mu       sync.Mutex
@@ -71,6 +73,7 @@ func Start(cfg Config, env role.Env, media *alg.ALG) *IBCF {
 	}
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.connections.stored = make(map[sipmsg.Flow]time.Time)
+	b.callbacks.all = make(map[string]trunkstatus.Callback)
 	b.watch(b.load())
 	media.OnKey(b.sendKey)
 	return b

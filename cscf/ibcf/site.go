@@ -18,6 +18,8 @@ import (
 type Site struct {
 	Core   transaction.Peer // the PN, as a group
 	Trunks func() dialplan.Sites
+	// ShareCallback gives a callback to the IBCFs of the other PNs. It must not block.
+	ShareCallback func(trunkstatus.Callback)
 }
 
 // runs reports whether a trunk of the state is this IBCF's.

@@ -41,6 +41,7 @@ func (b *IBCF) save(l *transaction.Layer, c *call) {
 	case c.ended():
 		b.calls.seize(c, channel{}, 0)
 		b.releaseMedia(c)
+		b.renewCallbacks(c)
 		c.Expires = now.Add(linger)
 	case c.Status == 0:
 		c.Expires = now.Add(ringLifetime)
@@ -75,6 +76,9 @@ func (b *IBCF) load() map[string]string {
 		}
 		if strings.HasPrefix(r.Key, connectionPrefix) {
 			b.connections.load(r)
+		}
+		if strings.HasPrefix(r.Key, callbackPrefix) {
+			b.callbacks.load(r)
 		}
 		if !strings.HasPrefix(r.Key, callPrefix) {
 			return true

@@ -110,7 +110,8 @@ func (b *IBCF) Queries() role.Handlers {
 func (b *IBCF) Report(q trunkstatus.Query) trunkstatus.Report {
 	b.reconcile(nil)
 	b.withMonitor(q.Test, func(m *monitor) { m.checkNow(true) })
-	report := trunkstatus.Report{International: b.international.sum(time.Now())}
+	b.endCallbacks(q.EndCallbacks)
+	report := trunkstatus.Report{International: b.international.sum(time.Now()), Callbacks: b.callbacks.open(time.Now())}
 	for _, t := range b.env.State().Trunks() {
 		if !b.runs(t.Name) {
 			continue

@@ -96,6 +96,9 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	route, _ := m.TopRoute()
 	u, _ := sipmsg.ParseURI(route.URI)
 	s := stage(u.User)
+	if (s == terminating || s == afterCluster) && emergency.IsCallback(m) {
+		s = toPhones
+	}
 	if s == inDialog && p.toTrunks(j, m) {
 		return
 	}
@@ -222,7 +225,11 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 	slices.SortStableFunc(a.contacts, func(x, y registration.Contact) int { return y.Q - x.Q })
 	var groups [][]hop
 	q := -1
-	for _, c := range registration.Normal(a.contacts) {
+	contacts := registration.Normal(a.contacts)
+	if caller, ok := emergency.CallbackOf(m); ok {
+		contacts = registration.CalledBack(a.contacts, caller)
+	}
+	for _, c := range contacts {
 		flow, _ := p.sealer.open(pathScope, c.Path[0])
 		uri, _ := sipmsg.ParseURI(c.Target())
 		switch {

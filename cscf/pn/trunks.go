@@ -103,7 +103,7 @@ func (p *PN) startTrunks() {
 		},
 		Token: trunksToken, Secret: []byte(rand.Text()), Max: maxTransactions, Waiting: transaction.NewShares(64 << 20),
 	}, trunksEnv{env{p}}, t)
-	site := &ibcf.Site{Core: corePeer, Trunks: func() dialplan.Sites { return *p.plan.sites.Load() }}
+	site := &ibcf.Site{Core: corePeer, Trunks: func() dialplan.Sites { return *p.plan.sites.Load() }, ShareCallback: p.shareCallback}
 	t.IBCF = ibcf.Start(ibcf.Config{Home: p.cfg.Home, Site: site}, role.Env{
 		Host: trunksHost{pn: p}, Group: state.Group{ID: trunksGroup}, Log: p.cfg.Log, Store: p.cfg.Ring.Store,
 		ServiceAddr: func(netip.Addr) netip.AddrPort { return p.cfg.SIP },
@@ -118,6 +118,7 @@ func (p *PN) startTrunks() {
 	p.Handle(trunksService, func(ctx context.Context, _ chord.Peer, query []byte) ([]byte, error) {
 		return t.Queries().Respond(ctx, query)
 	})
+	p.handleCallbacks()
 	p.wg.Go(p.keepDirectory)
 	context.AfterFunc(p.ctx, t.Stop)
 }
@@ -197,6 +198,10 @@ func (p *PN) TrunkReport(q trunkstatus.Query) trunkstatus.Report { return p.trun
 
 // RingTrunkReport returns the state of all trunks. That of a PN which does not answer is unknown.
 func (p *PN) RingTrunkReport(ctx context.Context, q trunkstatus.Query) (all trunkstatus.Report, _ error) {
+	if len(q.EndCallbacks) > 0 {
+		p.endCallbacks(ctx, q.EndCallbacks)
+	}
+	all.Callbacks = p.TrunkReport(trunkstatus.Query{}).Callbacks
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	st, sites := p.DialPlan()
@@ -223,6 +228,7 @@ func (p *PN) RingTrunkReport(ctx context.Context, q trunkstatus.Query) (all trun
 			mu.Lock()
 			defer mu.Unlock()
 			all.Trunks = append(all.Trunks, report.Trunks...)
+			all.Callbacks = trunkstatus.SortCallbacks(append(all.Callbacks, report.Callbacks...))
 		})
 	}
 	wg.Wait()

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/service/release"
@@ -196,8 +197,14 @@ func (c *CSCF) terminating(r *transaction.Request) {
 		identities = []string{msisdn}
 		m.SetRequestURI(msisdn)
 	}
-	s, _ := c.users.findCallee(identities, time.Now())
 	m.Remove(sipmsg.Route)
+	if contact, ok := emergency.CallbackOf(m); ok { // past the application servers and the services
+		s, _ := c.users.find(identities, time.Now())
+		s.contacts = registration.CalledBack(s.contacts, contact)
+		c.deliver(r, m, s, nil)
+		return
+	}
+	s, _ := c.users.findCallee(identities, time.Now())
 	c.terminate(r, m, c.terminatingAt(identities, s), s)
 }
 

@@ -511,6 +511,29 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/emergency/callbacks:
+    delete:
+      operationId: endCallback
+      summary: Return a number to its routes after an emergency call
+      tags: [dial plan]
+      x-role: operator
+      requestBody:
+        content:
+          application/json:
+            example:
+              number: "+4930555010"
+            schema:
+              $ref: '#/components/schemas/CallbackEnd'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/emergency/numbers:
     get:
       operationId: listEmergencyNumbers
@@ -3423,6 +3446,28 @@ components:
       required:
         - to
       type: object
+    Callback:
+      properties:
+        caller:
+          type: string
+        number:
+          type: string
+        pbx:
+          type: string
+        until:
+          format: date-time
+          type: string
+      required:
+        - number
+        - caller
+        - until
+      type: object
+    CallbackEnd:
+      additionalProperties: false
+      properties:
+        number:
+          type: string
+      type: object
     Caller:
       properties:
         caller_id:
@@ -6115,6 +6160,10 @@ components:
           description: Sources that this node bans automatically now.
           format: int64
           type: integer
+        callbacks:
+          items:
+            $ref: '#/components/schemas/Callback'
+          type: array
         calls:
           description: Calls in progress.
           format: int64

@@ -23,6 +23,7 @@ func dialPlanCommands() []view.Command {
 		{Words: "route remove", Takes: "MATCH", Role: api.Administrator, Ask: routes, With: searched(routes)},
 		{Words: "route explain", Takes: "NUMBER", Ask: trunks.Explain(""), With: trunks.Explain},
 		{Words: "emergency list", Ask: view.Open{Screen: trunks.NewEmergencyNumbers()}},
+		{Words: "emergency end-callback", Takes: "NUMBER", Role: api.Operator, Ask: page, With: trunks.EndCallback},
 		{Words: "caller list", Takes: "USER", Ask: callers, With: searched(callers)},
 		{Words: "caller set", Takes: "USER", Role: api.Administrator, Ask: trunks.SetCaller(""), With: trunks.SetCaller, Find: provisioned},
 	}

@@ -69,6 +69,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	off := when(!ok, "no trunk is selected")
 	return append([]view.Key{
 		key(s, "a", "add", api.Administrator, "", dialog(trunkForm(api.DefaultTrunk(), c.NoCluster))),
+		callbackKey(s, c),
 		key(s, "o", "routes", "", "", view.Open{Screen: NewRoutes()}),
 		key(s, "x", "explain", "", "", Explain("")),
 		key(s, "T", "test", api.Operator, off, view.Say{Text: "testing trunk " + t.Name + " ..."}, Test(t.Name)),
@@ -76,7 +77,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		key(s, "d", "remove", api.Administrator, off, dialog(removeTrunkForm(t))),
 		key(s, "u", "callers", "", "", view.Open{Screen: NewCallers()}),
 		key(s, "c", "certificates", api.Administrator, cmp.Or(off, c.NoFiles), dialog(certificatesForm(t.TrunkSettings))),
-	}, s.list.Keys(s.items(), c.Height-len(s.head(c.Width)), func(l view.List) view.Screen { s.list = l; return s })...)
+	}, s.list.Keys(s.items(), c.Height-len(s.head(c, c.Width)), func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
 // Test tests a trunk and says the result.
@@ -98,13 +99,13 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	if all := s.reader.Value; len(all) > 0 && all[0].PN != "" {
 		s.list.Columns = columns
 	}
-	above := len(s.head(c.Width))
+	above := len(s.head(c, c.Width))
 	s.list = s.list.Update(s.items(), above, c.Height-above, m)
 	return s, asks
 }
 
-func (s Screen) head(w int) []string {
-	return listHead(s.reader, "No trunks. A trunk connects the cluster to a provider, a PBX or another cluster.", w)
+func (s Screen) head(c *view.Context, w int) []string {
+	return append(callbackLines(c, w), listHead(s.reader, "No trunks. A trunk connects the cluster to a provider, a PBX or another cluster.", w)...)
 }
 
 func listHead[T any](r view.Reader[[]T], empty string, w int) []string {
@@ -122,8 +123,8 @@ func listView(lines []string, list view.List, items []view.Item, w, h int) []str
 }
 
 // View draws the list.
-func (s Screen) View(_ *view.Context, w, h int) []string {
-	return listView(s.head(w), s.list, s.items(), w, h)
+func (s Screen) View(c *view.Context, w, h int) []string {
+	return listView(s.head(c, w), s.list, s.items(), w, h)
 }
 
 // Detail describes the selected trunk.

@@ -85,3 +85,13 @@ func TestRemovalsNeedConfirmation(t *testing.T) {
 	drive(t, node, press("d"), press("right"), enter)
 	drive(t, node).Shows("No trunks")
 }
+
+func TestTheTrunksShowAndEndACallback(t *testing.T) {
+	node := admintest.Serve(t, new(admintest.Source))
+	s := drive(t, node)
+	s.Context.Status.Callbacks = []api.Callback{{Number: "+4930555010", Caller: "sip:alice@example.org", Until: s.Context.Now}}
+	s.Shows("Emergency callback until", "calls to +4930555010 ring sip:alice@example.org first")
+	_, asks := viewtest.Fold(t, s.Screen, &s.Context, press("b"))
+	s.Screen = asks[0].(view.Open).Screen
+	s.Shows("+4930555010", "take their routes again")
+}

@@ -75,8 +75,10 @@ var imports = map[string][]string{
 	"controller/machine":         {"ha/lease"},
 	"controller/mesh/...":        {"controller/mesh", "controller/machine/..."},
 
-	"media/webcall/check":          sip("media/webcall/...", "controller/api", "controller/machine/httppost"),
-	"media/mediaserver/filestore":  {"media/mediaserver/kv", "controller/api", "controller/machine/...", "ha"},
+	"media/webcall/check":                  sip("media/webcall/...", "controller/api", "controller/machine/httppost"),
+	"media/mediaserver/filestore":          {"media/mediaserver/kv", "controller/api", "controller/machine/...", "ha"},
+	"cscf/service/emergency/emergencytest": {"controller/api", "cscf/sipmsg"},
+
 	"cscf/service/adminquery":      {"controller/api", "cscf/role", "cscf/service"},
 	"controller/machine/virtual":   {"controller/api", "controller/front/fastpath", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},

@@ -92,6 +92,7 @@ var Calls = []struct {
 	{api.Administrator, "DELETE /v1/routes", "{}"},
 	{api.Viewer, "POST /v1/routes/explain", "{}"},
 	{api.Viewer, "GET /v1/emergency/numbers", ""},
+	{api.Operator, "DELETE /v1/emergency/callbacks", "{}"},
 	{api.Viewer, "GET /v1/callers", ""},
 	{api.Administrator, "PUT /v1/callers", "{}"},
 	{api.Viewer, "GET /v1/services", ""},

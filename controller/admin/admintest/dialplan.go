@@ -14,6 +14,7 @@ import (
 
 // DialPlan is the real implementation, on the state of FilterCriteria. The cluster is in
 // Germany, at 192.0.2.1. Its trunk acme is up and has the route for +49; any other trunk is down.
+// Its main number has a callback.
 func (s *Source) DialPlan() api.DialPlanSource {
 	base := s.FilterCriteria().(*profiles.Admin)
 	s.mu.Lock()
@@ -42,6 +43,7 @@ func (s *Source) DialPlan() api.DialPlanSource {
 				status.Checks = []trunkstatus.Check{check}
 				r.Trunks = append(r.Trunks, status)
 			}
+			r.Callbacks = []trunkstatus.Callback{{Number: "+4930555010", Trunk: "acme", User: "sip:alice@example.org"}}
 			return r, nil
 		},
 	}

@@ -1,5 +1,5 @@
 // Package trunkstatus is the query that the role of state.TrunkGroup answers about the trunks,
-// in JSON. It has only types, so that a controller need not import the IBCF. No field holds a
+// in JSON. It has little but types, so that a controller need not import the IBCF. No field holds a
 // secret. Counters start at 0 after a failover.
 package trunkstatus
 
@@ -18,6 +18,8 @@ type Query struct {
 	// Test, if set, names a trunk that is to be resolved, probed and registered now. The reply
 	// does not wait for that: ask again, without Test, until Trunk.Testing is false (at most 30 s).
 	Test string `json:"test,omitempty"`
+	// EndCallbacks are numbers whose callbacks end now.
+	EndCallbacks []string `json:"end_callbacks,omitempty"`
 }
 
 // Report is the state of all trunks.
@@ -26,6 +28,8 @@ type Report struct {
 	// International counts the international calls that were attempted over trunks in the last
 	// BurstWindow, by the caller's identity.
 	International map[string]int `json:"international,omitempty"`
+	// Callbacks are those that have not expired, the newest first.
+	Callbacks []Callback `json:"callbacks,omitempty"`
 }
 
 // BurstWindow is the period of Report.International.

@@ -142,7 +142,11 @@ func (c FromCluster) toRing(m *sipmsg.Message, from transaction.Peer) *pn.Attach
 		return nil
 	}
 	c.recordRoute(c.Env, m)
+	contact, callback := emergency.CallbackOf(m)
 	pcscf.CleanTowardsPhone(m)
+	if callback {
+		emergency.MarkCallback(m, contact)
+	}
 	return c.ring.Load()
 }
 

@@ -1,9 +1,9 @@
-// Package emergency has what the roles share of an emergency call: its mark inside the cluster,
-// the 380 for one that no trunk takes, and the record of one that is refused at once.
+// Package emergency has what the roles share of an emergency call: its mark inside the cluster and
+// that of its callback, the 380 for one that no trunk takes, and the record of one that is refused at once.
 //
 // It does not decide which call is one (package dialplan does), keeps nothing and cannot fail.
 //
-// Invariant: neither a phone nor a trunk can set the mark.
+// Invariant: neither a phone nor a trunk can set a mark.
 package emergency
 
 import (
@@ -26,13 +26,13 @@ func Mark(m *sipmsg.Message) {
 	}
 }
 
-// IsMark reports whether a value of sipmsg.TrunkHeader is the mark, and so no trunk's name.
-func IsMark(value string) bool { return value == mark }
+// IsMark reports whether a value of sipmsg.TrunkHeader is a mark, and so no trunk's name.
+func IsMark(value string) bool { return value == mark || strings.HasPrefix(value, callbackMark) }
 
 // Marked reports whether the IBCF or an S-CSCF has marked a message.
 func Marked(m *sipmsg.Message) bool {
 	for value := range m.Named(sipmsg.TrunkHeader) {
-		if IsMark(value) {
+		if value == mark {
 			return true
 		}
 	}

@@ -10,12 +10,14 @@ import (
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 )
 
 // CallOf reads an initial INVITE.
 func CallOf(st *state.State, domain string, m *sipmsg.Message, now time.Time) Call {
 	c := Call{State: st, Domain: domain, Now: now, Anonymous: service.Anonymous(m), Member: service.RejectsMailbox(m), OnePhone: service.ReplacesDialog(m)}
+	c.Callback = emergency.IsCallback(m)
 	for element := range m.Elements(sipmsg.PAssertedIdentity) {
 		c.Caller = cmp.Or(c.Caller, identityIn(element))
 	}

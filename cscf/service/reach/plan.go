@@ -83,6 +83,7 @@ type Call struct {
 	Groups    []string // those of them that are ring groups and ring their members, the last one first
 	Member    bool     // the callee is one of several, and others take the call if it does not
 	OnePhone  bool     // the call is for one dialog or phone
+	Callback  bool     // of the emergency services, which no phone may deflect
 }
 
 // Applies reports whether an identity may have a Plan. It is the check that every call pays for.
@@ -209,8 +210,10 @@ func (c Call) groupPlan(p *Plan, e state.Extension) {
 // deflection is the plan of a user whose phone has sent the call to a target.
 func (c Call) deflection(identity string, to state.Target) Plan {
 	p := Plan{Identity: identity, Status: 480}
-	c.divert(&p, Step{Reason: Deflection}, to)
-	c.endAtMailbox(&p)
+	if !c.Callback {
+		c.divert(&p, Step{Reason: Deflection}, to)
+		c.endAtMailbox(&p)
+	}
 	return p
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/trunking"
+	"bellwether/cscf/ibcf/trunkstatus"
 )
 
 const (
@@ -90,6 +92,7 @@ func (s *Source) statusOf(ring api.Ring) api.Status {
 func (s *Source) Status(ctx context.Context) (api.Status, error) {
 	if st := s.survey.status(ctx); st.Ring != nil {
 		st.Alarms = s.alarms.acknowledged(st.Alarms)
+		st.Callbacks = trunking.Callbacks(s.pn.TrunkReport(trunkstatus.Query{}))
 		return st, nil
 	}
 	return s.statusOf(api.Ring{Domain: s.cfg.Domain, Self: s.cfg.Self, PNs: []api.PN{}}), nil
