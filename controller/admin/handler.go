@@ -18,10 +18,10 @@ const (
 	maxWatchers = 64
 )
 
-// Handler serves the API from src.
-func Handler(src Source) http.Handler {
+// Handler serves the API from src, and more routes of NewRoute.
+func Handler(src Source, more ...Route) http.Handler {
 	h := &handler{src: src, mux: http.NewServeMux(), needs: map[string]api.Role{}, watchers: make(chan struct{}, maxWatchers)}
-	for _, s := range h.sections() {
+	for _, s := range append(h.sections(), Section{Routes: more}) {
 		for _, r := range s.Routes {
 			if h.needs[r.Pattern()] = r.Role; r.stream != nil {
 				h.mux.Handle(r.Pattern(), r.stream)

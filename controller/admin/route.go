@@ -23,6 +23,17 @@ type Route struct {
 	stream http.HandlerFunc
 }
 
+// NewRoute returns a route for administrators that only one kind of process serves, and that the
+// OpenAPI description leaves out.
+func NewRoute(method, path string, answer func(*http.Request) (any, error)) Route {
+	return Route{Method: method, Path: path, Role: api.Administrator, answer: answer}
+}
+
+// Receive returns the answer of a route whose body holds one T in at most limit bytes.
+func Receive[T any](limit int64, f func(*http.Request, T) (any, error)) func(*http.Request) (any, error) {
+	return receivedUpTo(limit, f)
+}
+
 // Pattern returns "METHOD PATH".
 func (r Route) Pattern() string { return r.Method + " " + r.Path }
 

@@ -2,7 +2,12 @@ package p2p
 
 import (
 	"context"
+	"errors"
+	"net/http"
+	"slices"
 
+	"bellwether/appliance/ops/p2p/pnadmin"
+	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/cscf/pn"
 	"bellwether/media/mediaserver/kv"
@@ -11,48 +16,70 @@ import (
 // maxBootstrap is how many PNs a token names.
 const maxBootstrap = 5
 
-// request is the body of each call on the socket.
-type request struct {
-	api.RingQuery
-	Password string              `json:"password,omitempty"`
-	Key      string              `json:"key,omitempty"`
-	Records  []kv.Record         `json:"records,omitempty"`
-	Store    storeRequest        `json:"store,omitzero"`
-	Trust    api.RingTrustChange `json:"trust,omitzero"`
+// maxRequest bounds the body of a route, in bytes. It has room for audio in base64.
+const maxRequest = 2 * kv.MaxBlob
+
+// route is the path of an admin route that only a PN has. It takes a Q by POST, and answers an R.
+type route[Q, R any] string
+
+// none is the request or the answer of a route that has nothing to say.
+type none struct{}
+
+// serve returns the route with f as its answer.
+func (r route[Q, R]) serve(f func(context.Context, Q) (R, error)) admin.Route {
+	return admin.NewRoute(http.MethodPost, string(r), admin.Receive(maxRequest, func(hr *http.Request, q Q) (any, error) {
+		result, err := f(hr.Context(), q)
+		return result, withCode(err)
+	}))
 }
 
-// The operations of the socket beside those of api.RingQuery.
-const (
-	domainOp = "domain"
-	tokenOp  = "token"
-	forgetOp = "forget"
-	listOp   = "list"
-	addOp    = "add"
-	removeOp = "remove"
-	getOp    = "get"
-	putOp    = "put"
+// withCode gives an error of the PN a code of the API, and keeps its text.
+func withCode(err error) error {
+	if err == nil {
+		return nil
+	}
+	code := api.Conflict
+	if e, ok := errors.AsType[*api.Error](err); ok {
+		code = e.Code
+	} else if errors.Is(err, pn.ErrNoUser) {
+		code = api.Invalid
+	}
+	return api.Errorf(code, "%v", err)
+}
+
+type (
+	forgetRequest struct {
+		PN string `json:"pn"`
+	}
+	passwordRequest struct {
+		User     string `json:"user"`
+		Password string `json:"password"`
+	}
+	removeRequest struct {
+		User  string `json:"user"`
+		Force bool   `json:"force,omitempty"`
+	}
 )
 
-func answer(ctx context.Context, p *pn.PN, s Settings, r request) (any, error) {
-	switch r.Op {
-	case domainOp:
-		return s.Ring.Domain, nil
-	case tokenOp, trustOp, changeTrustOp:
-		return p.Trust().(*trust).answer(ctx, r)
-	case forgetOp:
-		return nil, p.Forget(ctx, r.PN)
-	case listOp:
-		return p.Subscribers(ctx)
-	case addOp:
-		return p.SetPassword(ctx, r.User, r.Password)
-	case removeOp:
-		return p.Remove(ctx, r.User, r.Force)
-	case getOp:
-		return p.Get(ctx, r.Key)
-	case keysOp, probeOp, writeAudioOp, readAudioOp, dropAudioOp:
-		return r.Store.answer(ctx, p, r.Op)
-	case putOp:
-		return nil, p.Put(ctx, r.Key, r.Records...)
-	}
-	return r.Ask(ctx, p)
+const (
+	domainRoute   route[none, string]                  = "/v1/pn/domain"
+	forgetRoute   route[forgetRequest, none]           = "/v1/pn/forget"
+	listRoute     route[none, []string]                = "/v1/pn/subscribers/list"
+	passwordRoute route[passwordRequest, api.RingUser] = "/v1/pn/subscribers/password"
+	removeRoute   route[removeRequest, api.RingUser]   = "/v1/pn/subscribers/remove"
+)
+
+// routes returns the admin routes that only a PN has.
+func routes(p *pn.PN, domain string, source *pnadmin.Source) []admin.Route {
+	return slices.Concat([]admin.Route{
+		domainRoute.serve(func(context.Context, none) (string, error) { return domain, nil }),
+		forgetRoute.serve(func(ctx context.Context, q forgetRequest) (none, error) { return none{}, p.Forget(ctx, q.PN) }),
+		listRoute.serve(func(ctx context.Context, _ none) ([]string, error) { return p.Subscribers(ctx) }),
+		passwordRoute.serve(func(ctx context.Context, q passwordRequest) (api.RingUser, error) {
+			return p.SetPassword(ctx, q.User, q.Password)
+		}),
+		removeRoute.serve(func(ctx context.Context, q removeRequest) (api.RingUser, error) {
+			return p.Remove(ctx, q.User, q.Force)
+		}),
+	}, storeRoutes(p), trustRoutes(p.Trust().(*trust)), restoreRoutes(source))
 }

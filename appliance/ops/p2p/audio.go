@@ -4,66 +4,84 @@ import (
 	"context"
 	"time"
 
-	"bellwether/controller/api"
-	"bellwether/cscf/pn"
+	"bellwether/controller/admin"
 	"bellwether/media/mediaserver/kv"
 )
 
-// The operations of the socket for kv.Store, beside getOp and putOp.
-const (
-	keysOp       = "keys"
-	probeOp      = "probe"
-	writeAudioOp = "write-audio"
-	readAudioOp  = "read-audio"
-	dropAudioOp  = "delete-audio"
+type (
+	recordsRequest struct {
+		Key     string      `json:"key"`
+		Records []kv.Record `json:"records,omitempty"`
+	}
+	keysRequest struct {
+		After string `json:"after"`
+		Limit int    `json:"limit"`
+	}
+	audioRequest struct {
+		Blob  kv.Blob       `json:"blob"`
+		Audio []byte        `json:"audio,omitempty"`
+		TTL   time.Duration `json:"ttl,omitempty"`
+	}
 )
 
-// storeRequest has the arguments of those operations.
-type storeRequest struct {
-	After string        `json:"after,omitempty"`
-	Limit int           `json:"limit,omitempty"`
-	Blob  kv.Blob       `json:"blob,omitzero"`
-	Audio []byte        `json:"audio,omitempty"`
-	TTL   time.Duration `json:"ttl,omitempty"`
-}
+// The routes of kv.Store.
+const (
+	getRoute         route[recordsRequest, []kv.Record] = "/v1/pn/records/get"
+	putRoute         route[recordsRequest, none]        = "/v1/pn/records/put"
+	keysRoute        route[keysRequest, []string]       = "/v1/pn/records/keys"
+	probeRoute       route[none, none]                  = "/v1/pn/audio/probe"
+	writeAudioRoute  route[audioRequest, none]          = "/v1/pn/audio/write"
+	readAudioRoute   route[audioRequest, []byte]        = "/v1/pn/audio/read"
+	deleteAudioRoute route[audioRequest, none]          = "/v1/pn/audio/delete"
+)
 
-func (r storeRequest) of(op string) request {
-	return request{RingQuery: api.RingQuery{Op: op}, Store: r}
-}
-
-func (r storeRequest) answer(ctx context.Context, p *pn.PN, op string) (any, error) {
-	switch op {
-	case keysOp:
-		return p.Keys(ctx, r.After, r.Limit)
-	case writeAudioOp:
-		return nil, p.WriteBlob(ctx, r.Blob.ID, r.Audio, r.TTL)
-	case readAudioOp:
-		return p.ReadBlob(ctx, r.Blob)
-	case dropAudioOp:
-		return nil, p.DeleteBlob(ctx, r.Blob)
+func storeRoutes(s kv.Store) []admin.Route {
+	return []admin.Route{
+		getRoute.serve(func(ctx context.Context, q recordsRequest) ([]kv.Record, error) { return s.Get(ctx, q.Key) }),
+		putRoute.serve(func(ctx context.Context, q recordsRequest) (none, error) {
+			return none{}, s.Put(ctx, q.Key, q.Records...)
+		}),
+		keysRoute.serve(func(ctx context.Context, q keysRequest) ([]string, error) { return s.Keys(ctx, q.After, q.Limit) }),
+		probeRoute.serve(func(ctx context.Context, _ none) (none, error) { return none{}, s.Probe(ctx) }),
+		writeAudioRoute.serve(func(ctx context.Context, q audioRequest) (none, error) {
+			return none{}, s.WriteBlob(ctx, q.Blob.ID, q.Audio, q.TTL)
+		}),
+		readAudioRoute.serve(func(ctx context.Context, q audioRequest) ([]byte, error) { return s.ReadBlob(ctx, q.Blob) }),
+		deleteAudioRoute.serve(func(ctx context.Context, q audioRequest) (none, error) {
+			return none{}, s.DeleteBlob(ctx, q.Blob)
+		}),
 	}
-	return nil, p.Probe(ctx)
+}
+
+// Get is that of kv.Store.
+func (c Client) Get(ctx context.Context, key string) ([]kv.Record, error) {
+	return getRoute.call(ctx, c, recordsRequest{Key: key})
+}
+
+// Put is that of kv.Store.
+func (c Client) Put(ctx context.Context, key string, records ...kv.Record) error {
+	return putRoute.do(ctx, c, recordsRequest{key, records})
 }
 
 // Keys is that of kv.Store.
 func (c Client) Keys(ctx context.Context, after string, limit int) ([]string, error) {
-	return call[[]string](ctx, c, storeRequest{After: after, Limit: limit}.of(keysOp))
+	return keysRoute.call(ctx, c, keysRequest{after, limit})
 }
 
 // Probe is that of kv.Store.
-func (c Client) Probe(ctx context.Context) error { return c.do(ctx, storeRequest{}.of(probeOp)) }
+func (c Client) Probe(ctx context.Context) error { return probeRoute.do(ctx, c, none{}) }
 
 // WriteBlob is that of kv.Store.
 func (c Client) WriteBlob(ctx context.Context, id string, data []byte, ttl time.Duration) error {
-	return c.do(ctx, storeRequest{Blob: kv.Blob{ID: id}, Audio: data, TTL: ttl}.of(writeAudioOp))
+	return writeAudioRoute.do(ctx, c, audioRequest{kv.Blob{ID: id}, data, ttl})
 }
 
 // ReadBlob is that of kv.Store.
 func (c Client) ReadBlob(ctx context.Context, b kv.Blob) ([]byte, error) {
-	return call[[]byte](ctx, c, storeRequest{Blob: b}.of(readAudioOp))
+	return readAudioRoute.call(ctx, c, audioRequest{Blob: b})
 }
 
 // DeleteBlob is that of kv.Store.
 func (c Client) DeleteBlob(ctx context.Context, b kv.Blob) error {
-	return c.do(ctx, storeRequest{Blob: b}.of(dropAudioOp))
+	return deleteAudioRoute.do(ctx, c, audioRequest{Blob: b})
 }

@@ -4,17 +4,18 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
-	"bellwether/media/mediaserver/kv"
+	"bellwether/cscf/pn"
 )
 
 // Client reaches the running PN of a directory. It is an api.RingSource and a kv.Store.
@@ -42,104 +43,114 @@ func (c Client) dial(ctx context.Context) (net.Conn, error) {
 	return conn, nil
 }
 
-func call[T any](ctx context.Context, c Client, r request) (T, error) {
-	body, _ := json.Marshal(r) // its types always encode
-	return post[T](ctx, c, "/", bytes.NewReader(body))
+// refusal is the answer of a PN that has not done a request. It is no api.Error, since the
+// released commands report it with the code "failed".
+type refusal struct {
+	code api.Code // "": the answer is plain text
+	text string
 }
 
-func post[T any](ctx context.Context, c Client, path string, body io.Reader) (result T, err error) {
+func (r refusal) Error() string { return r.text }
+
+// send makes one request of the admin API. Unlike api.Client it returns the errors of dial as they are.
+func send[T any](ctx context.Context, c Client, method, path string, q url.Values, body io.Reader) (result T, err error) {
 	conn, err := c.dial(ctx)
 	if err != nil {
 		return result, err
 	}
 	defer func() { _ = conn.Close() }()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://pn"+path, body)
+	target := url.URL{Scheme: "http", Host: "pn", Path: path, RawQuery: q.Encode()}
+	req, err := http.NewRequestWithContext(ctx, method, target.String(), body)
 	if err != nil {
 		return result, err
 	}
-	resp, err := (&http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}).RoundTrip(req)
+	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
+	holdBackLargeBody(transport, req)
+	resp, err := transport.RoundTrip(req)
 	if err != nil {
 		return result, fmt.Errorf("ask the PN of %s: %w", c.Dir, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(resp.Body)
-		return result, errors.New(strings.TrimSpace(string(text)))
+		var e api.Error
+		if json.Unmarshal(text, &e) != nil {
+			e.Message = strings.TrimSpace(string(text))
+		}
+		return result, refusal{e.Code, e.Error()}
 	}
 	err = json.NewDecoder(resp.Body).Decode(&result)
 	return result, err
 }
 
-func (c Client) do(ctx context.Context, r request) error {
-	_, err := call[any](ctx, c, r)
-	return err
+func post[T any](ctx context.Context, c Client, path string, q url.Values, request any) (T, error) {
+	body, _ := json.Marshal(request) // its types always encode
+	return send[T](ctx, c, http.MethodPost, path, q, bytes.NewReader(body))
 }
 
-func ask(op, pn, user string) request {
-	return request{RingQuery: api.RingQuery{Op: op, PN: pn, User: user}}
+func (r route[Q, R]) call(ctx context.Context, c Client, q Q) (R, error) {
+	result, err := post[R](ctx, c, string(r), nil, q)
+	if lacksRoute(err) {
+		return post[R](ctx, c, "/", nil, operationOf(string(r), q))
+	}
+	return result, err
+}
+
+// do is call without the answer.
+func (r route[Q, R]) do(ctx context.Context, c Client, q Q) error {
+	_, err := r.call(ctx, c, q)
+	return err
 }
 
 // Ring is that of api.RingSource.
 func (c Client) Ring(ctx context.Context) (api.Ring, error) {
-	return call[api.Ring](ctx, c, ask(api.RingOp, "", ""))
+	return send[api.Ring](ctx, c, http.MethodGet, api.PathRing, nil, nil)
 }
 
 // VirtualNodes is that of api.RingSource.
 func (c Client) VirtualNodes(ctx context.Context, pn string) ([]api.VirtualNode, error) {
-	return call[[]api.VirtualNode](ctx, c, ask(api.VirtualNodesOp, pn, ""))
+	return send[[]api.VirtualNode](ctx, c, http.MethodGet, api.PathVirtualNodes, url.Values{"pn": {pn}}, nil)
 }
 
 // LookupUser is that of api.RingSource.
 func (c Client) LookupUser(ctx context.Context, user string) (api.RingUser, error) {
-	return call[api.RingUser](ctx, c, ask(api.LookupOp, "", user))
+	if user == "" { // the route would ask for its parameter
+		return api.RingUser{}, fmt.Errorf("%q %w of the ring", user, pn.ErrNoUser)
+	}
+	return send[api.RingUser](ctx, c, http.MethodGet, api.PathRingUser, url.Values{"user": {user}}, nil)
 }
 
 // LeaveRing is that of api.RingSource.
 func (c Client) LeaveRing(ctx context.Context, pn string, force bool) error {
-	return c.do(ctx, request{RingQuery: api.RingQuery{Op: api.LeaveOp, PN: pn, Force: force}})
+	_, err := send[none](ctx, c, http.MethodPost, api.PathRingLeave, url.Values{"pn": {pn}, "force": {strconv.FormatBool(force)}}, nil)
+	return err
 }
 
 // Promote is that of api.RingSource.
 func (c Client) Promote(ctx context.Context, pn string) error {
-	return c.do(ctx, ask(api.PromoteOp, pn, ""))
+	_, err := send[none](ctx, c, http.MethodPost, api.PathRingPromote, url.Values{"pn": {pn}}, nil)
+	return err
 }
 
 // SetPassword is pn.PN.SetPassword.
 func (c Client) SetPassword(ctx context.Context, user, password string) (api.RingUser, error) {
-	r := ask(addOp, "", user)
-	r.Password = password
-	return call[api.RingUser](ctx, c, r)
+	return passwordRoute.call(ctx, c, passwordRequest{user, password})
 }
 
 // Remove is pn.PN.Remove.
 func (c Client) Remove(ctx context.Context, user string, force bool) (api.RingUser, error) {
-	return call[api.RingUser](ctx, c, request{RingQuery: api.RingQuery{Op: removeOp, User: user, Force: force}})
+	return removeRoute.call(ctx, c, removeRequest{user, force})
 }
 
 // Subscribers is pn.PN.Subscribers.
 func (c Client) Subscribers(ctx context.Context) ([]string, error) {
-	return call[[]string](ctx, c, ask(listOp, "", ""))
+	return listRoute.call(ctx, c, none{})
 }
 
 // Forget is pn.PN.Forget.
-func (c Client) Forget(ctx context.Context, pn string) error { return c.do(ctx, ask(forgetOp, pn, "")) }
-
-// Token returns what lets a machine join the ring.
-func (c Client) Token(ctx context.Context) (string, error) {
-	return call[string](ctx, c, ask(tokenOp, "", ""))
+func (c Client) Forget(ctx context.Context, pn string) error {
+	return forgetRoute.do(ctx, c, forgetRequest{pn})
 }
 
 // Domain returns the ring's SIP domain.
-func (c Client) Domain(ctx context.Context) (string, error) {
-	return call[string](ctx, c, ask(domainOp, "", ""))
-}
-
-// Get is that of kv.Store.
-func (c Client) Get(ctx context.Context, key string) ([]kv.Record, error) {
-	return call[[]kv.Record](ctx, c, request{RingQuery: api.RingQuery{Op: getOp}, Key: key})
-}
-
-// Put is that of kv.Store.
-func (c Client) Put(ctx context.Context, key string, records ...kv.Record) error {
-	return c.do(ctx, request{RingQuery: api.RingQuery{Op: putOp}, Key: key, Records: records})
-}
+func (c Client) Domain(ctx context.Context) (string, error) { return domainRoute.call(ctx, c, none{}) }

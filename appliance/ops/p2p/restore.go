@@ -1,10 +1,7 @@
 package p2p
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,32 +12,29 @@ import (
 
 	"bellwether/appliance/ops/backup"
 	"bellwether/appliance/ops/p2p/pnadmin"
+	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/media/mediaserver/kv"
 )
 
-// The paths of the socket for what a restore cannot do by the admin API. Both take ?name=.
+// The routes by which a restore adds what no other route takes. Both take ?name=.
 const (
-	restorePath       = "/restore/"
-	restoreSharedPath = restorePath + "shared" // the records of a key, as JSON
-	restoreCallsPath  = restorePath + "calls"  // a file of call records
+	restoreSharedPath = "/restore/shared" // the records of a key, as JSON
+	restoreCallsPath  = "/restore/calls"  // a file of call records
 )
 
 // restoreWidth is how many shared keys are written at a time.
 const restoreWidth = 16
 
-func restore(r *http.Request, source *pnadmin.Source) error {
-	switch name := r.URL.Query().Get("name"); r.URL.Path {
-	case restoreCallsPath:
-		return source.RestoreCallRecords(name, r.Body)
-	case restoreSharedPath:
-		var records []kv.Record
-		if err := json.NewDecoder(io.LimitReader(r.Body, 4*kv.MaxKeySize)).Decode(&records); err != nil {
-			return err
-		}
-		return source.RestoreShared(r.Context(), name, records)
+func restoreRoutes(source *pnadmin.Source) []admin.Route {
+	return []admin.Route{
+		admin.NewRoute(http.MethodPost, restoreCallsPath, func(r *http.Request) (any, error) {
+			return none{}, withCode(source.RestoreCallRecords(r.URL.Query().Get("name"), r.Body))
+		}),
+		admin.NewRoute(http.MethodPost, restoreSharedPath, admin.Receive(4*kv.MaxKeySize, func(r *http.Request, records []kv.Record) (any, error) {
+			return none{}, withCode(source.RestoreShared(r.Context(), r.URL.Query().Get("name"), records))
+		})),
 	}
-	return errors.New("the PN does not support the operation")
 }
 
 // MissingSubscribers returns those of a backup that the ring lacks. It fails unless all of the ring answers.
@@ -86,15 +80,13 @@ func (c Client) Restore(ctx context.Context, b backup.Backup, progress backup.Pr
 			return fmt.Errorf("restore the subscribers: %w", err)
 		}
 	}
-	send := func(path, name string, body io.Reader) error {
-		_, err := post[any](ctx, c, path+"?name="+url.QueryEscape(name), body)
-		return err
-	}
 	var writes errgroup.Group
 	writes.SetLimit(restoreWidth)
 	for key, records := range b.Ring.Shared {
-		body, _ := json.Marshal(records) // its types always encode
-		writes.Go(func() error { return send(restoreSharedPath, key, bytes.NewReader(body)) })
+		writes.Go(func() error {
+			_, err := post[none](ctx, c, restoreSharedPath, url.Values{"name": {key}}, records)
+			return err
+		})
 	}
 	if err := writes.Wait(); err != nil {
 		return fmt.Errorf("restore the dial plan: %w", err)
@@ -102,5 +94,8 @@ func (c Client) Restore(ctx context.Context, b backup.Backup, progress backup.Pr
 	if err := b.LoadVoicemail(ctx, c, progress); err != nil {
 		return fmt.Errorf("restore the voicemail: %w", err)
 	}
-	return b.EachCallFile(func(name string, content io.Reader) error { return send(restoreCallsPath, name, content) })
+	return b.EachCallFile(func(name string, content io.Reader) error {
+		_, err := send[none](ctx, c, http.MethodPost, restoreCallsPath, url.Values{"name": {name}}, content)
+		return err
+	})
 }

@@ -2,16 +2,13 @@ package p2p
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -19,7 +16,6 @@ import (
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/cscf/pn"
-	"bellwether/media/mediaserver/kv"
 )
 
 // listenAdmin opens the directory's socket, which only its owner may use. The caller has
@@ -52,8 +48,7 @@ func (n Node) attachAdmin(ctx context.Context, l net.Listener, s Settings, cfg *
 	return wg.Wait, func() { cancel(); wg.Wait() }
 }
 
-// serveAdmin serves the admin API, and the requests of Client at POST /, until ctx ends or the
-// PN has left the ring.
+// serveAdmin serves the admin API until ctx ends or the PN has left the ring.
 func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settings) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -76,28 +71,13 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 			cancel()
 		}
 	})
-	routes := admin.Handler(source)
+	handler := admin.Handler(source, routes(p, s.Ring.Domain, source)...)
 	err := admin.Serve(ctx, l, http.HandlerFunc(func(w http.ResponseWriter, hr *http.Request) {
 		if hr.URL.Path != api.PathWatch {
 			requests.RLock()
 			defer requests.RUnlock()
 		}
-		var r request
-		var result any
-		var err error
-		if strings.HasPrefix(hr.URL.Path, restorePath) {
-			err = restore(hr, source)
-		} else if hr.URL.Path != "/" {
-			routes.ServeHTTP(w, hr)
-			return
-		} else if err = json.NewDecoder(io.LimitReader(hr.Body, 2*kv.MaxBlob)).Decode(&r); err == nil {
-			result, err = answer(hr.Context(), p, s, r)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusConflict)
-		} else {
-			_ = json.NewEncoder(w).Encode(result) // the command has ended
-		}
+		handler.ServeHTTP(w, hr)
 	}), n.Log)
 	if err != nil {
 		n.Log.Error("serve the PN's socket", "err", err)

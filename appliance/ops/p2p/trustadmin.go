@@ -14,6 +14,7 @@ import (
 
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/ringca"
+	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/ha/chord"
 )
@@ -21,32 +22,36 @@ import (
 // TokenValidity is that of a token for which none is given. The longest is joining.Longest.
 const TokenValidity = 24 * time.Hour
 
-// The operations of the socket for api.RingTrustSource.
+// The routes of api.RingTrustSource, and of a token with the default validity.
 const (
-	trustOp       = "trust"
-	changeTrustOp = "change-trust"
+	trustRoute       route[none, api.RingTrust]                = "/v1/pn/trust/show"
+	changeTrustRoute route[api.RingTrustChange, api.RingTrust] = "/v1/pn/trust/change"
+	tokenRoute       route[none, string]                       = "/v1/pn/trust/token"
 )
+
+func trustRoutes(t api.RingTrustSource) []admin.Route {
+	return []admin.Route{
+		trustRoute.serve(func(ctx context.Context, _ none) (api.RingTrust, error) { return t.Trust(ctx) }),
+		changeTrustRoute.serve(t.ChangeTrust),
+		tokenRoute.serve(func(ctx context.Context, _ none) (string, error) {
+			created, err := t.ChangeTrust(ctx, api.RingTrustChange{Op: api.CreateTokenOp})
+			return created.Token, err
+		}),
+	}
+}
 
 // Trust is that of api.RingTrustSource.
 func (c Client) Trust(ctx context.Context) (api.RingTrust, error) {
-	return call[api.RingTrust](ctx, c, ask(trustOp, "", ""))
+	return trustRoute.call(ctx, c, none{})
 }
 
 // ChangeTrust is that of api.RingTrustSource.
 func (c Client) ChangeTrust(ctx context.Context, change api.RingTrustChange) (api.RingTrust, error) {
-	return call[api.RingTrust](ctx, c, request{RingQuery: api.RingQuery{Op: changeTrustOp}, Trust: change})
+	return changeTrustRoute.call(ctx, c, change)
 }
 
-func (t *trust) answer(ctx context.Context, r request) (any, error) {
-	switch r.Op {
-	case tokenOp:
-		created, err := t.ChangeTrust(ctx, api.RingTrustChange{Op: api.CreateTokenOp})
-		return created.Token, err
-	case changeTrustOp:
-		return t.ChangeTrust(ctx, r.Trust)
-	}
-	return t.Trust(ctx)
-}
+// Token returns what lets a machine join the ring.
+func (c Client) Token(ctx context.Context) (string, error) { return tokenRoute.call(ctx, c, none{}) }
 
 func fingerprint(ca ringca.Key) string { return joining.Short(sha256.Sum256(ca[:])) }
 
