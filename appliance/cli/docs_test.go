@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"bufio"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
@@ -66,8 +65,9 @@ func examples(page string) []example {
 }
 
 // parse checks the subcommands, flags and number of arguments, and runs nothing.
-func (e example) parse() error {
-	root := (&app{out: bufio.NewWriter(io.Discard), err: io.Discard}).root()
+func (e example) parse() error { return e.parseBy(Commands()) }
+
+func (e example) parseBy(root *cobra.Command) error {
 	c, rest, err := root.Find(strings.Fields(e.args))
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,10 @@ func confine(root *cobra.Command) {
 		}
 		sub.Hidden, sub.DisableFlagParsing = true, true
 		sub.Args, sub.ValidArgsFunction = nil, nil
-		sub.RunE = func(c *cobra.Command, _ []string) error {
+		sub.RunE = func(c *cobra.Command, args []string) error {
+			if slices.Contains(args, "--help") {
+				return c.Help()
+			}
 			return usagef("%s works on the machine itself, not by SSH; run it there", c.CommandPath())
 		}
 	}

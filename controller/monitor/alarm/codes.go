@@ -173,7 +173,7 @@ var (
 		Do:    "once the worker is up and in sync, run 'bellwether worker giveback SUBJECT'"})
 	TooFewVoters = define(Definition{Code: "too_few_voters", Severity: Warning, After: time.Minute,
 		Means: "the cluster has fewer voters than it should, and no non-voter can be promoted, so it survives fewer failures",
-		Do:    "start the nodes that are down, or add a node with 'bellwether cluster token NAME'"})
+		Do:    "start the nodes that are down, or add a node with 'bellwether cluster token NAME' on a voter"})
 	TrunkDown = define(Definition{Code: "trunk_down", About: "trunk", Severity: Critical,
 		Means: "a trunk cannot be resolved, does not answer probes, or refuses the registration",
 		Do:    "find the failing step with 'bellwether trunk test SUBJECT'"})
