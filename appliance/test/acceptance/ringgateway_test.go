@@ -155,7 +155,22 @@ func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
 	atCluster("settings set pn.outside_calls off")
 	atCluster("settings set pn.emergency_calls on")
 	explains("110", "the dial plan of the cluster")
-	talk(t, guest, "110")
+
+	// The cluster's trunk calls back a user of the ring alone, and one of both.
+	atBranch("user services guest --dnd on")
+	atCluster("user services " + users[1] + " --dnd on")
+	for _, caller := range []*phone.Phone{guest, desk} {
+		ends(provider, "+4930555000", 404)
+		talk(t, caller, "110")
+		ends(provider, "+4930555000", 200)
+		eventually.Empty(t, soak.Timeout(upWithin), func() string {
+			if got := atCluster("status"); !strings.Contains(got, "Callback     calls to +4930555000 ring sip:") {
+				return "the status is " + got
+			}
+			return ""
+		})
+		atCluster("emergency end-callback 030555000")
+	}
 	talk(t, guest, "116111")
 	if r, err := guest.Call(within(t, upWithin), "urn:service:sos.police", phone.CallOptions{}); err != nil || r.Status != 200 {
 		t.Errorf("the call for the police: %+v, %v", r, err)
