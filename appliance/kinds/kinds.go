@@ -36,7 +36,7 @@ func scscfConfig(current func() *config.Config) scscf.Config {
 	sip := current().SIP
 	return scscf.Config{
 		Domain: sip.Domain, Aliases: current().Home().Aliases, WithoutChallenge: sip.WithoutChallenge, WithoutQOP: sip.DigestWithoutQOP,
-		SyncCalls: current().Node.SyncCalls,
+		SyncCalls: current().Node.SyncCalls, EmergencyNumbers: sip.EmergencyNumbers,
 		Intervals: func() scscf.Intervals {
 			sip := current().SIP
 			return scscf.Intervals{Default: sip.DefaultExpires, Min: sip.MinExpires, Max: sip.MaxExpires}

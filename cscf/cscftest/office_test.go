@@ -73,6 +73,7 @@ func officeCalls() []officeCall {
 		{name: "the phone redirects to a mobile", dials: mainNumber, does: does{"bob": mobile}, want: "bob provider 200", outside: "bob 200"},
 		{name: "the same beyond its class", set: all(internal), dials: mainNumber, does: does{"bob": mobile}, want: "bob mailbox:bob 200"},
 		{name: "it redirects beside forwardings", set: conditional, does: does{"bob": "dave", "dave": "486"}, want: "bob dave mailbox:bob 200"},
+		{name: "the same beyond its class, as if unreachable", set: append(all(internal), conditional...), does: does{"bob": mobile}, want: "bob dave 200"},
 		{name: "it redirects to a feature code", does: does{"bob": "*72" + mobile}, want: "bob mailbox:bob 200"},
 		{name: "a group rings on after a decline", set: all(ringGroup("60", state.RingAll, "", "alice", "bob", "carol", "dave", "erin")), dials: "60", does: does{"bob": "603", "carol": "rings"}, want: "bob carol dave 200", members: "60>bob 603"},
 		{name: "a group in turn, with an overflow", set: all(ringGroup("60", state.Linear, "mailbox:bob", "bob", "erin", "carol", "dave")), dials: "60", does: does{"bob": "486", "carol": "rings", "dave": "rings"}, want: "bob carol dave@10 mailbox:bob@20 200", members: "60>bob 486 60>carol 487 60>dave 487"},

@@ -41,6 +41,8 @@ type Config struct {
 	DNS       locate.DNS // nil: the system's
 	SyncCalls bool       // calls wait for the disk, not only for the standby
 	Site      *Site      // nil: the IBCF is that of a cluster
+
+	EmergencyNumbers []string // to which no trunk redirects, beside those of the dial plan
 }
 
 // IBCF is safe for use by many shards.

@@ -11,7 +11,7 @@ import (
 )
 
 // followRedirection takes a trunk's refusal. If that names another number at the same server, which
-// the caller may dial over this trunk, it adds the next attempt and reports true.
+// the trunk may name and the caller may dial over it, it adds the next attempt and reports true.
 func (h *hunt) followRedirection(m *sipmsg.Message) bool {
 	st, c := h.env.State(), h.c
 	a, contact := c.Attempts[c.Attempt], firstAddress(m, sipmsg.Contact).URI
@@ -27,7 +27,7 @@ func (h *hunt) followRedirection(m *sipmsg.Message) bool {
 		d, caller = dialplan.Incoming(st, domain, source, number, "", c.CallID), "trunk "+source.Name
 	}
 	i := slices.IndexFunc(d.Steps, func(s dialplan.Step) bool { return s.Trunk == t.Name })
-	if i < 0 || d.Emergency {
+	if i < 0 || d.Emergency || slices.Contains(h.cfg.EmergencyNumbers, d.Number) || dialplan.Referred(st, domain, t, userOf(contact), c.CallID).Status == 403 {
 		return false
 	}
 	a.Number = d.Steps[i].Number

@@ -54,9 +54,6 @@ func (b *IBCF) targetOf(c *call, in *leg, refer *sipmsg.Message, r ua.Referral) 
 	case served == "":
 		return to, "Transfer to a Trunk Not Allowed"
 	default:
-		if d := dialplan.Outgoing(st, domain, served, to.URI, c.CallID); d.Status == 403 && r.Replaces == "" {
-			return to, d.Reason
-		}
 		to.Served = served
 	}
 	return to, ""

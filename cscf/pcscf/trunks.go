@@ -15,7 +15,7 @@ var _ transaction.UserAgent = (*CSCF)(nil)
 // StartIBCF adds the border to the trunks, after Load and before the first request.
 func (c *CSCF) StartIBCF(env role.Env) {
 	env.Log = c.cfg.Log.With("role", "ibcf")
-	c.ibcf = ibcf.Start(ibcf.Config{Home: c.home, DNS: c.cfg.DNS, SyncCalls: c.cfg.SyncCalls}, env, c.alg)
+	c.ibcf = ibcf.Start(ibcf.Config{Home: c.home, DNS: c.cfg.DNS, SyncCalls: c.cfg.SyncCalls, EmergencyNumbers: c.cfg.EmergencyNumbers}, env, c.alg)
 }
 
 // forIBCF reports whether a request is to or from a trunk. A phone may have a trunk's address.

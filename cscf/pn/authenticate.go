@@ -123,6 +123,10 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 		return
 	}
 	m.Remove(sipmsg.PPreferredIdentity)
+	if m.Method() == "REFER" {
+		p.admitRefer(j, m, func() { p.routeOn(j, m) })
+		return
+	}
 	if p.dialled(j, m, a) || p.pickUp(j, m) {
 		return
 	}

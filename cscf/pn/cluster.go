@@ -52,10 +52,14 @@ func sharedRecord[T any](p *PN, key string) (value T) {
 
 // gateways returns the flows to those that are up, this PN's own first. A request that has come
 // from the cluster has none.
-func (p *PN) gateways(m *sipmsg.Message) (flows []flowToken) {
+func (p *PN) gateways(m *sipmsg.Message) []flowToken {
 	if cameFromCluster(m) || m.Method() != "INVITE" && m.Method() != "MESSAGE" {
 		return nil
 	}
+	return p.gatewaysUp()
+}
+
+func (p *PN) gatewaysUp() (flows []flowToken) {
 	for _, pn := range sharedRecord[[]chord.Peer](p, gatewaysKey) {
 		if t := (flowToken{PN: pn, Transport: sipmsg.UDP, Conn: clusterConn}); pn == p.self {
 			flows = slices.Insert(flows, 0, t)

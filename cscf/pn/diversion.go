@@ -9,6 +9,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -39,7 +40,9 @@ func (s serviceProxy) Spiral(m *sipmsg.Message, identity string, phones bool) (t
 }
 
 func (p *PN) callOf(m *sipmsg.Message) reach.Call {
-	return reach.CallOf(p.state(), p.cfg.Home.Domain, m, time.Now())
+	call := reach.CallOf(p.state(), p.cfg.Home.Domain, m, time.Now())
+	call.EmergencyNumbers = usualEmergencyNumbers[:2]
+	return call
 }
 
 func (p *PN) startHunt(j *job, m *sipmsg.Message, plan reach.Plan) {
@@ -69,8 +72,15 @@ func (p *PN) needsNoOwner(identity string) bool {
 }
 
 // redirected follows a redirection by the callee's phones, and reports whether resp is one.
-func (p *PN) redirected(j *job, m, resp *sipmsg.Message) bool {
-	if resp.Status()/100 != 3 || j.callee == "" || j.r.Cancelled() {
+func (p *PN) redirected(j *job, t *transaction.Target, m, resp *sipmsg.Message) bool {
+	if !reach.Redirects(resp) {
+		return false
+	}
+	if _, picker := t.Any.(pickup.Order); picker || j.r.Cancelled() || m.ToTag() != "" { // nobody is to follow it
+		resp.Remove(sipmsg.Contact)
+		return false
+	}
+	if j.callee == "" {
 		return false
 	}
 	plan, ok := p.callOf(m).Redirection(p.cfg.Home, j.callee, resp)

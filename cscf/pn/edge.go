@@ -71,7 +71,10 @@ func (u user) Request(r *transaction.Request) {
 	}
 	if m.ToTag() != "" && u.followsDialog(m) {
 		u.inCall(m, r.From)
-		u.referToAnswerer(m)
+		if u.referToAnswerer(m); m.Method() == "REFER" && r.From.Group == 0 {
+			u.admitRefer(j, m, func() { u.route(j, m) })
+			return
+		}
 	}
 	if !u.callIn(j, m) && !u.fromCluster(j, m) {
 		u.route(j, m)
@@ -95,9 +98,9 @@ func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message))
 		return 420, func(resp *sipmsg.Message) { resp.Add(sipmsg.Unsupported, strings.Join(required, ", ")) }
 	case interval > 0 && interval < ua.MinInterval && ua.Supports(m, "timer"): // RFC 4028 §8.1
 		return 422, func(resp *sipmsg.Message) { resp.AddNamed("Min-SE", strconv.Itoa(int(ua.MinInterval/time.Second))) }
-	case reach.RefersToCode(p.state(), p.cfg.Home.Domain, m):
-		return 403, nil
 	case m.ToTag() != "":
+	case reach.MisusesJoin(m):
+		return 403, nil
 	case m.Method() == "INVITE" && p.halves.leaving:
 		return 503, nil
 	case m.Method() == "OPTIONS" && target.User == "":

@@ -321,7 +321,7 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 				p.retry(j, m)
 				return transaction.Drop
 			}
-			if p.redirected(j, m, resp) {
+			if p.redirected(j, t, m, resp) {
 				return transaction.Drop
 			}
 			if !gone || resp.Status() != 500 {

@@ -104,7 +104,7 @@ func (p *PN) startTrunks() {
 		Token: trunksToken, Secret: []byte(rand.Text()), Max: maxTransactions, Waiting: transaction.NewShares(64 << 20),
 	}, trunksEnv{env{p}}, t)
 	site := &ibcf.Site{Core: corePeer, Trunks: func() dialplan.Sites { return *p.plan.sites.Load() }, ShareCallback: p.shareCallback}
-	t.IBCF = ibcf.Start(ibcf.Config{Home: p.cfg.Home, Site: site}, role.Env{
+	t.IBCF = ibcf.Start(ibcf.Config{Home: p.cfg.Home, Site: site, EmergencyNumbers: usualEmergencyNumbers[:2]}, role.Env{
 		Host: trunksHost{pn: p}, Group: state.Group{ID: trunksGroup}, Log: p.cfg.Log, Store: p.cfg.Ring.Store,
 		ServiceAddr: func(netip.Addr) netip.AddrPort { return p.cfg.SIP },
 		Do: func(_ string, fn func(*transaction.Layer, error)) {

@@ -37,7 +37,7 @@ func (c *CSCF) spiral(m *sipmsg.Message, identity string, phones bool) transacti
 func (c *CSCF) callOf(m *sipmsg.Message) reach.Call {
 	call := reach.CallOf(c.core.State(), c.cfg.Domain, m, time.Now())
 	_, sealed := c.targets.open(m.RequestURI(), call.Now)
-	call.OnePhone = call.OnePhone || sealed
+	call.OnePhone, call.EmergencyNumbers = call.OnePhone || sealed, c.cfg.EmergencyNumbers
 	return call
 }
 
@@ -101,6 +101,9 @@ func (c *CSCF) redirecting(identity string, next responseFunc) responseFunc {
 	return func(r *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
 		if t != nil && t.To.Group == c.cfg.Group && resp.Status() < 300 {
 			return c.pickedUp(r, resp, next)
+		}
+		if reach.Redirects(resp) && r.Cancelled() {
+			resp.Remove(sipmsg.Contact)
 		}
 		if resp.Status()/100 != 3 || r.Message.Method() != "INVITE" || r.Cancelled() || r.From.Group == c.cfg.Group {
 			return next(r, t, resp)

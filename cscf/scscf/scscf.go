@@ -53,6 +53,7 @@ import (
 	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/service/reach"
@@ -73,9 +74,11 @@ type Config struct {
 	RouteAddr func() netip.AddrPort
 	Domain    string   // home network domain
 	Aliases   []string // see home.Network
-	HSS       hss.HSS
-	DNS       locate.DNS     // for the names of peers; nil: the system's
-	Digest    *digest.Server // nil: one with the cluster's secret and the group's number
+	// EmergencyNumbers are no target of a forwarding or a transfer, beside those of the dial plan.
+	EmergencyNumbers []string
+	HSS              hss.HSS
+	DNS              locate.DNS     // for the names of peers; nil: the system's
+	Digest           *digest.Server // nil: one with the cluster's secret and the group's number
 
 	WithoutChallenge bool // anybody may register as any subscriber
 	WithoutQOP       bool // the challenges of the default Digest offer no qop
@@ -303,8 +306,10 @@ func (c *CSCF) Request(r *transaction.Request) {
 	case c.absorbed(r):
 	case registers && mode == token.Term && from.Kind == state.ICSCF:
 		c.register(r)
-	case registers, reach.RefersToCode(c.core.State(), c.cfg.Domain, m), c.disguisesSMS(m, from.Kind):
+	case registers, c.disguisesSMS(m, from.Kind):
 		r.Reply(403, "", nil)
+	case m.Method() == "REFER" && c.forbidsRefer(m, from.Kind), reach.MisusesJoin(m):
+		r.Reply(403, dialplan.ReasonClass, nil)
 	case (mode == token.Orig || mode == token.Term || mode == token.ODI) && m.ToTag() != "":
 		r.Reply(481, "", nil) // our Record-Route is in the route set of every dialog
 	case mode == token.Orig && from.Kind == state.PCSCF && c.sentByIBCF(m):

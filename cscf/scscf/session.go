@@ -59,7 +59,7 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 		c.retarget(m, s.profile.IMPI, time.Now())
 	}
 	if m.Method() == "REFER" {
-		c.rewriteReferTo(m, caller, time.Now())
+		c.completeRefer(m, caller)
 	}
 	if second := alias(s.profile, s.identity); second != "" && from != state.ICSCF && single(m, sipmsg.PAssertedIdentity) {
 		m.Add(sipmsg.PAssertedIdentity, "<"+second+">")
@@ -448,8 +448,10 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 		return
 	}
 	if m.Method() == "REFER" && from == state.PCSCF {
-		sender, _ := asserted(r.Message)
-		c.rewriteReferTo(m, sender, time.Now())
+		if sender, ok := asserted(r.Message); ok {
+			c.completeRefer(m, sender)
+			m.Set(sipmsg.PServedUser, "<"+sender+">") // a ring has a dial plan of its own
+		}
 	}
 	var timer refresh
 	if method := m.Method(); (method == "INVITE" || method == "UPDATE") && !shard.inEmergency(k) {
@@ -484,6 +486,9 @@ func (c *CSCF) within(k hash, timer refresh, watch responseFunc) func(*transacti
 		shard := c.dialogs.shard(r.Message.CallID())
 		if watch(r, t, m); !r.Finished() {
 			shard.refreshRemoteTarget(r.Message, m, time.Now())
+		}
+		if reach.Redirects(m) { // a phone might dial it
+			m.Remove(sipmsg.Contact)
 		}
 		switch _, method := m.CSeq(); {
 		case method == "BYE" && m.Status() >= 200:

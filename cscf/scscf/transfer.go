@@ -4,7 +4,9 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua"
 )
@@ -15,6 +17,32 @@ import (
 // transferor's dialogs, and replaces the Contact by a URI of the home domain that
 // carries the sealed target. The transferee's S-CSCF opens it, and the target's
 // S-CSCF rings that phone alone. Only a registered phone is ever reached.
+
+// forbidsRefer reports whether a REFER, which has come from a kind of group, names a target that
+// its sender may not.
+func (c *CSCF) forbidsRefer(m *sipmsg.Message, from state.Kind) bool {
+	call := c.callOf(m)
+	author, ok := asserted(m)
+	if !ok || from != state.PCSCF {
+		return call.JudgeRefer("", m, "") == reach.Forbidden
+	}
+	m = m.Clone()
+	c.rewriteReferTo(m, author, call.Now)
+	referral, _ := ua.ParseRefer(m)
+	replaces := ua.ParseReplaces(referral.Replaces)
+	joined, _ := c.dialogs.shard(replaces.CallID).byDialog(c.subscriberOf(author), replaces, true)
+	if t, sealed := c.targets.open(referral.Target, call.Now); sealed && call.Judge(author, t.identity, joined.identity) == reach.Forbidden {
+		return true
+	}
+	return call.JudgeRefer(author, m, joined.identity) == reach.Forbidden
+}
+
+// completeRefer makes the admitted REFER of a user what its recipient is to get.
+func (c *CSCF) completeRefer(m *sipmsg.Message, sender string) {
+	call := c.callOf(m)
+	c.rewriteReferTo(m, sender, call.Now)
+	call.GuardJoin(sender, m)
+}
 
 // rewriteReferTo makes the Refer-To of a REFER lead to the phone that it means,
 // if the sender, a public identity, has a session with that phone.
@@ -31,7 +59,7 @@ func (c *CSCF) rewriteReferTo(m *sipmsg.Message, sender string, now time.Time) {
 	uri, headers, _ := strings.Cut(a.URI, "?")
 	referral, _ := ua.ParseRefer(m)
 	replaces := ua.ParseReplaces(referral.Replaces)
-	t, ok := c.dialogs.shard(replaces.CallID).byDialog(user.IMPI, replaces.CallID, replaces.FromTag, replaces.ToTag)
+	t, ok := c.dialogs.shard(replaces.CallID).byDialog(user.IMPI, replaces, false)
 	if ok && t.Public && c.answersOutsideFor(t.identity, uri) {
 		a.URI = withSchemeOf(uri, c.sipURI(t.identity)) + "?" + headers
 		m.Set(sipmsg.ReferTo, a.String())

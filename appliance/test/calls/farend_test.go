@@ -165,6 +165,7 @@ func refer(p *phone, far farEnd, target *phone) {
 	d := far.connect()
 	p.hears(farHz)
 	p.wants(p.negotiate(d, "INVITE", "sendonly"), 200)
+	p.wants(p.request(d, "REFER", body{}, "Refer-To: <"+aor("112")+">"), 403)
 	p.wants(p.request(d, "REFER", body{}, "Refer-To: <"+aor(target.user)+">", "Referred-By: <"+aor(p.user)+">"), 202)
 	if by, _ := target.receives("INVITE").Value(sipmsg.ReferredBy); by != "<"+aor(p.user)+">" {
 		p.t.Errorf("the target's INVITE has Referred-By %q", by)

@@ -128,7 +128,7 @@ func (c *cluster) create() {
 		}
 	}
 	for _, letter := range c.pairs {
-		for i := range 2 {
+		for i := range min(2, c.nodes) {
 			spec.Nodes[i].Workers = append(spec.Nodes[i].Workers, fmt.Sprint(letter, i+1))
 		}
 	}

@@ -7,7 +7,7 @@
 // Invariants:
 //   - A ring's call leaves by a trunk of the cluster only if dialplan.RingCallsSetting, or for an
 //     emergency call dialplan.RingEmergencySetting, is on.
-//   - Of what only the network may say, just the caller's identity crosses.
+//   - Of what only the network may say, just the identity of a caller or a transferor crosses.
 //
 // Failure mode: while the worker or its PN does not run, a request gets 480.
 package gateway
@@ -25,6 +25,7 @@ import (
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -143,7 +144,11 @@ func (c FromCluster) toRing(m *sipmsg.Message, from transaction.Peer) *pn.Attach
 	}
 	c.recordRoute(c.Env, m)
 	contact, callback := emergency.CallbackOf(m)
-	pcscf.CleanTowardsPhone(m)
+	if m.Method() == "REFER" { // the PN checks its target
+		keeping(m, pcscf.CleanTowardsPhone, "P-Served-User")
+	} else {
+		pcscf.CleanTowardsPhone(m)
+	}
 	if callback {
 		emergency.MarkCallback(m, contact)
 	}
@@ -187,6 +192,10 @@ func (g fromRing) Request(r *transaction.Request) {
 		r.Reply(480, pn.ReasonNoGateway, nil)
 		return
 	}
+	if m.Method() == "OPTIONS" && m.ToTag() == "" {
+		r.Reply(g.judge(env.State(), m), "", nil)
+		return
+	}
 	switch to, refusal := g.toCluster(env, m); refusal.Status {
 	case 0:
 		g.recordRoute(env, m)
@@ -198,6 +207,15 @@ func (g fromRing) Request(r *transaction.Request) {
 	default:
 		r.Reply(refusal.Status, refusal.Reason, nil)
 	}
+}
+
+// judge answers a PN that asks whether the user of From may name the target of Refer-To.
+func (g fromRing) judge(st *state.State, m *sipmsg.Message) (status int) {
+	author, _ := m.From()
+	if (reach.Call{State: st, Domain: g.Home.Domain}).JudgeRefer(author.URI, m, "") == reach.Forbidden {
+		return 403
+	}
+	return 200
 }
 
 func (g fromRing) Ack(_ *transaction.Layer, m *sipmsg.Message, _ transaction.Peer) {

@@ -91,27 +91,6 @@ func unrouted(st *state.State, domain, dialled string) string {
 	return dialled
 }
 
-// RefersToCode reports whether a request is a REFER that would make another phone dial a DialledCode.
-func RefersToCode(st *state.State, domain string, m *sipmsg.Message) bool {
-	if m.Method() != "REFER" {
-		return false
-	}
-	return slices.ContainsFunc(codesIn(m, sipmsg.ReferTo), func(code string) bool { return unrouted(st, domain, code) != "" })
-}
-
-// codesIn returns the feature codes among the addresses of a header. It parses no URI, since a
-// phone may complete one that is malformed.
-func codesIn(m *sipmsg.Message, h sipmsg.Header) (codes []string) {
-	for value := range m.Values(h) {
-		for word := range strings.FieldsFuncSeq(value, func(r rune) bool { return strings.ContainsRune("<>:@?,", r) }) {
-			if dialled := dialplan.Dialled(sipmsg.URI{User: strings.TrimSpace(word)}); IsCode(dialled) {
-				codes = append(codes, dialled)
-			}
-		}
-	}
-	return codes
-}
-
 // NumberAfter returns what follows a DialledCode.
 func NumberAfter(dialled string) string { return dialled[codeSize:] }
 

@@ -99,7 +99,7 @@ func (h *Hunt) Start() {
 }
 
 func (h *Hunt) follow(p Plan) {
-	h.Plan, h.position = p, position{step: -1, event: p.Event, deflected: len(p.Steps) > 0 && p.Steps[0].Reason == Deflection}
+	h.Plan, h.position = p, position{step: -1, event: p.Event, deflected: p.deflects()}
 	if !h.next() {
 		h.refuse()
 	}
@@ -228,7 +228,8 @@ func (h *Hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg
 		return h.Proxy.Pass(nil, m)
 	}
 	own := s.Phones && (len(s.Targets) == 0 || t.Message != nil && t.Message.RequestURI() == h.Invite.RequestURI())
-	if p, ok := h.Call.Redirection(h.Network, h.Plan.Identity, m); ok && own {
+	p, redirected := h.Call.Redirection(h.Network, h.Plan.Identity, m)
+	if redirected = redirected && own; redirected && p.deflects() {
 		h.follow(p)
 		return transaction.Drop
 	}
@@ -236,6 +237,8 @@ func (h *Hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg
 	switch {
 	case status == 487 || h.until != 0 && time.Now().UnixMilli() >= h.until:
 		e = service.NoAnswer
+	case redirected: // to no target that may be called
+		e = service.Unreachable
 	case e == 0 && status < 500 && s.Phones && len(s.Targets) == 0, h.Plan.Transfer: // it is about the request
 		return h.Proxy.Pass(nil, m)
 	case e == 0:
@@ -273,6 +276,8 @@ func (h *Hunt) refuse() {
 		h.Proxy.Refuse(h.Plan.refusal(h.event))
 	}
 }
+
+func (p Plan) deflects() bool { return len(p.Steps) > 0 && p.Steps[0].Reason == Deflection }
 
 // refusal tells the caller nothing about the targets.
 func (p Plan) refusal(e service.Event) int {

@@ -85,28 +85,32 @@ func Redirects(resp *sipmsg.Message) bool {
 }
 
 // Redirection returns the plan for a 3xx of the phones of an identity (TS 24.604 §4.5.2.6.3); false
-// if that is left to the caller. A feature code never is: the caller's phone would dial it.
+// if that is left to the caller, as one is that names only addresses in other domains which the
+// identity may name. The plan has no Deflection if no Contact may be followed.
 func (c Call) Redirection(network home.Network, identity string, resp *sipmsg.Message) (Plan, bool) {
 	if !Redirects(resp) {
 		return Plan{}, false
 	}
-	if len(codesIn(resp, sipmsg.Contact)) > 0 {
-		return c.deflection(identity, ""), true
-	}
+	var routed, unknown state.Target
+	toCaller := resp.Status() <= 302
 	for contact := range resp.Elements(sipmsg.Contact) {
 		a, _ := sipmsg.ParseNameAddr(contact)
 		u, _ := sipmsg.ParseURI(a.URI)
-		to := state.Target(dialplan.Dialled(u))
+		to, verdict := state.Target(dialplan.Dialled(u)), c.Judge(identity, a.URI, "")
 		_, literal := u.HostPort()
 		_, mailbox := to.Mailbox()
-		if resp.Status() > 302 || to == "" || mailbox || to.Validate() != nil || u.Scheme != "tel" && !literal && !network.Contains(c.State, u.Host) {
-			continue
-		}
-		if t := c.Resolve(identity, to); t.Kind == Outside || c.Usable(t) && !c.sameUser(t.URI, identity) {
-			return c.deflection(identity, to), true
+		foreign := u.Scheme != "tel" && !literal && !network.Contains(c.State, u.Host)
+		isName := strings.Trim(string(to), "+*#0123456789") != "" // no other dial plan takes it for a number
+		toCaller = toCaller && foreign && verdict != Forbidden && (verdict != NoRoute || isName)
+		switch {
+		case foreign, verdict == Forbidden, mailbox, to.Validate() != nil, c.sameUser(c.Resolve(identity, to).URI, identity):
+		case verdict == NoRoute:
+			unknown = cmp.Or(unknown, to)
+		default:
+			routed = cmp.Or(routed, to)
 		}
 	}
-	return Plan{}, false
+	return c.deflection(identity, cmp.Or(routed, unknown)), !toCaller
 }
 
 // Transfer returns the plan for an outside party whom an identity transfers to a Request-URI; false

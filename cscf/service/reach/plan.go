@@ -7,7 +7,8 @@
 // user's class and limits, and has its own services.
 //
 // Invariants: a call is diverted at most MaxDiversions times, by each identity once, and never
-// to an emergency number or a feature code. A member's mailbox takes no call of a group.
+// to an emergency number or a feature code. A member's mailbox takes no call of a group. The target
+// of a REFER or a 3xx is within its author's class; see Judge.
 //
 // Failure modes: a target that is gone, forbidden or part of a loop counts as a refusal, and the
 // next step follows. After the last one the caller gets 486 or 480.
@@ -76,6 +77,8 @@ type Call struct {
 	State  *state.State
 	Domain string
 	Now    time.Time
+
+	EmergencyNumbers []string // of the configuration, beside those of the dial plan
 
 	Caller    string   // canonical identity
 	Anonymous bool     // the caller withholds it

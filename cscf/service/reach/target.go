@@ -2,6 +2,7 @@ package reach
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"bellwether/controller/state"
@@ -30,6 +31,8 @@ type Target struct {
 	Refusal  string            // why it is not tried
 }
 
+const refusedEmergency = "is an emergency number"
+
 func uriOf(user, domain string) string { return "sip:" + user + "@" + domain }
 
 // Resolve reads a target as if an identity had dialled it. One that the dial plan does not know or
@@ -48,8 +51,9 @@ func (c Call) resolveURI(identity, uri string) Target {
 	t := Target{Name: dialplan.UserOf(uri), URI: cmp.Or(d.Local, uri), Decision: d}
 	switch {
 	case d.Local != "" && dialplan.Exists(c.State, d.Local):
-	case d.Emergency || sipmsg.Emergency(uri) || dialplan.IsEmergency(c.State, c.Domain, uri):
-		t.Refusal = "is an emergency number"
+	case d.Emergency || dialplan.IsEmergency(c.State, c.Domain, uri) || sipmsg.Emergency(uri),
+		slices.Contains(c.EmergencyNumbers, t.Name) && dialplan.Identity(c.State, c.Domain, t.Name) == "":
+		t.Refusal = refusedEmergency
 	case d.Local == "":
 		t.Kind = Outside
 	case strings.HasPrefix(t.Name, "*"):
