@@ -224,6 +224,7 @@ func TestABackupIsRestoredIntoANewRingAndARunningOne(t *testing.T) {
 		want, err := c.Greeting(ctx, "alice")
 		must(t, err)
 		operate(t, old[0]).set("dial.country", "DE")
+		operate(t, old[0]).set("dial.emergency_corrections", "help=1221")
 		caller := newPhone(t, "bob", old[1], false)
 		caller.dial("tel:112")
 		caller.expect(380)
@@ -255,6 +256,9 @@ func TestABackupIsRestoredIntoANewRingAndARunningOne(t *testing.T) {
 		}
 		if settings, err := adminOf(t, fresh).Settings(ctx); err != nil || !slices.ContainsFunc(settings, func(s api.Setting) bool { return s.Value == "DE" }) {
 			t.Errorf("the restored settings are %+v, %v", settings, err)
+		}
+		if all, err := adminOf(t, fresh).ListEmergencyNumbers(ctx); err != nil || !strings.Contains(fmt.Sprint(all), "{1221 [help]  true}") {
+			t.Errorf("the restored emergency numbers are %v, %v", all, err)
 		}
 
 		must(t, c.RemoveSubscriber(ctx, "alice@"+domain))

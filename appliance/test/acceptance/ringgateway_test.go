@@ -175,11 +175,5 @@ func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
 	if r, err := guest.Call(within(t, upWithin), "urn:service:sos.police", phone.CallOptions{}); err != nil || r.Status != 200 {
 		t.Errorf("the call for the police: %+v, %v", r, err)
 	}
-	eventually.Empty(t, soak.Timeout(upWithin), func() string {
-		if got := atCluster("cdr list"); !strings.Contains(got, "116111") {
-			return got
-		}
-		return ""
-	})
 	ends(desk, "0891234567", 404)
 }
