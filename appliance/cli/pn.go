@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -110,38 +109,6 @@ func (a *app) pnList(dir *string) *cobra.Command {
 		}
 		return a.printCuts(l.Cuts)
 	})
-}
-
-func (a *app) pnSRV(dir *string) *cobra.Command {
-	return askPN(a, dir, &cobra.Command{
-		Use: "srv", Short: "Print the DNS records by which phones find the PNs", Args: exactly(), SuggestFor: []string{"dns", "zone"},
-		Annotations: runs(onPN),
-	}, func(ctx context.Context, c p2p.Client, _ []string) ([]string, error) {
-		l, err := c.Ring(ctx)
-		return zoneLines(l), err
-	}, func(lines []string) error { return a.printLine("%s", strings.Join(lines, "\n")) })
-}
-
-// zoneLines returns the SRV records (RFC 3263) and address records of the PNs that are up.
-func zoneLines(l api.Ring) (lines []string) {
-	for _, m := range l.PNs {
-		if !m.Up {
-			continue
-		}
-		addr, kind := m.SIP.Addr(), "A"
-		if addr.Is6() {
-			kind = "AAAA"
-		}
-		host := fmt.Sprintf("pn-%s.%s.", strings.NewReplacer(".", "-", ":", "-").Replace(addr.StringExpanded()), l.Domain)
-		srv := func(service string, port uint16) string {
-			return fmt.Sprintf("%s.%s. 300 IN SRV 10 10 %d %s", service, l.Domain, port, host)
-		}
-		lines = append(lines, fmt.Sprintf("%s 300 IN %s %v", host, kind, addr), srv("_sip._udp", m.SIP.Port()), srv("_sip._tcp", m.SIP.Port()))
-		if m.TLS {
-			lines = append(lines, srv("_sips._tcp", m.SIP.Port()+1))
-		}
-	}
-	return lines
 }
 
 func (a *app) pnLookup(dir *string) *cobra.Command {

@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/ops/p2p"
+	"bellwether/controller/api"
+)
+
+// maxFallbacks is how many other PNs the records of a site name.
+const maxFallbacks = 2
+
+const fallbackWarning = "a phone that falls back to another PN sends its emergency calls over that PN's trunks, so they show that site's " +
+	"location, or fail if it has none; leave out the records of priority 20 where that is worse than no service"
+
+func (a *app) pnSRV(dir *string) *cobra.Command {
+	var zone []string
+	return askPN(a, dir, &cobra.Command{
+		Use: "srv", Short: "Print the DNS records by which phones find the PNs", Args: exactly(), SuggestFor: []string{"dns", "zone"},
+		Annotations: runs(onPN),
+		Long: "Print SRV records for each site, with its own PN first and two super nodes as the fallback. Give a site's\n" +
+			"phones its name as their outbound proxy. The records of the domain itself are those of this PN's site.",
+	}, func(ctx context.Context, c p2p.Client, _ []string) ([]string, error) {
+		ring, err := c.Ring(ctx)
+		var warnings []string
+		zone, warnings = ringZone(ring)
+		for _, w := range warnings {
+			a.warn("warning: " + w)
+		}
+		return slices.DeleteFunc(slices.Clone(zone), func(line string) bool { return line[0] == ';' }), err
+	}, func([]string) error { return a.printLine("%s", strings.Join(zone, "\n")) })
+}
+
+// ringZone returns the address and SRV records (RFC 3263) of each PN that is up, with comments.
+func ringZone(ring api.Ring) (lines, warnings []string) {
+	for i, m := range ring.PNs {
+		if !m.Up {
+			warnings = append(warnings, "PN "+m.Address+" is down, so its site has no records; run this again when it is up")
+			continue
+		}
+		// Phones elsewhere may not reach an ordinary node.
+		others := slices.DeleteFunc(slices.Concat(ring.PNs[i+1:], ring.PNs[:i]), func(o api.PN) bool { return !o.Up || o.Tier != api.SuperNode })
+		site := append([]api.PN{m}, others[:min(len(others), maxFallbacks)]...)
+		if len(site) > 1 && !slices.Contains(warnings, fallbackWarning) {
+			warnings = append(warnings, fallbackWarning)
+		}
+		host, kind := pnHost(m, ring.Domain), "A"
+		if m.SIP.Addr().Is6() {
+			kind = "AAAA"
+		}
+		comment := "; the phones at PN " + m.Address + " have the outbound proxy " + strings.TrimSuffix(host, ".")
+		if m.Tier == api.OrdinaryNode {
+			comment += "; an ordinary node, which phones elsewhere may not reach"
+		}
+		lines = append(lines, comment, fmt.Sprintf("%s 300 IN %s %v", host, kind, m.SIP.Addr()))
+		lines = append(lines, siteRecords(host, ring.Domain, site)...)
+		if m.Address == ring.Self {
+			lines = append(lines, "; without an outbound proxy: only for a DNS server that no other site's phones ask")
+			lines = append(lines, siteRecords(ring.Domain+".", ring.Domain, site)...)
+		}
+	}
+	return lines, warnings
+}
+
+func pnHost(m api.PN, domain string) string {
+	return fmt.Sprintf("pn-%s.%s.", strings.NewReplacer(".", "-", ":", "-").Replace(m.SIP.Addr().StringExpanded()), domain)
+}
+
+// siteRecords returns the SRV records of a name. The first PN is the site's own.
+func siteRecords(name, domain string, pns []api.PN) (lines []string) {
+	priority := 10
+	for _, m := range pns {
+		srv := func(service string, port uint16) {
+			lines = append(lines, fmt.Sprintf("%s.%s 300 IN SRV %d 10 %d %s", service, name, priority, port, pnHost(m, domain)))
+		}
+		srv("_sip._udp", m.SIP.Port())
+		srv("_sip._tcp", m.SIP.Port())
+		if m.TLS && pns[0].TLS { // else a phone that prefers TLS would begin at another site
+			srv("_sips._tcp", m.SIP.Port()+1)
+		}
+		priority = 20
+	}
+	return lines
+}
