@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -75,7 +76,7 @@ func (a *app) attendantSet() *cobra.Command {
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Attendant, error) {
 		return s.SetAttendant(ctx, args[0], change)
 	}, func(at api.Attendant) error {
-		if err := a.printAdded(at.AddedWorkers); err != nil {
+		if err := cmp.Or(a.printAdded(at.AddedWorkers), a.printWithWarnings(at.Warnings)); err != nil {
 			return err
 		}
 		return a.printLine("the attendant answers %s, with %d prompt%s of its own", clean(at.Number), len(at.Prompts), ending(len(at.Prompts)))

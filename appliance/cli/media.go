@@ -92,7 +92,7 @@ func (a *app) mediaSource(ctx context.Context, c *cobra.Command) (_ api.MediaCat
 	if a.atPN = dir != ""; a.atPN {
 		pn := p2p.Client{Dir: dir}
 		domain, err := pn.Domain(ctx)
-		return pnadmin.NewMedia(pn, domain), func() {}, advisePN(err)
+		return ringCatalog{pnadmin.NewMedia(pn, domain), pn}, func() {}, advisePN(err)
 	}
 	client, err := a.client(c)
 	if err != nil {

@@ -163,9 +163,14 @@ func (a *app) pnSubscriberAdd(dir *string) *cobra.Command {
 		if err != nil {
 			return u, err
 		}
+		var warnings []string
 		password, err := a.password(ctx, u.AOR, stdin, "--password-stdin")
 		if err == nil {
+			warnings = ringClashes(ctx, c, u.AOR)
 			u, err = c.SetPassword(ctx, u.AOR, password)
+		}
+		if err == nil {
+			err = a.printWithWarnings(warnings)
 		}
 		existed, u.Subscriber = u.Subscriber, true
 		return u, err

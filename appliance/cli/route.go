@@ -139,7 +139,8 @@ func (a *app) routeExplain() *cobra.Command {
 		Args: func(c *cobra.Command, args []string) error { // a number may have spaces
 			return exactly("a NUMBER, as a phone would dial it")(c, args[:min(len(args), 1)])
 		},
-		Long:       "Show how a number is read, whether the caller may dial it, and what is tried in which order. No call is made.",
+		Long: "Show how a number is read, whether the caller may dial it, and what is tried in which order. No call is made.\n" +
+			"In a ring, a user calls from the PN of its phone.",
 		Example:    "  bellwether route explain 030 1234567 --from alice\n  bellwether route explain +4930555010 --from-trunk acme",
 		SuggestFor: []string{"test", "check", "show"},
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.Explanation, error) {

@@ -94,7 +94,7 @@ func TestRouteImport(t *testing.T) {
 	s.stdin = good
 	s.expect(OK, "route import - --trunk acme --replace --dry-run", "1501 routes added")
 	s.expect(OK, "route import - --trunk acme --replace", "1501 routes added, 0 replaced, 1 removed", "ignored columns: Rate")
-	if r := s.expect(OK, "route list", "out +441499 0 trunk acme", "out 8 10"); strings.Count(r.out, "\n") != 1502 {
+	if r := s.expect(OK, "route list", "out +441499 0 trunk acme", "out 8 10"); strings.Count(r.out, "\n") != 1503 {
 		t.Errorf("the list has %d lines", strings.Count(r.out, "\n"))
 	}
 }

@@ -46,7 +46,7 @@ func (a *app) routeImport() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&trunk, "trunk", "", "`NAME` of the trunk for rows without a target")
-	f.BoolVar(&replace, "replace", false, "remove the other public prefixes of the file's trunks")
+	f.BoolVar(&replace, "replace", false, "remove the other public prefixes of the file's trunks; emergency calls stay")
 	f.BoolVarP(&dryRun, "dry-run", "n", false, "list the changes, but store nothing")
 	a.completeFlag(cmd, "trunk", trunks.Names)
 	return cmd

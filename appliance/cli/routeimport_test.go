@@ -13,7 +13,7 @@ func TestADryRunListsTheChangesOfRoutes(t *testing.T) {
 	s.expect(OK, "route import - --trunk ACME", "2 routes added")
 	s.stdin = "prefix,priority\n33,5\n34,\n4400-4459,\n"
 	r := s.expect(OK, "route import - --trunk acme --replace -n", "remove calls to numbers that begin with +49: trunk acme",
-		"line 2: update calls to numbers that begin with +33: trunk acme, priority 5", "line 4: add calls to numbers that begin with +4400", "and 10 more to add")
+		"line 2: update calls to numbers that begin with +33: trunk acme, priority 5", "line 4: add calls to numbers that begin with +4400", "and 11 more to add")
 	if strings.Contains(r.out, "+34") {
 		t.Errorf("an unchanged route is listed: %s", r.out)
 	}

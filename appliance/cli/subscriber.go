@@ -90,7 +90,8 @@ func (a *app) subscriberAdd() *cobra.Command {
 			}
 			ctx, cancel := context.WithTimeout(ctx, changeIn)
 			defer cancel()
-			if err := c.AddSubscriber(ctx, s, replace); err != nil {
+			result, err := c.PutSubscriber(ctx, s, replace)
+			if err != nil {
 				return late(err, changeIn)
 			}
 			a.remarks(ctx, c, s, old)
@@ -99,10 +100,11 @@ func (a *app) subscriberAdd() *cobra.Command {
 					IMPI       string         `json:"impi"`
 					Realm      string         `json:"realm"`
 					Identities []api.Identity `json:"identities"`
-				}{s.IMPI, s.Realm, s.Identities})
+					Warnings   []string       `json:"warnings,omitempty"`
+				}{s.IMPI, s.Realm, s.Identities, result.Warnings})
 			}
 			fmt.Fprintf(a.out, "%s is stored with %s\n", clean(s.IMPI), clean(provisioning.Notation(s.Identities)))
-			return nil
+			return a.printWithWarnings(result.Warnings)
 		}),
 	}
 	f := c.Flags()

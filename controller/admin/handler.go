@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"bellwether/controller/api"
@@ -179,7 +180,8 @@ func (h *handler) addSubscriber(r *http.Request, impi string) (any, error) {
 	if err := s.Check(); err != nil {
 		return nil, err
 	}
-	return struct{}{}, h.src.AddSubscriber(r.Context(), s, replace)
+	result := api.SubscriberResult{Warnings: h.clashTexts(r.Context(), s)}
+	return result, h.src.AddSubscriber(r.Context(), s, replace)
 }
 
 func (h *handler) set(r *http.Request, s api.Setting) (any, error) {
@@ -218,7 +220,10 @@ func (h *handler) importSubscribers(r *http.Request) (any, error) {
 		}
 		all = append(all, s)
 	}
-	return h.src.ImportSubscribers(r.Context(), all)
+	clashes := h.clashTexts(r.Context(), all...)
+	result, err := h.src.ImportSubscribers(r.Context(), all)
+	result.Warning = strings.Join(clashes, "\n")
+	return result, err
 }
 
 // names are what may not come twice in one import.

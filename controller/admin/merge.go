@@ -23,10 +23,11 @@ func (h *handler) mergeSubscribers(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	// A failed write needs no handling: a client that has gone cancels the context.
-	out := lines{w: w}
+	out, clashes := lines{w: w}, h.clashes(r.Context(), all...)
 	res, err := h.src.MergeSubscribers(r.Context(), all, dryRun, func(p api.MergeProgress) { _ = out.send(api.MergeLine{Progress: &p}) })
 	switch {
 	case err == nil:
+		res.Warnings = res.Warnings.With(clashes)
 		_ = out.send(api.MergeLine{Result: &res})
 	case out.begun:
 		_ = out.send(api.MergeLine{Failed: told(err)})

@@ -58,7 +58,7 @@ func (h *handler) subscriberRoutes() []Route {
 		ID: "putSubscriber", Method: "PUT", Path: api.PathSubscriber, Role: api.Administrator,
 		Summary:     "Add or replace a subscriber",
 		Description: "The body needs the same impi, a realm, an identity, and a secret unless it has keep.",
-		Params:      []Param{impi, replaceParam}, Request: api.NewSubscriber{}, Example: alice, Response: struct{}{},
+		Params:      []Param{impi, replaceParam}, Request: api.NewSubscriber{}, Example: alice, Response: api.SubscriberResult{},
 		answer: named("impi", h.addSubscriber),
 	}, {
 		ID: "deleteSubscriber", Method: "DELETE", Path: api.PathSubscriber, Role: api.Administrator,

@@ -107,6 +107,9 @@ func (h *handler) media(op api.MediaOp) func(*http.Request) (any, error) {
 		if err != nil {
 			return nil, malformed(err)
 		}
+		if op == api.SetAttendant {
+			return h.setAttendant(r.Context(), q)
+		}
 		return h.src.Media(r.Context(), q)
 	})
 }

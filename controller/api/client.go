@@ -106,16 +106,22 @@ func (c *Client) Subscriber(ctx context.Context, name string) (Subscriber, error
 
 // AddSubscriber stores a subscriber. Without replace, one of the same IMPI is a Conflict.
 func (c *Client) AddSubscriber(ctx context.Context, s NewSubscriber, replace bool) error {
+	_, err := c.PutSubscriber(ctx, s, replace)
+	return err
+}
+
+// PutSubscriber is AddSubscriber with the warnings.
+func (c *Client) PutSubscriber(ctx context.Context, s NewSubscriber, replace bool) (SubscriberResult, error) {
 	body, err := json.Marshal(reveal(s))
 	if err != nil {
-		return fmt.Errorf("encode subscriber: %w", err)
+		return SubscriberResult{}, fmt.Errorf("encode subscriber: %w", err)
 	}
 	q := url.Values{"impi": {s.IMPI}, "replace": {strconv.FormatBool(replace)}}
 	resp, err := c.call(ctx, http.MethodPut, PathSubscriber, q, bytes.NewReader(body))
 	if err != nil {
-		return err
+		return SubscriberResult{}, err
 	}
-	return resp.Body.Close()
+	return decode[SubscriberResult](resp)
 }
 
 // revealed is a NewSubscriber as it is sent: its secrets are not hidden.

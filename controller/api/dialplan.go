@@ -34,6 +34,8 @@ type DialPlanSource interface {
 	Explain(ctx context.Context, q RouteQuery) (Explanation, error)
 	ListEmergencyNumbers(ctx context.Context) ([]EmergencyNumber, error)
 	EndCallback(ctx context.Context, end CallbackEnd) (DialPlanResult, error)
+	EmergencyAccess(ctx context.Context) (EmergencyAccess, error)
+	EmergencyClashes(ctx context.Context, identities []string) ([]EmergencyClash, error)
 	Callers(ctx context.Context, user string) ([]Caller, error)
 	SetCaller(ctx context.Context, change CallerChange) (DialPlanResult, error)
 }

@@ -335,6 +335,8 @@ type ImportResult struct {
 	// WithoutShortName counts those stored without their ShortHA1, because an upgrade
 	// of the cluster is not finished.
 	WithoutShortName int `json:"without_short_name,omitempty"`
+	// Warning says which identities clash with an emergency number. A MergeResult has its own list.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Processes of a node that can be profiled. Where isolation is none there is only the

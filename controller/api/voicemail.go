@@ -83,6 +83,7 @@ type Attendant struct {
 	Prompts []AttendantPrompt `json:"prompts"`
 
 	AddedWorkers []AddedWorker `json:"added_workers,omitempty"` // by this change
+	Warnings     []string      `json:"warnings,omitempty"`      // of this change
 }
 
 // AttendantPrompt is a stored WAV file of a menu.

@@ -8,7 +8,9 @@ import (
 )
 
 // DialPlan returns the trunks and routes of the current state, for one request.
-func (s *Backend) DialPlan() api.DialPlanSource {
+func (s *Backend) DialPlan() api.DialPlanSource { return s.dialPlan() }
+
+func (s *Backend) dialPlan() *trunking.Admin {
 	st := s.cfg.Controller.State()
 	return &trunking.Admin{
 		State: st, Home: s.home(), EmergencyNumbers: s.cfg.EmergencyNumbers, Propose: s.commitDialPlan, Refusal: refused, Status: s.cfg.Monitor.Trunks,

@@ -110,13 +110,14 @@ func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, err
 	// Whoever asked may be gone before it is done.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*hub.ProposeTimeout)
 	defer cancel()
+	before := s.cfg.Controller.State()
 	_, err = changes.ask(ctx, s, c, func(api.PlanProgress) {})
 	if err != nil {
 		return api.Setting{}, err
 	}
 	s.settle(ctx)
 	all, err := s.Settings(ctx)
-	all[i].Notes = dialplan.Notes(s.cfg.Controller.State(), s.cfg.Domain, c.Name)
+	all[i].Notes = s.dialPlan().SettingNotes(ctx, c.Name, before)
 	if c.Name == state.MediaPortsSetting && c.Value != "" {
 		all[i].Notes = append(all[i].Notes, "run 'bellwether check' on each node: the range must not overlap the ports of voicemail, web calls or the kernel")
 	}

@@ -14,6 +14,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
 )
 
 // maxEvents bounds the events on the list; the one longest ago goes first.
@@ -243,6 +244,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = append(out, diameterAlarms(seen.Reports)...)
 	out = append(out, mon.webProxies.alarms(now, mon.cfg.Controller.State())...)
 	out = append(out, trunkAlarms(mon.cfg.Controller.State(), mon.trunks.get(now))...)
+	out = append(out, AccessAlarms(mon.access.of(mon.cfg.Controller.State()), dialplan.Sites{}, out)...)
 	out = append(out, serviceAlarms(mon.cfg.Controller.State())...)
 	return append(out, mon.cfg.Conditions(now)...)
 }

@@ -80,6 +80,7 @@ type Monitor struct {
 	reachability  reachability
 	addressAlarms addressAlarms
 	trunks        trunkReport
+	access        accessCache
 	webProxies    webProxies
 }
 

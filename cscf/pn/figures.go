@@ -14,6 +14,13 @@ func (p *PN) AudioUsage() api.VoicemailStorage { return p.mailer.Report(p.audio.
 // Relay returns the PN's media gateway, or nil.
 func (p *PN) Relay() *relay.Gateway { return p.relay }
 
+// HasPhones reports whether a phone has registered through this PN, for a time that has not ended.
+func (p *PN) HasPhones() bool {
+	p.sockets.mu.Lock()
+	defer p.sockets.mu.Unlock()
+	return len(p.sockets.flows) > 0
+}
+
 // CallsBegun counts the calls in progress whose caller is at this PN, so the PNs count each call once.
 func (p *PN) CallsBegun() int {
 	p.sipMu.Lock()

@@ -25,9 +25,14 @@ func (p *PN) hasToken(m *sipmsg.Message) bool {
 	return ok
 }
 
-// Decide applies the dial plan of a state to a call from a phone of this PN.
-func (p *PN) Decide(st *state.State, caller, requestURI string) (dialplan.Decision, []dialplan.Step) {
-	return p.decideAt(st, *p.plan.sites.Load(), caller, requestURI, "")
+// Network returns the ring as its dial plan sees it, with the trunks of DialPlan and without PNs.
+func (p *PN) Network(sites dialplan.Sites) dialplan.Network {
+	return dialplan.Network{
+		Domain: p.cfg.Home.Domain, Sites: sites, Cluster: sharedRecord[clusterPlan](p, clusterPlanKey).Emergency,
+		Decide: func(st *state.State, at dialplan.Sites, caller, requestURI string) (dialplan.Decision, []dialplan.Step) {
+			return p.decideAt(st, at, caller, requestURI, "")
+		},
+	}
 }
 
 func (p *PN) decideAt(st *state.State, sites dialplan.Sites, caller, requestURI, callID string) (dialplan.Decision, []dialplan.Step) {

@@ -511,6 +511,21 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/emergency/access:
+    get:
+      operationId: getEmergencyAccess
+      summary: Check each site's way to the emergency services
+      tags: [dial plan]
+      x-role: viewer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/EmergencyAccess'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/emergency/callbacks:
     delete:
       operationId: endCallback
@@ -531,6 +546,33 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/emergency/clashes:
+    post:
+      operationId: findEmergencyClashes
+      summary: Find the new public identities that would clash with an emergency number
+      tags: [dial plan]
+      x-role: viewer
+      requestBody:
+        content:
+          application/json:
+            example:
+              - sip:112@example.org
+            schema:
+              items:
+                type: string
+              type: array
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/EmergencyClash'
+                type: array
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -1837,7 +1879,7 @@ paths:
           content:
             application/json:
               schema:
-                type: object
+                $ref: '#/components/schemas/SubscriberResult'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -2985,6 +3027,10 @@ components:
             $ref: '#/components/schemas/AttendantPrompt'
           nullable: true
           type: array
+        warnings:
+          items:
+            type: string
+          type: array
       required:
         - number
         - menu
@@ -3619,6 +3665,30 @@ components:
         - addresses_moved
         - quorum_after
       type: object
+    EmergencyAccess:
+      properties:
+        problems:
+          items:
+            $ref: '#/components/schemas/EmergencyProblem'
+          type: array
+        sites:
+          items:
+            $ref: '#/components/schemas/EmergencySite'
+          nullable: true
+          type: array
+      required:
+        - sites
+      type: object
+    EmergencyClash:
+      properties:
+        identity:
+          type: string
+        text:
+          type: string
+      required:
+        - identity
+        - text
+      type: object
     EmergencyNumber:
       properties:
         kinds:
@@ -3636,6 +3706,38 @@ components:
         - number
         - kinds
         - set
+      type: object
+    EmergencyProblem:
+      properties:
+        kind:
+          type: string
+        pn:
+          type: string
+        text:
+          type: string
+        what_to_do:
+          type: string
+      required:
+        - kind
+        - text
+        - what_to_do
+      type: object
+    EmergencySite:
+      properties:
+        caller_id:
+          type: string
+        cluster:
+          type: boolean
+        numbers:
+          items:
+            type: string
+          type: array
+        pn:
+          type: string
+        trunks:
+          items:
+            type: string
+          type: array
       type: object
     EndedCall:
       properties:
@@ -4454,6 +4556,8 @@ components:
         replaced:
           format: int64
           type: integer
+        warning:
+          type: string
         without_short_name:
           format: int64
           type: integer
@@ -4759,6 +4863,8 @@ components:
         usims_changed:
           format: int64
           type: integer
+        warning:
+          type: string
         warnings:
           items:
             $ref: '#/components/schemas/ImportWarning'
@@ -6343,6 +6449,13 @@ components:
           type: array
       required:
         - subscribers
+      type: object
+    SubscriberResult:
+      properties:
+        warnings:
+          items:
+            type: string
+          type: array
       type: object
     SubscriberUpdate:
       additionalProperties: false

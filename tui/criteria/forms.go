@@ -89,7 +89,7 @@ func addForm(owner api.IFCOwner) form.Spec {
 		},
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
 			change, err := c.AddIFC(ctx, newIFC(v))
-			return change.Text, err
+			return strings.Join(append([]string{change.Text}, change.Warnings...), "; "), err
 		},
 	}
 }

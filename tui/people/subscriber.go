@@ -171,7 +171,7 @@ func algorithms(choice string) (a provisioning.Algorithms) {
 // store sends what is written; only hashes of the password leave here.
 func store(ctx context.Context, c *api.Client, v form.Values, old api.Subscriber, domain string) (any, error) {
 	s, _ := read(v, old, domain)
-	err := c.AddSubscriber(ctx, s, s.Keep)
+	result, err := c.PutSubscriber(ctx, s, s.Keep)
 	var e *api.Error
 	switch {
 	case errors.As(err, &e) && e.Code == api.Conflict && !s.Keep:
@@ -191,7 +191,7 @@ func store(ctx context.Context, c *api.Client, v form.Values, old api.Subscriber
 	if !slices.ContainsFunc(s.Identities, func(id api.Identity) bool { return strings.HasSuffix(strings.ToLower(id.URI), "@"+domain) }) {
 		said += ", but no phone can register: none of the identities is of the domain " + domain
 	}
-	for _, warning := range []string{provisioning.ShortNameWarning(ctx, c, s), provisioning.IMSIWarning(s)} {
+	for _, warning := range append(result.Warnings, provisioning.ShortNameWarning(ctx, c, s), provisioning.IMSIWarning(s)) {
 		if warning != "" {
 			said += "; " + warning
 		}

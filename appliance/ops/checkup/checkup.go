@@ -74,7 +74,7 @@ func All(file string) (all []Finding) {
 	if !cfg.Witness() && !cfg.Standalone {
 		all = append(all, media(cfg))
 		all = append(all, ipsec(cfg)...)
-		all = append(all, nodeNightSwitches(cfg)...)
+		all = append(all, nodeDialPlan(cfg)...)
 	}
 	all = append(all, certificate(cfg))
 	if c := cfg.TLS.Certificate; c != "" && c != config.ACME {

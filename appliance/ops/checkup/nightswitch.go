@@ -5,28 +5,11 @@ import (
 	"fmt"
 	"time"
 
-	"bellwether/appliance/config"
-	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
 )
 
 // maxNightSwitches is how many numbers are named.
 const maxNightSwitches = 5
-
-func nodeNightSwitches(cfg *config.Config) []Finding {
-	c := api.New(cfg.AdminSocket())
-	defer c.Close()
-	return nightSwitches(context.Background(), c)
-}
-
-func pnNightSwitches(ctx context.Context, pn p2p.Client) []Finding {
-	c, err := pn.Admin(ctx)
-	if err != nil {
-		return nil // the finding of the ring has it
-	}
-	defer c.Close()
-	return nightSwitches(ctx, c)
-}
 
 // nightSwitches reports the numbers whose hours are too old to say who may set their night switch.
 func nightSwitches(ctx context.Context, c *api.Client) []Finding {

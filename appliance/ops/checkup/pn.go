@@ -38,7 +38,7 @@ func PN(ctx context.Context, dir string) []Finding {
 	if s.BackupHook != "" {
 		all = append(all, backupHook(s.BackupHook))
 	}
-	all = append(all, pnNightSwitches(ctx, client)...)
+	all = append(all, pnDialPlan(ctx, client)...)
 	status, err := ringStatus(ctx, client)
 	if err != nil {
 		f := failure("ring", err, "see the PN's log")

@@ -339,7 +339,7 @@ func TestRingGroupsTransitAndManyRoutes(t *testing.T) {
 		}
 		north.route(routes...)
 		eventually.NoError(t, soak.HangTimeout, func() error {
-			if page, err := south.Routes(t.Context(), "", "", 1); err != nil || page.Total != len(routes)+1 || !strings.Contains(fmt.Sprint(page.Warnings), "of this PN") {
+			if page, err := south.Routes(t.Context(), "", "", 1); err != nil || page.Total != len(routes)+1 || !strings.Contains(fmt.Sprint(page.Warnings), "emergency calls of PN "+s.PN) {
 				return fmt.Errorf("the other PN has %+v, %v", page, err)
 			}
 			return nil

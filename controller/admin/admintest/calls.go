@@ -93,6 +93,8 @@ var Calls = []struct {
 	{api.Viewer, "POST /v1/routes/explain", "{}"},
 	{api.Viewer, "GET /v1/emergency/numbers", ""},
 	{api.Operator, "DELETE /v1/emergency/callbacks", "{}"},
+	{api.Viewer, "GET /v1/emergency/access", ""},
+	{api.Viewer, "POST /v1/emergency/clashes", "[]"},
 	{api.Viewer, "GET /v1/callers", ""},
 	{api.Administrator, "PUT /v1/callers", "{}"},
 	{api.Viewer, "GET /v1/services", ""},

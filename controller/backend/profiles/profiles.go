@@ -20,6 +20,7 @@ import (
 	"bellwether/cscf/hss/ifc"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/routing/locate"
+	"bellwether/cscf/service/dialplan"
 )
 
 // Admin is an api.IFCSource for one request.
@@ -172,7 +173,15 @@ func (a *Admin) commit(ctx context.Context, cmd state.Command, what, target stri
 		return api.IFCChange{}, err
 	}
 	a.Record(ctx, what, target, change.Text)
+	change.Warnings = append(change.Warnings, a.emergencyWarnings(cmd)...)
 	return change, nil
+}
+
+// emergencyWarnings says what the identities of a command, such as a PSI, do to emergency calls.
+func (a *Admin) emergencyWarnings(cmd state.Command) []string {
+	next, _ := a.State.Apply(a.State.Index()+1, []state.Command{cmd})
+	n := dialplan.Network{Domain: a.Home.Domain}
+	return n.Access(next).Since(n.Access(a.State))
 }
 
 func invalid(err error) error {

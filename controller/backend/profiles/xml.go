@@ -44,6 +44,7 @@ func (a *Admin) ImportIFC(ctx context.Context, i api.IFCImport) (api.IFCChange, 
 	}
 	change := api.IFCChange{Criteria: list.Criteria, Warnings: append(document.Warnings, a.warnings(ctx, list)...)}
 	if i.DryRun {
+		change.Warnings = append(change.Warnings, a.emergencyWarnings(cmd)...)
 		change.Text = fmt.Sprintf("dry run: the profile of %s would have %s", target, count)
 		return change, nil
 	}

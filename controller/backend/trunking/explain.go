@@ -23,15 +23,17 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 	if dial := sipmsg.NewRequest("INVITE", a.identityOf(q.Number)); q.FromTrunk == "" && reach.WithholdOnce(dial, reach.DialledCode(a.State, a.Home.Domain, dial)) {
 		q.Number = dialplan.UserOf(dial.RequestURI())
 	}
+	place, elsewhere := a.dialFrom(ctx, q)
 	d, withheld, err := a.decide(q)
 	if err != nil {
 		return api.Explanation{}, err
 	}
 	e := api.Explanation{
-		Text: a.outcome(d, q), Number: d.Number, Emergency: d.Emergency, Local: d.Local, Status: d.Status,
-		Warnings: dialplan.Warnings(a.State, a.Home.Domain),
+		Text: place + a.outcome(d, q), Number: d.Number, Emergency: d.Emergency, Local: d.Local, Status: d.Status,
+		// Each step below says whether this caller has a number.
+		Warnings: a.problems(ctx, func(p dialplan.Problem) bool { return p.Kind != dialplan.NoCallerID }),
 	}
-	e.Warnings = append(e.Warnings, a.notShared(withheld, d.Emergency)...)
+	e.Warnings = slices.Concat(e.Warnings, elsewhere, a.notShared(withheld, d.Emergency))
 	if identity, ok := a.Home.Identity(a.State, d.Local); ok {
 		e.Hops = a.hops(q, d, identity)
 	}
@@ -114,7 +116,7 @@ func (a *Admin) decide(q api.RouteQuery) (d dialplan.Decision, withheld []dialpl
 		caller = sub.Identities[0].URI
 	}
 	if a.Ring != nil {
-		d, withheld = a.Ring.Decide(a.State, caller, uri)
+		d, withheld = a.Ring.Decide(a.State, a.Ring.Sites, caller, uri)
 		return d, withheld, nil
 	}
 	d = dialplan.Outgoing(a.State, a.Home.Domain, caller, a.Home.Target(a.State, uri), "")

@@ -15,13 +15,15 @@ import (
 
 // Ring is what an Admin needs of a PN.
 type Ring struct {
-	Sites dialplan.Sites
+	// Network has no PNs; Members returns them.
+	dialplan.Network
+	Members func(context.Context) map[string]bool
+	// PhonesOf returns the PN of each registered phone of a user.
+	PhonesOf func(ctx context.Context, identity string) []string
 	// Store stores the commands of a change together. sites has the trunks that they put.
 	Store func(ctx context.Context, cmds []state.Command, sites dialplan.Sites) error
 	// Check returns an error unless a PN can run a trunk.
 	Check func(ctx context.Context, pn string) error
-	// Decide decides a call from a phone of the PN, as dialplan.Sites.Outgoing does.
-	Decide func(st *state.State, caller, requestURI string) (dialplan.Decision, []dialplan.Step)
 	// Warnings, if not nil, adds to those of the dial plan.
 	Warnings func() []string
 }
@@ -42,6 +44,7 @@ func (a *Admin) setSite(ctx context.Context, s api.TrunkSettings) (text string, 
 		}
 		return "", err
 	}
+	a.beginChange()
 	sites := &a.Ring.Sites
 	was := sites.Trunks[s.Name].PN
 	if site.PN = cmp.Or(site.PN, was, sites.Self); site.PN != was {
@@ -61,19 +64,37 @@ func (a *Admin) setSite(ctx context.Context, s api.TrunkSettings) (text string, 
 	return text, nil
 }
 
-// warnings are those of the dial plan, and in a ring also those of this PN.
-func (a *Admin) warnings() []string {
-	const sos = "urn:service:sos"
-	all := dialplan.Warnings(a.State, a.Home.Domain)
-	if a.Ring != nil && dialplan.Emergency(a.State, sos) {
-		if d, _ := a.Ring.Decide(a.State, "", sos); d.Status != 0 {
-			all = append(all, "no trunk carries the emergency calls of this PN; give it a trunk, or see --share-emergency of 'bellwether trunk set'")
+// overrides returns the warnings of a PN that are not about emergency calls.
+func (a *Admin) overrides() []string {
+	if a.Ring == nil || a.Ring.Warnings == nil {
+		return nil
+	}
+	return a.Ring.Warnings()
+}
+
+// dialFrom moves the ring's point of view to the PN of a user's first phone. It returns the words
+// that say so, and a warning if the user has no phone, or has others elsewhere.
+func (a *Admin) dialFrom(ctx context.Context, q api.RouteQuery) (place string, warnings []string) {
+	if a.Ring == nil || q.From == "" || q.FromTrunk != "" {
+		return "", nil
+	}
+	sub, err := a.subscriber(q.From)
+	if err != nil {
+		return "", nil // decide reports it
+	}
+	pns := a.Ring.PhonesOf(ctx, sub.Identities[0].URI)
+	if len(pns) == 0 {
+		return "", []string{"no phone of " + q.From + " is known to be registered, so this is a call from PN " + a.Ring.Sites.Self}
+	}
+	if !slices.Contains(pns, a.Ring.Sites.Self) {
+		a.Ring.Sites.Self, place = pns[0], "from PN "+pns[0]+": "
+	}
+	for _, pn := range slices.Compact(slices.Sorted(slices.Values(pns))) {
+		if pn != a.Ring.Sites.Self {
+			warnings = append(warnings, q.From+" also has a phone at PN "+pn+", which may use other trunks; explain the call there")
 		}
 	}
-	if a.Ring != nil && a.Ring.Warnings != nil {
-		all = append(all, a.Ring.Warnings()...)
-	}
-	return all
+	return place, warnings
 }
 
 func (a *Admin) own(trunk string) bool { return a.Ring == nil || a.Ring.Sites.Own(trunk) }

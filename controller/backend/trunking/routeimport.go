@@ -8,7 +8,6 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/service/dialplan"
 )
 
 // PutRoutes stores routes.
@@ -17,7 +16,8 @@ func (a *Admin) PutRoutes(ctx context.Context, change api.RouteChange) (api.Dial
 	return result.DialPlanResult, err
 }
 
-// ImportRoutes stores routes. New routes come before removals, so no call finds a gap.
+// ImportRoutes stores routes. New routes come before removals, so no call finds a gap, and
+// a replacement leaves the emergency calls with their trunks.
 func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress func(api.RouteProgress)) (result api.RouteImportResult, err error) {
 	before := a.State
 	routes, index, err := a.stageRoutes(ctx, in, progress)
@@ -29,19 +29,20 @@ func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress f
 	if in.Replace {
 		stale = a.staleRoutes(routes, index)
 	}
-	if err := a.stageRemoval(stale); err != nil {
+	kept, err := a.stageReplacement(ctx, stale)
+	if err != nil {
 		return result, err
 	}
-	stored := api.RouteProgress{Phase: api.MergeStored, Total: len(routes) + len(stale)}
+	stored := api.RouteProgress{Phase: api.MergeStored, Total: len(routes) + len(kept) + len(stale)}
 	a.committed = func(part *state.DialPlanChange) {
 		stored.Done += len(part.PutRoutes) + len(part.RemoveRoutes)
 		progress(stored)
 	}
-	text := fmt.Sprintf("%s added, %d replaced, %d removed", countRoutes(added), len(routes)-added, len(stale))
+	text := fmt.Sprintf("%s added, %d replaced, %d removed", countRoutes(added), len(routes)-added, len(stale)) + keptText(kept)
 	switch {
 	case in.DryRun:
-		result.Text, result.Warnings = "dry run: "+text, dialplan.Warnings(a.State, a.Home.Domain)
-		result.Changes = diff(before, in, routes, index, stale)
+		result.Text, result.Warnings = "dry run: "+text, a.changeWarnings(ctx)
+		result.Changes = diff(before, in, routes, index, stale, kept)
 	case len(routes) == 1 && len(stale) == 0:
 		result.DialPlanResult, err = a.commit(ctx, "route add", routes[0].Match, apiRoute(&routes[0]).String())
 		result.Warnings = append(result.Warnings, a.sharedWith(&routes[0])...)
@@ -107,7 +108,7 @@ func (a *Admin) staleRoutes(routes []state.Route, index map[string]int) []state.
 }
 
 // diff lists the changes, removals first. A route that stays as it is stored is no change.
-func diff(before *state.State, in api.RouteImport, routes []state.Route, index map[string]int, stale []state.Route) []api.RouteDiff {
+func diff(before *state.State, in api.RouteImport, routes []state.Route, index map[string]int, stale, kept []state.Route) []api.RouteDiff {
 	if len(routes) == 0 {
 		return nil
 	}
@@ -127,6 +128,9 @@ func diff(before *state.State, in api.RouteImport, routes []state.Route, index m
 	}
 	for i := range stale {
 		list(&removed, &stale[i], 0)
+	}
+	for i := range kept {
+		list(&added, &kept[i], 0)
 	}
 	for i, was := range old {
 		if r := &routes[i]; was == nil {

@@ -23,14 +23,14 @@ const (
 const maxWarnings = 5
 
 // Routes returns a page of routes. after counts the routes before it.
-func (a *Admin) Routes(_ context.Context, match, after string, limit int) (api.RoutePage, error) {
+func (a *Admin) Routes(ctx context.Context, match, after string, limit int) (api.RoutePage, error) {
 	page := api.RoutePage{Routes: []api.Route{}}
 	skip, err := strconv.Atoi(cmp.Or(after, "0"))
 	if err != nil {
 		return page, api.Errorf(api.Invalid, "%.40q is not the start of a page", after).Advise("pass next of the previous page")
 	}
 	if after == "" {
-		page.Warnings = a.warnings()
+		page.Warnings = append(a.problems(ctx, func(dialplan.Problem) bool { return true }), a.overrides()...)
 	}
 	for r := range a.State.Routes() {
 		if !strings.Contains(r.Match, match) && !strings.Contains(r.From, match) && !strings.Contains(r.Target(), match) {

@@ -15,6 +15,7 @@ var Settings = []api.Setting{
 	{Name: state.ClassSetting, Value: state.ClassNational, Text: "What users without their own class may call over trunks"},
 	{Name: state.EmergencySetting, Value: "", Text: "Emergency numbers beside those of the country; the first also takes calls to urn:service:sos"},
 	{Name: dialplan.CorrectionsSetting, Value: "", Text: "Corrections to the emergency numbers of the country, such as ambulance=155,help=156,none=151"},
+	{Name: dialplan.NoEmergencySetting, Value: "", Text: "Sites that are meant to have no trunk for emergency calls, and raise no alarm: all, or some PNs"},
 	{Name: state.BurstSetting, Value: strconv.Itoa(state.DefaultBurst), Text: "International calls within 10 minutes that raise an alarm; 0: no alarm"},
 	{Name: state.MaxCallsSetting, Value: "0", Text: "Outside calls that a user without an own limit may have at once; 0: no limit"},
 	{Name: state.MaxMinutesSetting, Value: "0", Text: "Minutes after which an outside call of a user without an own limit is ended; 0: no limit"},

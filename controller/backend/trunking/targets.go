@@ -157,7 +157,7 @@ func (a *Admin) problem(owner string, target state.Target) string {
 // ringDecision is zero in a cluster.
 func (a *Admin) ringDecision(caller, uri string) (d dialplan.Decision) {
 	if a.Ring != nil {
-		d, _ = a.Ring.Decide(a.State, caller, uri)
+		d, _ = a.Ring.Decide(a.State, a.Ring.Sites, caller, uri)
 	}
 	return d
 }

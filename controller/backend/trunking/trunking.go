@@ -34,7 +34,7 @@ type Admin struct {
 	Ring *Ring
 
 	staged    []state.Command
-	hadRoutes bool                        // before a staged change
+	before    *snapshot                   // nil until a change begins
 	committed func(*state.DialPlanChange) // is told each part that commit has stored; may be nil
 
 	EmergencyNumbers []string // sip.emergency_numbers of this node
@@ -42,12 +42,15 @@ type Admin struct {
 
 // stage applies a change to State, and keeps it for commit.
 func (a *Admin) stage(change state.DialPlanChange) error {
-	cmd := state.Command{DialPlan: &change}
+	return a.stageCommand(state.Command{DialPlan: &change})
+}
+
+func (a *Admin) stageCommand(cmd state.Command) error {
+	a.beginChange()
 	next, results := a.State.Apply(a.State.Index(), []state.Command{cmd})
 	if err := results[0].Check(); err != nil {
 		return a.Refusal(err)
 	}
-	a.hadRoutes = a.hadRoutes || a.State.RouteCount() > 0
 	a.State, a.staged = next, append(a.staged, cmd)
 	return nil
 }
@@ -75,11 +78,7 @@ func (a *Admin) commit(ctx context.Context, what, target, text string) (api.Dial
 		}
 	}
 	a.Record(ctx, what, target, text)
-	warnings := a.warnings()
-	if a.hadRoutes && a.State.RouteCount() == 0 {
-		warnings = append(warnings, "no route is left, so no trunk carries emergency calls")
-	}
-	return api.DialPlanResult{Text: text, Warnings: warnings}, nil
+	return api.DialPlanResult{Text: text, Warnings: a.changeWarnings(ctx)}, nil
 }
 
 // Refused turns a state.Error into an api.Error.

@@ -198,7 +198,8 @@ func (a *Admin) RemoveTrunk(ctx context.Context, removal api.TrunkRemoval) (api.
 	if len(routes) > 0 && !removal.Force {
 		return api.DialPlanResult{}, api.Errorf(api.Conflict, "trunk %s has %s", t.Name, countRoutes(len(routes))).Advise("remove the routes first").OrForce()
 	}
-	if err := cmp.Or(a.stageRemoval(routes), a.stage(state.DialPlanChange{RemoveTrunk: t.Name})); err != nil {
+	hadTrunk := state.Command{Set: &state.Set{Name: dialplan.HadTrunkSetting, Value: "yes"}}
+	if err := cmp.Or(a.stageCommand(hadTrunk), a.stageRemoval(routes), a.stage(state.DialPlanChange{RemoveTrunk: t.Name})); err != nil {
 		return api.DialPlanResult{}, err
 	}
 	text := fmt.Sprintf("trunk %s is removed, with %s", t.Name, countRoutes(len(routes)))

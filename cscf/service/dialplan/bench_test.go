@@ -37,6 +37,8 @@ func BenchmarkRoutes(b *testing.B) {
 	found, empty := make([][]*state.Route, 0, 16), state.New()
 	run("lookup", func(uri string) { found = st.MatchRoutes(found[:0], false, uri[len("tel:"):]) })
 	run("outgoing", func(uri string) { Outgoing(st, domain, alice, uri, "id") })
+	run("access", func(string) { Network{Domain: domain}.Access(st) })
+	run("alarm", func(string) { Network{Domain: domain}.Routes(st) })
 	run("subscriber", func(string) { Outgoing(st, domain, alice, bob, "id") })
 	run("emergency", func(uri string) { Emergency(st, uri) })
 	run("unused", func(string) { Outgoing(empty, domain, alice, bob, "id") })

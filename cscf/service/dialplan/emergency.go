@@ -3,6 +3,7 @@ package dialplan
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/home"
@@ -62,7 +63,8 @@ func EmergencyForms(st *state.State, domain string) []string {
 	return slices.DeleteFunc(c.candidates(), func(dialled string) bool { return !c.sosDialled(dialled).applies() })
 }
 
-// candidates lists the emergency numbers, also behind the national prefix and what routes strip.
+// candidates lists the emergency numbers, also behind the national prefix and what routes strip,
+// and what routes rewrite into them.
 func (c *call) candidates() []string { return c.behindPrefixes(EmergencyNumbers(c.st)) }
 
 func (c *call) behindPrefixes(numbers []string) (all []string) {
@@ -72,6 +74,11 @@ func (c *call) behindPrefixes(numbers []string) (all []string) {
 		for routes := range c.st.OutgoingRoutesUnder(string(digit)) {
 			for _, r := range routes {
 				codes = append(codes, r.Match[:r.Strip])
+				for _, number := range numbers {
+					if rest, ok := strings.CutPrefix(number, r.Prepend); ok && r.Prepend != "" {
+						all = append(all, r.Match[:r.Strip]+rest)
+					}
+				}
 			}
 			if scanned++; scanned >= maxScanned {
 				break

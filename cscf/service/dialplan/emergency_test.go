@@ -95,7 +95,7 @@ func TestAnExtensionKeepsItsNumber(t *testing.T) {
 	})
 	expectFrom(t, st, "pbx", map[string]string{"140": uri("140"), "142": "a 142"})
 	expectFrom(t, st, "b", map[string]string{"142": "pbx 142"})
-	notes := strings.Join(Notes(st, domain, state.CountrySetting), "\n")
+	notes := fmt.Sprint(Notes(st, state.CountrySetting), Network{Domain: domain}.Access(st).Problems)
 	for _, want := range []string{"112, 122, 128, 133, 140, 144;", "140 go to sip:140@", "9112 go to", "calls to 128, ", "8133 are emergency calls"} {
 		if !strings.Contains(notes, want) {
 			t.Errorf("want %q in:\n%s", want, notes)

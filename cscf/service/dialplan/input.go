@@ -3,8 +3,6 @@ package dialplan
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"bellwether/controller/state"
@@ -68,6 +66,8 @@ func ParseSetting(st *state.State, name, value string) (string, error) {
 		if value = strings.ToUpper(strings.TrimSpace(value)); countryByRegion(value) == noCountry {
 			return "", fmt.Errorf("%.40q is not a country; write its two letters of ISO 3166, such as DE, GB or US", value)
 		}
+	case NoEmergencySetting:
+		return parseExemptSites(value)
 	case state.AreaCodeSetting:
 		c := countryOf(st)
 		if c == noCountry {
@@ -93,45 +93,11 @@ func ParseSetting(st *state.State, name, value string) (string, error) {
 	return value, nil
 }
 
-// Warnings lists what an operator should know about a dial plan that has routes.
-func Warnings(st *state.State, domain string) (out []string) {
-	c := countryOf(st)
-	switch {
-	case st.RouteCount() == 0:
-		return nil
-	case c == noCountry:
-		return []string{"the dial plan has no country, so emergency numbers are unknown and every number is international; " +
-			"run 'bellwether settings set " + state.CountrySetting + " COUNTRY'"}
-	case !Emergency(st, "urn:service:sos"):
-		return []string{"no trunk carries emergency calls; run 'bellwether route add emergency --trunk NAME'"}
-	}
-	plan := call{st: st, country: c, domain: domain}
-	kept := map[string][]string{} // by holder
-	for _, dialled := range plan.candidates() {
-		switch s := plan.sosDialled(dialled); {
-		case s.number == "":
-		case s.holder != "":
-			kept[s.holder] = append(kept[s.holder], dialled)
-		case s.only:
-			out = append(out, "calls to "+dialled+" are emergency calls over "+s.via.Target()+"; if that is an extension, give the route "+s.via.Match+" --class internal")
-		case Identity(st, domain, dialled) != "":
-			out = append(out, "calls to "+dialled+" go to the emergency services, not to the user with that extension; renumber the user")
-		}
-	}
-	for _, holder := range slices.Sorted(maps.Keys(kept)) {
-		out = append(out, "calls to "+strings.Join(kept[holder], ", ")+" go to "+holder+", not to the emergency services; renumber the extension, or tell the users")
-	}
-	return out
-}
-
 // Notes lists what an operator should know after the change of a setting.
-func Notes(st *state.State, domain, setting string) []string {
+func Notes(st *state.State, setting string) []string {
 	if setting != state.CountrySetting && setting != state.EmergencySetting && setting != CorrectionsSetting {
 		return nil
 	}
 	notes := []string{"emergency numbers: " + cmp.Or(strings.Join(EmergencyNumbers(st), ", "), "none") + "; add others with the setting " + state.EmergencySetting}
-	for _, warning := range Warnings(st, domain) {
-		notes = append(notes, "warning: "+warning)
-	}
 	return notes
 }

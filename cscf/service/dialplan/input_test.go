@@ -22,7 +22,7 @@ func TestSettings(t *testing.T) {
 }
 
 func TestAnExtensionThatIsAnEmergencyNumberIsReported(t *testing.T) {
-	if got := Warnings(cluster(t, "DE", world), domain); len(got) != 1 || !strings.Contains(got[0], "110") {
+	if got := (Network{Domain: domain}).Access(cluster(t, "DE", world)).Problems; len(got) != 1 || !strings.Contains(got[0].Text, "110") {
 		t.Errorf("got %q", got)
 	}
 }

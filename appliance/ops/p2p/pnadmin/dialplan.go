@@ -18,12 +18,14 @@ import (
 const freshUsers = state.MaxRouteUsers
 
 // DialPlan is that of admin.Source.
-func (s *Source) DialPlan() api.DialPlanSource {
+func (s *Source) DialPlan() api.DialPlanSource { return s.dialPlan() }
+
+func (s *Source) dialPlan() *trunking.Admin {
 	st, sites := s.pn.DialPlan()
 	a := &trunking.Admin{
 		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.pn.RingTrunkReport, Record: s.Record,
 		Ring: &trunking.Ring{
-			Sites: sites, Decide: s.pn.Decide, Warnings: s.pn.Overrides,
+			Network: s.pn.Network(sites), Members: s.members, PhonesOf: s.phonesOf, Warnings: s.pn.Overrides,
 			Check: func(ctx context.Context, pn string) error {
 				if err := s.pn.CheckTrunkPN(ctx, pn); err != nil {
 					return api.Errorf(api.Conflict, "%v", err)
@@ -80,8 +82,8 @@ func (s *Source) Set(ctx context.Context, name, value string, was *string, withi
 		return x, unavailable(err)
 	}
 	s.Record(ctx, "settings set", name, name+" is "+cmp.Or(value, "the default"))
-	st, _ = s.pn.DialPlan()
-	x = trunking.InForce(st, settings[i])
-	x.Notes = dialplan.Notes(st, s.cfg.Domain, name)
+	now := s.dialPlan()
+	x = trunking.InForce(now.State, settings[i])
+	x.Notes = now.SettingNotes(ctx, name, st)
 	return x, nil
 }

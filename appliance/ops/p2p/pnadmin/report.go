@@ -34,6 +34,7 @@ type report struct {
 	Registered  int         `json:"registered"`
 	Calls       int         `json:"calls"` // that began at the PN
 	Complete    bool        `json:"complete"`
+	NoPhones    bool        `json:"no_phones"`
 	Alarms      []api.Alarm `json:"alarms"`
 
 	received time.Time
@@ -68,7 +69,7 @@ func (s *Source) figures() monitor.PN {
 }
 
 func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, error) {
-	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Complete(), Calls: s.pn.CallsBegun()}
+	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Complete(), Calls: s.pn.CallsBegun(), NoPhones: !s.pn.HasPhones()}
 	r.Subscribers, r.Registered = s.pn.CountUsers()
 	r.Alarms = s.alarms.own.Update(append(s.figures().Alarms(), s.backupAlarms()...), r.Clock)
 	return json.Marshal(r)
@@ -114,7 +115,10 @@ func (s *Source) surveyRing(ctx context.Context) api.Status {
 			ahead[m.Address] = r.Clock.Sub(r.received)
 		}
 	}
-	st.Alarms = append(st.Alarms, s.alarms.ring.Update(monitor.RingAlarms(ring, complete, ahead), time.Now())...)
+	phones, conditions := withPhones(ring.PNs, reports), monitor.RingAlarms(ring, complete, ahead)
+	s.phones.Store(&phones)
+	conditions = append(conditions, s.accessAlarms(phones, slices.Concat(st.Alarms, conditions))...)
+	st.Alarms = append(st.Alarms, s.alarms.ring.Update(conditions, time.Now())...)
 	for i, a := range st.Alarms {
 		st.Alarms[i].Key = alarm.Key(a)
 	}

@@ -48,6 +48,8 @@ type Source struct {
 	alarms  alarms
 	backups *backup.Keeper
 
+	phones atomic.Pointer[map[string]bool] // whether each PN of the last survey has any
+
 	lastTrace atomic.Value // who has read which trace with instant messages
 }
 

@@ -1,0 +1,49 @@
+package checkup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"bellwether/controller/api"
+)
+
+// maxNumbers is how many emergency numbers a finding lists.
+const maxNumbers = 4
+
+// emergency reports each site's way to the emergency services, and its problems. It has no
+// finding if the node or PN does not run, or has never had a trunk.
+func emergency(ctx context.Context, c *api.Client) []Finding {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	access, _ := c.EmergencyAccess(ctx)
+	return emergencyFindings(access)
+}
+
+func emergencyFindings(access api.EmergencyAccess) (all []Finding) {
+	for _, s := range access.Sites {
+		if len(s.Numbers) > 0 && !slices.ContainsFunc(access.Problems, func(p api.EmergencyProblem) bool { return p.PN == s.PN && p.Kind == "no_route" }) {
+			all = append(all, Finding{What: "emergency", Result: OK, Text: describeSite(s)})
+		}
+	}
+	for _, p := range access.Problems {
+		all = append(all, Finding{"emergency", Warning, p.Text, p.WhatToDo})
+	}
+	return all
+}
+
+func describeSite(s api.EmergencySite) string {
+	text := "calls"
+	if s.PN != "" {
+		text += " of PN " + s.PN
+	}
+	if text += " to " + strings.Join(s.Numbers[:min(len(s.Numbers), maxNumbers)], ", "); len(s.Numbers) > maxNumbers {
+		text += " and others"
+	}
+	if len(s.Trunks) == 0 {
+		return text + " leave by the cluster"
+	}
+	return text + " leave by trunk " + s.Trunks[0] + ", caller id " + cmp.Or(s.CallerID, "none")
+}

@@ -1,0 +1,111 @@
+package dialplan
+
+import (
+	"slices"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+)
+
+// Since returns a warning for all that a change has made worse: each new problem, each dial string
+// that no longer gets through, and each site whose calls now leave at another. The last two also
+// where that is no Problem, as at a PN without phones.
+func (a Access) Since(before Access) (warnings []string) {
+	problems := a.newSince(before)
+	for _, p := range problems {
+		warnings = append(warnings, p.String())
+	}
+	for _, site := range a.Sites {
+		was := before.site(site.PN)
+		lost := slices.DeleteFunc(slices.Clone(was.Numbers), func(dialled string) bool {
+			return site.reaches(dialled) || slices.ContainsFunc(problems, func(p Problem) bool { return p.explains(site.PN, dialled) })
+		})
+		var text string
+		switch {
+		case len(lost) == 0:
+		case len(site.Numbers) == 0:
+			text = "no trunk carries " + site.Calls() + " any more"
+		case slices.ContainsFunc(a.Sites, func(other SiteAccess) bool { return slices.ContainsFunc(lost, other.reaches) }):
+			text = "calls" + site.of() + " to " + enumerate(lost) + " no longer reach the emergency services"
+		default:
+			text = "calls to " + enumerate(lost) + " no longer reach the emergency services"
+		}
+		if text != "" && !slices.Contains(warnings, text) {
+			warnings = append(warnings, text)
+		}
+		if site.elsewhere != "" && was.elsewhere == "" && was.reaches(sosURN) {
+			warnings = append(warnings, site.Calls()+" now leave by "+site.elsewhere+", so the emergency services may see that site's location")
+		}
+	}
+	if before.forRing && !a.forRing {
+		warnings = append(warnings, "the ring's emergency calls no longer leave by the cluster; run 'bellwether check' at a PN")
+	}
+	return warnings
+}
+
+func (a Access) newSince(before Access) []Problem {
+	return slices.DeleteFunc(slices.Clone(a.Problems), func(p Problem) bool {
+		return slices.ContainsFunc(before.Problems, func(old Problem) bool { return old.Text == p.Text })
+	})
+}
+
+// explains reports whether a problem says that a dial string does not get through at a site.
+func (p Problem) explains(pn, dialled string) bool {
+	return (p.PN == "" || p.PN == pn) && (p.Kind == NoRoute && p.numbers == nil || slices.Contains(p.numbers, dialled))
+}
+
+// site returns the access of a PN, which is zero for an unknown one.
+func (a Access) site(pn string) SiteAccess {
+	if i := slices.IndexFunc(a.Sites, func(s SiteAccess) bool { return s.PN == pn }); i >= 0 {
+		return a.Sites[i]
+	}
+	return SiteAccess{}
+}
+
+// TrunksLost returns the trunks that took a site's emergency calls first, and are no longer tried for them.
+func (a Access) TrunksLost(before Access) (trunks []string) {
+	for _, was := range before.Sites {
+		now := a.site(was.PN)
+		for _, dialled := range was.Numbers {
+			steps := was.decisions[dialled].Steps
+			if len(steps) > 0 && !slices.Contains(trunks, steps[0].Trunk) &&
+				!slices.ContainsFunc(now.decisions[dialled].Steps, func(s Step) bool { return s.Trunk == steps[0].Trunk }) {
+				trunks = append(trunks, steps[0].Trunk)
+			}
+		}
+	}
+	return trunks
+}
+
+// Stranded returns the sites with phones of which each trunk for emergency calls is down.
+func (a Access) Stranded(down func(trunk string) bool) []SiteAccess {
+	return slices.DeleteFunc(slices.Clone(a.Sites), func(s SiteAccess) bool {
+		d := s.Decision
+		return !s.Phones || d.Cluster || len(d.Steps) == 0 || slices.ContainsFunc(d.Steps, func(step Step) bool { return !down(step.Trunk) })
+	})
+}
+
+// MayClash returns the public identities that have the digits of an emergency call.
+func (n Network) MayClash(st *state.State, identities []string) (some []string) {
+	c := call{st: st, country: countryOf(st), domain: n.Domain}
+	candidates := map[string]bool{}
+	for _, dialled := range slices.Concat(c.candidates(), n.Cluster) {
+		candidates[dialled] = true
+	}
+	for _, identity := range identities {
+		if u, err := sipmsg.ParseURI(identity); err == nil && candidates[userOf(u.AOR())] {
+			some = append(some, identity)
+		}
+	}
+	return some
+}
+
+// Clashes returns the warnings of a change that gives a user one of the identities of MayClash.
+func (n Network) Clashes(st *state.State, identity string) []string {
+	u, _ := sipmsg.ParseURI(identity)
+	user := state.Subscriber{IMPI: u.AOR(), Identities: []state.Identity{{URI: u.AOR()}}}
+	// The state refuses an identity that is taken, and then stays as it is.
+	next, _ := st.Apply(st.Index(), []state.Command{{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{user}}}})
+	forms := append(EmergencyNumbers(st), userOf(u.AOR()))
+	return n.access(next, forms).Since(n.access(st, forms))
+}
