@@ -1,12 +1,15 @@
 package pn
 
 import (
+	"context"
 	"slices"
 	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/reach"
+	"bellwether/media/mediaserver/attendant"
+	"bellwether/media/mediaserver/kv"
 )
 
 // markInternalTargets adds the marks that a PN of version 0.2.0 has left out of the ring's records.
@@ -41,4 +44,18 @@ func goneFrom(st *state.State, domain string, marked state.Names) state.Names {
 		return reach.Call{State: st, Domain: domain}.Internal(nil, state.Target(name)) != nil
 	}
 	return state.NamesOf(slices.DeleteFunc(slices.Clone(marked), existing)...)
+}
+
+// Answers reports whether an identity is known to be a group, a room or an attendant, by the
+// records of a PN or its client.
+func Answers(ctx context.Context, ring kv.Records, aor string) bool {
+	number := dialplan.UserOf(aor)
+	for _, key := range []string{extensionKey(number), copiedPrefix + extensionKey(number)} {
+		records, _ := ring.Get(ctx, key)
+		if r, _ := kv.Find(records, number); decodeExtension(number, r.Value).Answers() {
+			return true
+		}
+	}
+	records, _ := ring.Get(ctx, aor)
+	return attendant.Exists(records)
 }

@@ -32,6 +32,9 @@ type Admin struct {
 	// Vacant, if not nil, reports whether an identity has no subscriber. It then stands for its
 	// mailbox that is set aside.
 	Vacant func(ctx context.Context, aor string) bool
+	// Exists, if not nil, reports whether an identity is a user, a group, a room or an attendant. A
+	// transfer that is stored with such a target never goes to an outside number.
+	Exists func(ctx context.Context, aor string) bool
 }
 
 var _ api.MediaCatalog = Admin{}
@@ -197,6 +200,7 @@ func (a Admin) SetAttendant(ctx context.Context, number string, change api.Atten
 	if err != nil {
 		return api.Attendant{}, coded(api.Invalid, err)
 	}
+	draft.MarkInternal(func(target string) bool { return a.exists(ctx, target) })
 	if err := draft.Save(ctx, a.Store, aor); err != nil {
 		return api.Attendant{}, coded(api.Unavailable, err)
 	}

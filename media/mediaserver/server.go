@@ -110,7 +110,7 @@ func Start(cfg Config) (*Server, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Server{
 		cfg: cfg, started: time.Now(), sockets: sockets, giveUp: cancel, calls: newCalls(cfg.MaxCalls, cfg.Log),
-		voicemail: voicemail.Service{Store: cfg.Store, Domain: strings.ToLower(cfg.Domain), Log: cfg.Log, Options: cfg.Options},
+		voicemail: voicemail.Service{Store: cfg.Store, Domain: strings.ToLower(cfg.Domain), Log: cfg.Log},
 		endpoint: ivr.Endpoint{
 			Context: ctx, Domain: cfg.Domain, RecordRoute: cfg.RecordRoute, Records: cfg.Records, Log: cfg.Log, Serving: cfg.Serving,
 			Listen: sockets.listen, Public: cfg.Public, Destinations: stream.NewDestinations(cfg.RTP, cfg.Public, cfg.State, cfg.Log),
@@ -118,6 +118,7 @@ func Start(cfg Config) (*Server, error) {
 		},
 		rooms: conference.Service{Log: cfg.Log},
 	}
+	s.voicemail.Options = s.mailboxOptions
 	inherited := s.endpoint.Inherit()
 	for _, session := range inherited {
 		if former := session.FormerAddr(); former.Addr() == cfg.Public {

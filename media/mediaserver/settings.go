@@ -33,9 +33,11 @@ func (a Admin) SetVoicemailSettings(ctx context.Context, change api.VoicemailSet
 	if err != nil {
 		return api.VoicemailSettings{}, coded(api.Unavailable, err)
 	}
+	before := o
 	if o, err = o.With(change); err != nil {
 		return api.VoicemailSettings{}, coded(api.Invalid, err)
 	}
+	o.InternalOperator = before.InternalOperator && o.Operator == before.Operator || a.exists(ctx, o.Operator)
 	return viewOf(o), coded(api.Unavailable, o.Save(ctx, a.Store))
 }
 

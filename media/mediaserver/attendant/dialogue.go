@@ -75,7 +75,10 @@ func (d Dialogue) Run() {
 				c.Checkpoint(dialogueName, at)
 				c.Say(prompt.Transferring)
 			}
-			err := c.Transfer(ivr.Referral{Target: user, By: d.Attendant.Number, Configured: !at.Dialled})
+			err := errGone
+			if !d.isGone(a.target, user) {
+				err = c.Transfer(ivr.Referral{Target: user, By: d.Attendant.Number, Configured: !at.Dialled})
+			}
 			if at.Transfer = ""; err == nil {
 				return
 			}

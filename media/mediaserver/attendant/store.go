@@ -42,6 +42,8 @@ type stored struct {
 	Menu    []byte             `json:"menu"`
 	Prompts map[string]kv.Blob `json:"prompts"`
 	Written string             `json:"written,omitempty"` // the operator's text, if Menu has its ranges written out
+	// Internal has the targets of transfers that were numbers of the home domain when they were stored.
+	Internal []string `json:"internal,omitempty"`
 }
 
 func load(ctx context.Context, store kv.Store, number string) (stored, error) {
@@ -63,6 +65,8 @@ type Attendant struct {
 	*Plan
 	Number  string // canonical SIP URI
 	Prompts map[string]kv.Blob
+
+	internal []string // as in stored
 }
 
 // Load reads the attendant of a number.
@@ -76,7 +80,7 @@ func Load(ctx context.Context, store kv.Store, number string) (*Attendant, error
 		return nil, fmt.Errorf("read the attendant %s: %w", number, err)
 	}
 	plan.Text = cmp.Or(s.Written, plan.Text)
-	return &Attendant{Plan: plan, Number: number, Prompts: s.Prompts}, nil
+	return &Attendant{Plan: plan, Number: number, Prompts: s.Prompts, internal: s.Internal}, nil
 }
 
 // Draft is a plan with its audio that was checked, and is not stored yet.
@@ -84,6 +88,8 @@ type Draft struct {
 	menu    []byte
 	written string
 	audio   map[string][]byte
+
+	targets, internal []string // of transfers
 }
 
 // NewDraft checks a menu file and converts its WAV files.
@@ -96,7 +102,7 @@ func NewDraft(menu []byte, files map[string][]byte) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, samples := &Draft{menu: menu, audio: map[string][]byte{}}, 0
+	d, samples := &Draft{menu: menu, audio: map[string][]byte{}, targets: plan.transferTargets()}, 0
 	if len(plan.ranges) > 0 {
 		d.written = plan.Text
 		if d.menu, err = plan.withoutRanges(); err != nil {
@@ -126,7 +132,7 @@ func (d *Draft) Save(ctx context.Context, store kv.Store, number string) error {
 	if err != nil && !errors.Is(err, ErrNone) {
 		return err
 	}
-	s := stored{Menu: d.menu, Written: d.written, Prompts: map[string]kv.Blob{}}
+	s := stored{Menu: d.menu, Written: d.written, Prompts: map[string]kv.Blob{}, Internal: d.internalAfter(old)}
 	for name, audio := range d.audio {
 		if s.Prompts[name], err = kv.Write(ctx, store, audio); err != nil {
 			s.discard(ctx, store)

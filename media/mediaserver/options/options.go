@@ -35,6 +35,8 @@ type Options struct {
 	Language string       `json:"language,omitempty"`
 	SMTP     email.Server `json:"smtp,omitzero"`
 	Changed  time.Time    `json:"changed"`
+
+	InternalOperator bool `json:"internal_operator,omitempty"` // it was a number of the home domain when it was stored
 }
 
 // Read returns the options among the records of Key.

@@ -19,10 +19,12 @@ package voicemailworker
 import (
 	"context"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/transaction"
 	"bellwether/media/mediaserver"
@@ -85,6 +87,10 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	g.lamps = startLamps(g.store)
 	g.store.useFiles(g.ctx, files)
 	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain, Email: email.Client{Machine: env.Machine}}
+	g.admin.Exists = func(_ context.Context, aor string) bool {
+		user := dialplan.UserOf(aor)
+		return strings.HasSuffix(aor, "@"+cfg.Domain) && dialplan.Identity(env.State(), cfg.Domain, user) != ""
+	}
 	var err error
 	g.server, err = mediaserver.Start(mediaserver.Config{
 		Admit: g.admit, NextHop: g.nextHop, RecordRoute: g.recordRoute(),

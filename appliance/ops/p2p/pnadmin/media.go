@@ -35,7 +35,14 @@ func NewMedia(pn MediaHost, domain string) api.MediaCatalog {
 		u, err := pn.LookupUser(ctx, aor)
 		return err == nil && !u.Subscriber
 	}}
+	r.Exists = r.exists
 	return r
+}
+
+// exists asks the owners, since a ring has no directory before it has a dial plan.
+func (r ringMedia) exists(ctx context.Context, aor string) bool {
+	u, _ := r.pn.LookupUser(ctx, aor) // a target that cannot be looked up stays unmarked
+	return u.Subscriber || pn.Answers(ctx, r.pn, aor)
 }
 
 // storage adds up the super nodes that are up, and so counts each copy. It is nil if none reports any.
