@@ -157,7 +157,7 @@ func (s *setting) forward(field *state.Target) bool {
 	if t.Kind == Outside && dialplan.IsPublic(t.Decision.Number) {
 		*field = state.Target(t.Decision.Number)
 	}
-	return s.Usable(t) && !s.isCaller(t)
+	return s.Usable(s.Stored(s.Caller, *field)) && !s.isCaller(t)
 }
 
 // canonical returns the number as a caller shows it, or as a trunk calls it.

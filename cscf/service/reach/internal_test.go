@@ -116,6 +116,9 @@ func TestAFeatureCodeKeepsInternalAndLocalNumbersApart(t *testing.T) {
 	if ringsOutside(gone) {
 		t.Error("the forwarding to the removed 115 rings the service number")
 	}
+	if o := dial(gone, "1", "*90115"); o.Command != nil {
+		t.Error("a forwarding to 115 is confirmed, though it would be skipped")
+	}
 	if local := applied(t, gone, *dial(gone, "1", "*7240022").Command); !ringsOutside(local) {
 		t.Error("the forwarding to a local number does not ring it")
 	}
