@@ -56,6 +56,9 @@ func TestEachEmergencyCallReachesTheAlarmTargets(t *testing.T) {
 	server := netip.AddrPortFrom(freshNet()(1), 5060)
 	operate("trunk add acme --transport udp --probe 0 --server " + server.String())
 	operate("route add 9 --strip 1 --trunk acme")
+	if out := operate("check"); !strings.Contains(out, "leave by trunk acme") || !strings.Contains(out, "no number to call back") {
+		t.Errorf("check prints %q", out)
+	}
 	var border netip.AddrPort
 	eventually.Empty(t, time.Minute, func() string {
 		trunk, err := c.Nodes[0].Admin.Trunk(within(t, time.Minute), "acme")
