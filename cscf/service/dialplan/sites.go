@@ -65,7 +65,7 @@ func (s Sites) Arrange(d Decision) (_ Decision, withheld []Step) {
 	var steps []Step
 	for _, step := range d.Steps {
 		switch {
-		case step.Trunk != "" && !s.Allows(step.Trunk, d.Emergency) && !(d.HelpLine && s.Allows(step.Trunk, true)):
+		case step.Trunk != "" && !s.Allows(step.Trunk, d.Emergency) && (!d.HelpLine || !s.Allows(step.Trunk, true)):
 			withheld = append(withheld, step)
 		case step.Trunk != "" && s.Own(step.Trunk):
 			i := len(steps)
