@@ -277,8 +277,8 @@ func (r row) mustWork() bool {
 	switch {
 	case r.way.odd, r.spelling.odd:
 		return false
-	case r.author.trunk: // its 3xx is followed only to itself, and it has no access code
-		return r.spelling == spellings[0] && !(redirects && (r.target.dialled == insideNumber || r.recipient.side != r.plan))
+	case r.author.trunk: // its 3xx is followed only over itself
+		return r.spelling == spellings[0] && (!redirects || r.target.dialled != insideNumber && r.recipient.side == r.plan)
 	case r.way.local, r.recipient.trunk, redirects:
 		return r.author.side == r.plan
 	}
