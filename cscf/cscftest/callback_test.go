@@ -128,6 +128,10 @@ func TestTheCallbackAfterAnEmergencyCall(t *testing.T) {
 		if got := trunking.Callbacks(o.trunkReport("")); len(got) != 1 || got[0].String() != "calls to "+mainNumber+" ring sip:carol@ims.test first" {
 			t.Errorf("the callbacks are %v", got)
 		}
+		e, err := o.dialPlanAdmin().Explain(t.Context(), api.RouteQuery{Number: mainNumber, FromTrunk: "t1"})
+		if err != nil || !strings.Contains(strings.Join(e.Warnings, "\n"), "ring sip:carol@ims.test first for 30 more minutes") {
+			t.Errorf("the call is explained as %+v, %v", e, err)
+		}
 		for _, want := range []string{"", "no emergency caller"} {
 			_, err := o.dialPlanAdmin().EndCallback(t.Context(), api.CallbackEnd{Number: "030 5550 1000"})
 			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

@@ -43,7 +43,7 @@ func (s *Source) DialPlan() api.DialPlanSource {
 				status.Checks = []trunkstatus.Check{check}
 				r.Trunks = append(r.Trunks, status)
 			}
-			r.Callbacks = []trunkstatus.Callback{{Number: "+4930555010", Trunk: "acme", User: "sip:alice@example.org"}}
+			r.Callbacks = []trunkstatus.Callback{{Number: "+4930555010", Trunk: "acme", User: "sip:alice@example.org", Until: time.Now().Add(time.Minute)}}
 			return r, nil
 		},
 	}

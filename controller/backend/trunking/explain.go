@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -41,6 +42,11 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 		e.Tariff, e.Class, e.Needs = d.Tariff.String(), d.Class, d.Needs
 	}
 	report, _ := a.Status(ctx, trunkstatus.Query{}) // only for warnings
+	if q.FromTrunk != "" && !d.Emergency {
+		for _, c := range a.callbacksOf(report, d.Number) {
+			e.Warnings = append(e.Warnings, fmt.Sprintf("after an emergency call, %s for %.0f more minutes", c, math.Ceil(time.Until(c.Until).Minutes())))
+		}
+	}
 	for i, s := range d.Steps {
 		step := api.RouteStep{Route: apiRoute(s.Route), Users: s.Users, Number: s.Number, CallerID: s.CallerID}
 		step.Text = cmp.Or(strings.Join(s.Users, ", "), step.Route.Target())

@@ -16,7 +16,7 @@ func (m *maker) warnOfTrunks(removed ...state.Worker) {
 	if !ok || len(st.Trunks()) == 0 || !goes(old) {
 		return
 	}
-	m.warn("calls over trunks end with worker %s", old.Home)
+	m.warn("calls over trunks end with worker %s, and so do the callbacks of emergency calls", old.Home)
 	from, _ := st.ServiceAddr(old.ID)
 	for g := range st.Groups() {
 		if g.Kind != state.PCSCF || goes(g) {
