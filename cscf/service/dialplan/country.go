@@ -104,6 +104,7 @@ func newCountry(long, short *phonenumbers.PhoneMetadata) *country {
 	if c.code == northAmerica && (c.emergency.matches("911") || slices.Contains(c.supplement, "911")) {
 		c.sos = "911"
 	}
+	c.sos = cmp.Or(generalNumbers[c.region], c.sos)
 	return c
 }
 

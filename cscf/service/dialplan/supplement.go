@@ -30,6 +30,11 @@ var supplement = map[string]string{
 	"TT": "811", "UA": "104", "UY": "104 105 106", "UZ": "101 102 103 104 112", "VU": "111 113", "YT": france,
 }
 
+// generalNumbers has the regions whose example in the library is the number of a single service.
+var generalNumbers = map[string]string{
+	"AM": "112", "BL": "112", "GF": "112", "GP": "112", "KG": "112", "MF": "112", "NC": "112", "OM": "9999", "PF": "112", "PM": "112", "UZ": "112",
+}
+
 // aliases has the numbers of the supplement that only mobile networks know, and what a trunk gets for them.
 var aliases = map[string]map[string]string{
 	"CH": {"911": "112"}, "GM": {"911": "117"}, "NZ": {"112": "111", "911": "111"}, "PT": {"911": "112"},
