@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"bellwether/controller/consensus"
+	"bellwether/controller/state"
 	"bellwether/cscf/service/reach"
 )
 
@@ -14,9 +15,21 @@ func (s *Backend) finishUpgrade(ctx context.Context, l consensus.Leadership) {
 	s.cfg.Controller.FinishUpgrade(ctx, l)
 	st := s.cfg.Controller.State()
 	call := reach.Call{State: st, Domain: s.cfg.Domain}
-	for _, cmd := range call.MarkInternal(slices.Collect(st.AllMMTel()), slices.Collect(st.Extensions())) {
+	cmds := call.MarkInternal(slices.Collect(st.AllMMTel()), slices.Collect(st.Extensions()))
+	for _, g := range st.AgentGroups() {
+		if !slices.Equal(call.InternalAgents(g), st.InternalAgents(g.Name)) {
+			cmds = append(cmds, s.putMarked(g))
+		}
+	}
+	for _, cmd := range cmds {
 		if err := s.Propose(ctx, cmd); err != nil && ctx.Err() == nil {
 			s.cfg.Log.Warn("mark the internal targets of a user or a number", "err", err)
 		}
 	}
+}
+
+// putMarked returns the command that stores a valid agent group, with the marks of its internal targets.
+func (s *Backend) putMarked(g state.AgentGroup) state.Command {
+	put, _ := g.Put(reach.Call{State: s.cfg.Controller.State(), Domain: s.cfg.Domain}.InternalAgents(g)...) // marks make no group invalid
+	return put
 }

@@ -54,10 +54,11 @@ func (s *Backend) AgentGroup(_ context.Context, name string) (api.AgentGroup, er
 // PutAgentGroup stores a group, and returns when the proxies have the group. The check
 // for an existing group is not atomic with the write: of two concurrent adds the later wins.
 func (s *Backend) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace bool) error {
-	g, put, err := checkAgentGroup(g)
+	g, _, err := checkAgentGroup(g)
 	if err != nil {
 		return err
 	}
+	put := s.putMarked(state.AgentGroup(g))
 	what := "webcall group add"
 	if _, exists := s.cfg.Controller.State().AgentGroup(g.Name); exists {
 		if !replace {

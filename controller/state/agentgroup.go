@@ -56,8 +56,9 @@ func NewAgentGroup(name string, agents ...string) AgentGroup {
 }
 
 // Put returns the command that stores the group, or why the group is invalid. The
-// syntax of the agents' URIs and of the opening hours is the caller's to check.
-func (g AgentGroup) Put() (Command, error) {
+// syntax of the agents' URIs and of the opening hours is the caller's to check. internal are
+// the numbers among its targets that are of the home domain.
+func (g AgentGroup) Put(internal ...string) (Command, error) {
 	if len(g.Name) > 64 {
 		return Command{}, invalid("the group's name has %d bytes, more than 64", len(g.Name))
 	}
@@ -95,14 +96,30 @@ func (g AgentGroup) Put() (Command, error) {
 			return Command{}, err
 		}
 	}
-	value, err := json.Marshal(g)
+	value, err := json.Marshal(storedAgentGroup{g, internal})
 	if err != nil {
 		return Command{}, err
+	}
+	if len(value) > maxValue && len(internal) > 0 { // the limit is that of the group itself
+		return g.Put(internal[1:]...)
 	}
 	if len(value) > maxValue {
 		return Command{}, refuse(Limit, "the group takes %d bytes, more than %d; list fewer agents", len(value), maxValue)
 	}
 	return Command{Set: &Set{Name: agentGroupSetting + g.Name, Value: string(value)}}, nil
+}
+
+type storedAgentGroup struct {
+	AgentGroup
+	Internal Names `json:"internal,omitempty"`
+}
+
+// InternalAgents returns what AgentGroup.Put has stored as internal.
+func (s *State) InternalAgents(group string) Names {
+	var g storedAgentGroup
+	value, _ := s.Setting(agentGroupSetting + group)
+	_ = json.Unmarshal([]byte(value), &g) // a missing group has none
+	return g.Internal
 }
 
 // HoursVersion is the first Version whose proxies keep to an agent group's opening hours.

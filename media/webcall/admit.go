@@ -11,6 +11,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/call"
@@ -85,16 +86,23 @@ func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *c
 // it with the first group that offers the agent.
 func offered(st *state.State, m protocol.Message) (g state.AgentGroup, agent string, ok bool) {
 	if m.Agent == "" {
-		g, ok = st.AgentGroup(m.Group)
+		g, ok = dialPlanOf(st).AgentGroup(m.Group)
 		return g, "", ok
 	}
 	key := agents.Key(m.Agent)
-	for _, g := range st.AgentGroups() {
+	for _, stored := range st.AgentGroups() {
+		g, _ := dialPlanOf(st).AgentGroup(stored.Name)
 		if i := slices.IndexFunc(g.Agents, func(uri string) bool { return agents.Key(uri) == key }); g.Direct && i >= 0 {
 			return g, g.Agents[i], true
 		}
 	}
 	return g, "", false
+}
+
+// dialPlanOf is that of the proxy's own cluster, which knows the agents that are gone.
+func dialPlanOf(st *state.State) reach.Call {
+	domain, _ := st.Setting(state.DomainSetting)
+	return reach.Call{State: st, Domain: domain}
 }
 
 // network names a visitor by address. One subscriber has a whole /64.

@@ -172,7 +172,7 @@ func (a *arbiter) presence(uri string) agents.Presence {
 // dispatching returns what the dispatcher decides by, if the group has the dispatcher.
 func (g *group) dispatching(st *state.State) (agents.Cluster, error) {
 	a := &g.arbiter
-	c := agents.Cluster{Group: st.AgentGroup, Presence: a.presence}
+	c := agents.Cluster{Group: dialPlanOf(st).AgentGroup, Presence: a.presence}
 	for _, proxy := range served(st) {
 		c.Proxies = append(c.Proxies, proxy.ID)
 	}
