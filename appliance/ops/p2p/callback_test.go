@@ -55,6 +55,7 @@ func withoutRelay(number string) func(*api.TrunkSettings) {
 	return func(s *api.TrunkSettings) { s.Number, s.Relay = number, "never" }
 }
 
+//test:long -short
 func TestEveryEmergencyCallOfARingLeavesAndIsCalledBack(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		ring := newRing(t, 2, "21", "22")
@@ -63,6 +64,7 @@ func TestEveryEmergencyCallOfARingLeavesAndIsCalledBack(t *testing.T) {
 		provider, desk := o.provider("acme", withoutRelay(emergencytest.MainNumber)), newPhone(t, "21", ring[0], false)
 		desk.register(200)
 		emergencytest.Network{
+			Short: testing.Short(),
 			Admin: func() api.DialPlanSource { return o.Client }, Set: o.set, Domain: domain, Trunk: "acme", Caller: "21", Absent: "22",
 			CallOut: func(uri string, headers ...string) (*sipmsg.Message, func()) {
 				desk.dial(uri, headers...)

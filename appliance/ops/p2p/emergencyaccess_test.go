@@ -10,6 +10,7 @@ import (
 	"bellwether/controller/api"
 )
 
+//test:long
 func TestARingNamesEachPNWhosePhonesCannotCall112(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		ring := newRing(t, 3, "101", "201")

@@ -35,6 +35,8 @@ type Network struct {
 	Trunk  string
 	// The phone of Caller is registered, and that of Absent is not.
 	Caller, Absent string
+	// Short leaves only the last condition, which has most of the others.
+	Short bool
 
 	// CallOut has the caller dial, and the provider answer. It returns the provider's INVITE.
 	CallOut func(uri string, headers ...string) (invite *sipmsg.Message, hangUp func())
@@ -113,7 +115,11 @@ func (n Network) conditions() []condition {
 func (n Network) Run(t *testing.T) {
 	n.Set("dial.emergency_numbers", "112,7777")
 	succeeds(t)(n.Admin().PutRoutes(t.Context(), api.RouteChange{Routes: []api.Route{{Match: "9", Trunk: n.Trunk, Strip: 1}}}))
-	for _, c := range n.conditions() {
+	conditions := n.conditions()
+	if n.Short {
+		conditions = conditions[len(conditions)-1:]
+	}
+	for _, c := range conditions {
 		t.Log(c.name)
 		undo := n.apply(t, c)
 		if c.inCall {
