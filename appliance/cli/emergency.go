@@ -20,7 +20,7 @@ func (a *app) emergencyList() *cobra.Command {
 		Long: "List the emergency numbers and help lines of the setting dial.country. A handset that asks for a service\n" +
 			"gets the number of that kind, or else the general one. A help line is an ordinary call that every class may make.\n" +
 			"The setting dial.emergency_corrections gives a service its number, adds a help line, or takes a number off.",
-		Example: "  bellwether emergency list\n  bellwether settings set dial.emergency_corrections help=156,none=151",
+		Example: "  bellwether emergency list\n  bellwether settings set dial.emergency_corrections ambulance=19222",
 		RunE: show(a, func(ctx context.Context, c *api.Client, _ []string) ([]api.EmergencyNumber, error) {
 			return c.ListEmergencyNumbers(ctx)
 		}, func(numbers []api.EmergencyNumber) error {

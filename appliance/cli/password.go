@@ -17,7 +17,8 @@ func (a *app) subscriberPassword() *cobra.Command {
 		Use: "password IMPI", Short: "Set the password of a subscriber",
 		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Set the password of a subscriber, named by its IMPI, its short name or a public identity. Its identities\n" +
-			"and its SIM are unchanged. The command prompts for the password, and sends only its hashes.",
+			"and its SIM are unchanged. The command prompts for the password, and sends only its hashes.\n" +
+			"In a cluster, a phone that is registered can call until it next registers; bellwether user deregister ends that.",
 		Example: "  bellwether subscriber password 1001\n  pass show 1001 | bellwether subscriber password 1001 --password-stdin",
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 { // probably the password, so it is not repeated

@@ -21,14 +21,16 @@ type EmergencyAccess struct {
 type EmergencySite struct {
 	PN       string   `json:"pn,omitempty"`
 	Numbers  []string `json:"numbers,omitempty"`   // that get through, as they are dialled
-	Trunks   []string `json:"trunks,omitempty"`    // in the order in which they are tried
+	Trunks   []string `json:"trunks,omitempty"`    // in the order in which they are tried, without those that are down
 	CallerID string   `json:"caller_id,omitempty"` // on the first trunk, of a user without an own number
 	Cluster  bool     `json:"cluster,omitempty"`   // the cluster beside the ring follows Trunks
+	// Elsewhere says that the first trunk, or else the cluster, is at another site.
+	Elsewhere bool `json:"elsewhere,omitempty"`
 }
 
 // EmergencyProblem is something that an operator should fix.
 type EmergencyProblem struct {
-	Kind     string `json:"kind"` // no_route, no_country, no_caller_id or clash
+	Kind     string `json:"kind"` // no_route, no_country, no_caller_id, trunks_down or clash
 	PN       string `json:"pn,omitempty"`
 	Text     string `json:"text"`
 	WhatToDo string `json:"what_to_do"`

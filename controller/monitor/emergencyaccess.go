@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
 	"bellwether/controller/api"
@@ -45,12 +44,8 @@ func AccessAlarms(access dialplan.Access, sites dialplan.Sites, others []api.Ala
 			return a.Code == alarm.TrunkDown.Code+":"+trunk || a.Code == alarm.NodeDown.Code+":"+sites.Trunks[trunk].PN
 		})
 	}
-	for _, s := range access.Stranded(down) {
-		var trunks []string
-		for _, step := range s.Decision.Steps {
-			trunks = append(trunks, step.Trunk)
-		}
-		out = append(out, alarm.EmergencyTrunksDown.Alarm(s.PN, s.PN, "each trunk for "+s.Calls()+" is down: "+strings.Join(trunks, ", ")))
+	for _, p := range access.Stranded(down) {
+		out = append(out, alarm.EmergencyTrunksDown.Alarm(p.PN, p.PN, p.Text))
 	}
 	return out
 }

@@ -3728,6 +3728,8 @@ components:
           type: string
         cluster:
           type: boolean
+        elsewhere:
+          type: boolean
         numbers:
           items:
             type: string

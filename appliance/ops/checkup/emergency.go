@@ -24,7 +24,10 @@ func emergency(ctx context.Context, c *api.Client) []Finding {
 
 func emergencyFindings(access api.EmergencyAccess) (all []Finding) {
 	for _, s := range access.Sites {
-		if len(s.Numbers) > 0 && !slices.ContainsFunc(access.Problems, func(p api.EmergencyProblem) bool { return p.PN == s.PN && p.Kind == "no_route" }) {
+		stops := func(p api.EmergencyProblem) bool {
+			return p.PN == s.PN && (p.Kind == "no_route" || p.Kind == "trunks_down")
+		}
+		if len(s.Numbers) > 0 && !slices.ContainsFunc(access.Problems, stops) {
 			all = append(all, Finding{What: "emergency", Result: OK, Text: describeSite(s)})
 		}
 	}
@@ -43,7 +46,12 @@ func describeSite(s api.EmergencySite) string {
 		text += " and others"
 	}
 	if len(s.Trunks) == 0 {
-		return text + " leave by the cluster"
+		text += " leave by the cluster"
+	} else {
+		text += " leave by trunk " + s.Trunks[0] + ", caller id " + cmp.Or(s.CallerID, "none")
 	}
-	return text + " leave by trunk " + s.Trunks[0] + ", caller id " + cmp.Or(s.CallerID, "none")
+	if s.Elsewhere {
+		text += "; that is another site, whose location the emergency services may see"
+	}
+	return text
 }

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/service/dialplan"
 )
 
@@ -23,18 +24,25 @@ func (a *Admin) sites(ctx context.Context) dialplan.Network {
 // EmergencyAccess says whether, and by which numbers, each site reaches the emergency services.
 func (a *Admin) EmergencyAccess(ctx context.Context) (api.EmergencyAccess, error) {
 	access, out := a.sites(ctx).Access(a.State), api.EmergencyAccess{Sites: []api.EmergencySite{}}
+	report, _ := a.Status(ctx, trunkstatus.Query{}) // without one, no trunk is known to be down
+	down := func(trunk string) bool {
+		status, _ := statusOf(report, trunk)
+		return status.State == trunkstatus.Down || status.State == trunkstatus.Unknown
+	}
 	for _, s := range access.Sites {
-		site := api.EmergencySite{PN: s.PN, Numbers: s.Numbers, Cluster: s.Decision.Cluster}
-		for i, step := range s.Decision.Steps {
-			if site.Trunks = append(site.Trunks, step.Trunk); i == 0 {
-				site.CallerID = step.CallerID
-			}
+		site := api.EmergencySite{PN: s.PN, Numbers: s.Numbers, Cluster: s.Decision.Cluster, Elsewhere: s.Decision.Cluster}
+		up := slices.DeleteFunc(slices.Clone(s.Decision.Steps), func(step dialplan.Step) bool { return down(step.Trunk) })
+		for _, step := range up {
+			site.Trunks = append(site.Trunks, step.Trunk)
+		}
+		if len(up) > 0 {
+			site.CallerID, site.Elsewhere = up[0].CallerID, a.Ring != nil && a.Ring.Sites.Trunks[up[0].Trunk].PN != s.PN
 		}
 		if s.Phones {
 			out.Sites = append(out.Sites, site)
 		}
 	}
-	for _, p := range access.Problems {
+	for _, p := range slices.Concat(access.Problems, access.Stranded(down)) {
 		out.Problems = append(out.Problems, api.EmergencyProblem{Kind: string(p.Kind), PN: p.PN, Text: p.Text, WhatToDo: p.Remedy})
 	}
 	return out, nil

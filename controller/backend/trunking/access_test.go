@@ -12,6 +12,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/packaging/soak"
@@ -25,6 +26,7 @@ type installation struct {
 	sites    dialplan.Sites
 	pns      []string
 	hadTrunk bool
+	report   trunkstatus.Report
 	stored   func() error // is called after each command, and may stop the change
 }
 
@@ -44,6 +46,7 @@ func decideInRing(st *state.State, at dialplan.Sites, caller, uri string) (dialp
 
 func (in *installation) admin() *Admin {
 	a := &Admin{State: in.st, Home: home.Network{Domain: domain}, Propose: in.store, Refusal: Refused, Record: func(context.Context, string, string, string) {}}
+	a.Status = func(context.Context, trunkstatus.Query) (trunkstatus.Report, error) { return in.report, nil }
 	if in.pns == nil {
 		return a
 	}
@@ -226,5 +229,38 @@ func TestAnInterruptedImportLeavesTheWayToTheEmergencyServices(t *testing.T) {
 	}
 	if _, err := in.admin().PutRoutes(t.Context(), api.RouteChange{Routes: []api.Route{{Match: "+33", Trunk: "a"}}, Replace: true}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestTheAccessLeavesOutTrunksThatAreDown(t *testing.T) {
+	in := &installation{pns: []string{"north", "ship"}, sites: dialplan.Sites{Trunks: map[string]dialplan.Site{
+		"a": {PN: "north", ShareEmergency: true}, "b": {PN: "south", ShareEmergency: true},
+	}}}
+	in.st, _ = state.New().Apply(1, []state.Command{
+		{Set: &state.Set{Name: state.CountrySetting, Value: "DE"}},
+		state.PutTrunk(state.Trunk{Name: "a", Server: "sip:a.test", Number: "+49305550100"}),
+		state.PutTrunk(state.Trunk{Name: "b", Server: "sip:b.test", Number: "+49895550100"}),
+		state.PutRoutes(state.Route{Match: "+", Trunk: "a", Priority: 1}, state.Route{Match: "+", Trunk: "b", Priority: 2}),
+	})
+	for _, step := range []struct {
+		fails trunkstatus.Trunk
+		want  string
+	}{
+		{want: "north [a b] +49305550100 false; ship [a b] +49305550100 true; "},
+		{trunkstatus.Trunk{Name: "a", State: trunkstatus.Down}, "north [b] +49305550100 true; ship [b] +49895550100 true; "},
+		{trunkstatus.Trunk{Name: "b", State: trunkstatus.Unknown}, "north []  false; ship []  false; trunks_down north; trunks_down ship; "},
+	} {
+		in.report.Trunks = append(in.report.Trunks, step.fails)
+		access, err := in.admin().EmergencyAccess(t.Context())
+		got := ""
+		for _, s := range access.Sites {
+			got += fmt.Sprintf("%s %v %s %t; ", s.PN, s.Trunks, s.CallerID, s.Elsewhere)
+		}
+		for _, p := range access.Problems {
+			got += p.Kind + " " + p.PN + "; "
+		}
+		if err != nil || got != step.want {
+			t.Errorf("got %q, %v; want %q", got, err, step.want)
+		}
 	}
 }

@@ -41,7 +41,7 @@ func (a *Admin) EndCallback(ctx context.Context, end api.CallbackEnd) (result ap
 	}
 	for _, t := range report.Trunks {
 		if t.State == trunkstatus.Unknown {
-			result.Warnings = append(result.Warnings, "trunk "+t.Name+" keeps the callback until it expires: "+t.Cause)
+			result.Warnings = append(result.Warnings, "trunk "+t.Name+" keeps the callback, since "+t.Cause+"; run the command again when it is back")
 		}
 	}
 	result.Text = "calls to " + open[0].Number + " take their routes again"

@@ -147,6 +147,8 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 		return number + " stays in the " + a.network() + ": voicemail"
 	case d.Local != "" && (reach.IsCode(number) || pickup.IsCode(number)):
 		return number + " is a feature code"
+	case d.Local != "" && d.HelpLine:
+		return number + " is a help line, but no trunk carries it"
 	case d.Local != "" && a.Ring != nil:
 		return number + " goes to no trunk, and stays in the ring"
 	case d.Local != "":

@@ -51,9 +51,10 @@ type SiteAccess struct {
 	Numbers []string
 	// Decision is that of urn:service:sos, for a user without an own number.
 	Decision Decision
+	// Elsewhere names the first step of Decision, if that is at another site.
+	Elsewhere string
 
 	decisions map[string]Decision // of Numbers
-	elsewhere string              // names the first step of Decision, if that is at another site
 }
 
 // ProblemKind classifies a Problem. The values are those of the admin API.
@@ -64,6 +65,7 @@ const (
 	NoRoute    ProblemKind = "no_route"     // no trunk carries some or all emergency numbers
 	NoCountry  ProblemKind = "no_country"   // though some emergency calls get through
 	NoCallerID ProblemKind = "no_caller_id" // the services cannot call back
+	TrunksDown ProblemKind = "trunks_down"  // only from Access.Stranded
 	Clash      ProblemKind = "clash"        // an extension has the digits of an emergency call
 )
 
@@ -119,7 +121,7 @@ func (n Network) access(st *state.State, candidates []string) (a Access) {
 			}
 		}
 		if site.Phones && expectsAccess(st, pn) {
-			a.Problems = append(a.Problems, site.problems(c.country, unrouted)...)
+			a.Problems = append(a.Problems, site.problems(c.country, unrouted, len(st.Trunks()) > 0)...)
 		}
 	}
 	if c.country == noCountry && st.RouteCount() > 0 && expectsAccess(st, "") && len(a.Of(NoRoute)) == 0 {
@@ -164,9 +166,9 @@ func (n Network) dial(st *state.State, pn string, forms []string) SiteAccess {
 	}
 	site.Decision = site.decisions[sosURN]
 	if steps := site.Decision.Steps; len(steps) > 0 && !n.Sites.Own(steps[0].Trunk) {
-		site.elsewhere = "trunk " + steps[0].Trunk + " at PN " + n.Sites.Trunks[steps[0].Trunk].PN
+		site.Elsewhere = "trunk " + steps[0].Trunk + " at PN " + n.Sites.Trunks[steps[0].Trunk].PN
 	} else if len(steps) == 0 && site.Decision.Cluster {
-		site.elsewhere = "the cluster"
+		site.Elsewhere = "the cluster"
 	}
 	return site
 }
@@ -187,10 +189,13 @@ func (s SiteAccess) of() string {
 }
 
 // problems are those of the site's routes and trunks, given the numbers that no trunk carries.
-func (s SiteAccess) problems(c *country, unrouted []string) (all []Problem) {
+func (s SiteAccess) problems(c *country, unrouted []string, hasTrunks bool) (all []Problem) {
 	p := Problem{Kind: NoRoute, PN: s.PN, Text: "no trunk carries " + s.Calls(), Remedy: "run 'bellwether route add emergency --trunk NAME'", numbers: unrouted}
 	if s.PN != "" {
 		p.Remedy += " with a trunk of that PN, or 'bellwether trunk set NAME --share-emergency'"
+	}
+	if !hasTrunks {
+		p.Remedy = "add one with 'bellwether trunk add NAME', then " + p.Remedy
 	}
 	switch {
 	case len(s.Numbers) == 0 && c == noCountry:

@@ -2,6 +2,7 @@ package dialplan
 
 import (
 	"slices"
+	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
@@ -33,8 +34,8 @@ func (a Access) Since(before Access) (warnings []string) {
 		if text != "" && !slices.Contains(warnings, text) {
 			warnings = append(warnings, text)
 		}
-		if site.elsewhere != "" && was.elsewhere == "" && was.reaches(sosURN) {
-			warnings = append(warnings, site.Calls()+" now leave by "+site.elsewhere+", so the emergency services may see that site's location")
+		if site.Elsewhere != "" && was.Elsewhere == "" && (site.Phones || was.reaches(sosURN)) {
+			warnings = append(warnings, site.Calls()+" now leave by "+site.Elsewhere+", so the emergency services may see that site's location")
 		}
 	}
 	if before.forRing && !a.forRing {
@@ -77,12 +78,19 @@ func (a Access) TrunksLost(before Access) (trunks []string) {
 	return trunks
 }
 
-// Stranded returns the sites with phones of which each trunk for emergency calls is down.
-func (a Access) Stranded(down func(trunk string) bool) []SiteAccess {
-	return slices.DeleteFunc(slices.Clone(a.Sites), func(s SiteAccess) bool {
-		d := s.Decision
-		return !s.Phones || d.Cluster || len(d.Steps) == 0 || slices.ContainsFunc(d.Steps, func(step Step) bool { return !down(step.Trunk) })
-	})
+// Stranded returns a TrunksDown for each site with phones of which each trunk for emergency calls is down.
+func (a Access) Stranded(down func(trunk string) bool) (all []Problem) {
+	for _, s := range a.Sites {
+		var trunks []string
+		for _, step := range s.Decision.Steps {
+			trunks = append(trunks, step.Trunk)
+		}
+		if s.Phones && !s.Decision.Cluster && len(trunks) > 0 && !slices.ContainsFunc(trunks, func(t string) bool { return !down(t) }) {
+			all = append(all, Problem{Kind: TrunksDown, PN: s.PN, Text: "each trunk for " + s.Calls() + " is down: " + strings.Join(trunks, ", "),
+				Remedy: "'bellwether trunk list' shows the cause"})
+		}
+	}
+	return all
 }
 
 // MayClash returns the public identities that have the digits of an emergency call.

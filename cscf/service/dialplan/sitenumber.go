@@ -29,16 +29,18 @@ func (s Sites) showOwnNumber(st *state.State, sub state.Subscriber, steps []Step
 	for i, step := range steps {
 		t, _ := st.Trunk(step.Trunk)
 		usual := CallerID(st, sub, t.Name)
-		number := cmp.Or(direct, main, usual, t.Number) // a site without a number has nothing better
-		if s.Own(t.Name) {
-			switch s.siteOf(st, usual) {
-			case s.Self:
-				number = usual
-			case "":
-				number = cmp.Or(t.Number, main, usual)
-			default:
-				number = cmp.Or(t.Number, main) // without one the provider shows that of the line
-			}
+		site := s.siteOf(st, usual)
+		if site != "" && site != s.Trunks[t.Name].PN { // it would name neither the caller's site nor the trunk's
+			usual = ""
+		}
+		var number string
+		switch {
+		case !s.Own(t.Name):
+			number = cmp.Or(direct, main, usual, t.Number) // a site without a number has nothing better
+		case site == s.Self:
+			number = usual
+		default:
+			number = cmp.Or(t.Number, main, usual) // without one the provider shows that of the line
 		}
 		steps[i].CallerID = Format(st, t, number)
 	}

@@ -37,6 +37,7 @@ func TestAnEmergencyCallShowsANumberOfItsSite(t *testing.T) {
 		{"a DID between them", cmds{trunk("b", "+49305550200"), did("+49305550303", "")}, "north", berlin + " " + berlin},
 		{"an own trunk without a number shows no other site's", cmds{trunk("b", ""), did("+49305550103", "")}, "south", " +49305550103"},
 		{"but one of no known site", cmds{trunk("b", ""), callerID("+49897654321")}, "south", "+49897654321 +49897654321"},
+		{"a site without a trunk shows no third site's", cmds{did("+49895550122", "")}, "ship", berlin + " +49895550122"},
 		{"a site without a trunk", cmds{callerID("+49401234567")}, "ship", "+49401234567 +49401234567"},
 	} {
 		st := cluster(t, "DE", state.Route{Match: "+", Trunk: "a"}, state.Route{Match: "+", Trunk: "b"})
