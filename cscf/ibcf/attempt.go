@@ -30,8 +30,8 @@ type attempt struct {
 	Mailbox string
 	Ring    time.Duration
 
-	Callback bool     `cbor:",omitempty"` // it rings emergency callers
-	Contacts []string `cbor:",omitempty"` // of their phones, one for each of Users
+	Callback bool              `cbor:",omitempty"` // it rings emergency callers
+	Phones   []emergency.Phone `cbor:",omitempty"` // theirs, one for each of Users
 }
 
 func attemptOf(s dialplan.Step) attempt {

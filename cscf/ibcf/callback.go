@@ -118,7 +118,8 @@ func (b *IBCF) expectCallback(c *call, t *state.Trunk, a attempt, m *sipmsg.Mess
 	case len(in.Target) <= maxContact:
 		cb.Contact = in.Target
 	}
-	if !slices.Contains(c.Callbacks, cb) {
+	if !slices.ContainsFunc(c.Callbacks, func(other trunkstatus.Callback) bool { return other.Key() == cb.Key() }) {
+		cb.Called = time.Now().UnixMilli()
 		c.Callbacks = append(c.Callbacks, cb)
 		b.openCallback(cb)
 	}
@@ -140,7 +141,8 @@ func (b *IBCF) callbackAttempts(st *state.State, from *state.Trunk, d dialplan.D
 		switch pbx, exists := st.Trunk(cb.PBX); {
 		case !named || d.Emergency:
 		case cb.PBX == "" && len(phones.Users) < maxCallbackPhones:
-			phones.Users, phones.Contacts = append(phones.Users, cb.User), append(phones.Contacts, cb.Contact)
+			phones.Users = append(phones.Users, cb.User)
+			phones.Phones = append(phones.Phones, emergency.Phone{Contact: cb.Contact, Called: cb.Called})
 		case exists && pbx.Name != from.Name && len(all) < maxCallbackPBXs:
 			all = append(all, attempt{
 				Callback: true, Ring: callbackRingTime,
@@ -165,10 +167,10 @@ func (a attempt) markCallback(i int, invite *sipmsg.Message) {
 	if !a.Callback {
 		return
 	}
-	contact := ""
-	if i < len(a.Contacts) {
-		contact = a.Contacts[i]
+	var phone emergency.Phone
+	if i < len(a.Phones) {
+		phone = a.Phones[i]
 	}
 	invite.AddNamed("Priority", psapCallback)
-	emergency.MarkCallback(invite, contact)
+	emergency.MarkCallback(invite, phone)
 }

@@ -226,8 +226,8 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 	var groups [][]hop
 	q := -1
 	contacts := registration.Normal(a.contacts)
-	if caller, ok := emergency.CallbackOf(m); ok {
-		contacts = registration.CalledBack(a.contacts, caller)
+	if phone, ok := emergency.CallbackOf(m); ok {
+		contacts = registration.CalledBack(a.contacts, phone.Contact, time.UnixMilli(phone.Called))
 	}
 	for _, c := range contacts {
 		flow, _ := p.sealer.open(pathScope, c.Path[0])

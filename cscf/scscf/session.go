@@ -198,9 +198,9 @@ func (c *CSCF) terminating(r *transaction.Request) {
 		m.SetRequestURI(msisdn)
 	}
 	m.Remove(sipmsg.Route)
-	if contact, ok := emergency.CallbackOf(m); ok { // past the application servers and the services
+	if phone, ok := emergency.CallbackOf(m); ok { // past the application servers and the services
 		s, _ := c.users.find(identities, time.Now())
-		s.contacts = registration.CalledBack(s.contacts, contact)
+		s.contacts = registration.CalledBack(s.contacts, phone.Contact, time.UnixMilli(phone.Called))
 		c.deliver(r, m, s, nil)
 		return
 	}

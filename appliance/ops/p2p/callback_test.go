@@ -93,6 +93,7 @@ func TestAnEmergencyCallShowsItsBranchsNumberAndIsCalledBackThere(t *testing.T) 
 		desk, laptop := newPhone(t, "103", ring[0], false), newPhone(t, "103", ring[1], true)
 		desk.register(200)
 		laptop.register(200)
+		time.Sleep(time.Second) // a phone that registers after the call would ring too
 		shows := func(from, provider *phone, want string) {
 			t.Helper()
 			invite, hangUp := connected(from, provider)
@@ -124,6 +125,11 @@ func TestAnEmergencyCallShowsItsBranchsNumberAndIsCalledBackThere(t *testing.T) 
 			south.awaitTrunk("own", "up")
 			rings(own, munich, laptop)
 			rings(own, direct, desk)
+		})
+		step(t, "a phone that has restarted rings beside its old binding", func(t *testing.T) {
+			restarted := newPhone(t, "103", ring[0], false)
+			restarted.register(200)
+			rings(hq, direct, restarted)
 		})
 		step(t, "any PN shows and ends it", func(t *testing.T) {
 			if s, err := ship.Status(t.Context()); err != nil || len(s.Callbacks) != 2 || s.Callbacks[0].String() != "calls to "+direct+" ring sip:103@"+domain+" first" {

@@ -18,6 +18,7 @@ type Callback struct {
 	User    string    `json:"user"`              // the caller's identity, or the caller's number at PBX
 	Contact string    `json:"contact,omitempty"` // of the user's phone
 	PBX     string    `json:"pbx,omitempty"`     // the trunk that the emergency call came from
+	Called  int64     `json:"called"`            // when the emergency call left, in Unix milliseconds
 	Until   time.Time `json:"until"`
 }
 

@@ -143,14 +143,14 @@ func (c FromCluster) toRing(m *sipmsg.Message, from transaction.Peer) *pn.Attach
 		return nil
 	}
 	c.recordRoute(c.Env, m)
-	contact, callback := emergency.CallbackOf(m)
+	phone, callback := emergency.CallbackOf(m)
 	if m.Method() == "REFER" { // the PN checks its target
 		keeping(m, pcscf.CleanTowardsPhone, "P-Served-User")
 	} else {
 		pcscf.CleanTowardsPhone(m)
 	}
 	if callback {
-		emergency.MarkCallback(m, contact)
+		emergency.MarkCallback(m, phone)
 	}
 	return c.ring.Load()
 }

@@ -3,6 +3,7 @@ package registration
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"bellwether/cscf/sipmsg"
 )
@@ -35,25 +36,27 @@ func OnlyEmergency(list []Wish) bool {
 	return len(list) > 0 && !slices.ContainsFunc(list, func(w Wish) bool { return !Emergency(w.Contact) })
 }
 
-// CalledBack returns the contacts that a PSAP callback rings: those of the phone whose emergency
-// call had a Contact URI, and all normal ones if that phone is not among them. Only a phone without
-// a normal registration is rung by its emergency one.
-func CalledBack(contacts []Contact, uri string) []Contact {
+// CalledBack returns the contacts that a PSAP callback rings, given the Contact URI of the emergency
+// call and its time. Those are the calling phone's, and any that has registered since, which may be
+// that phone on a new connection. If the phone is not found, they are all normal ones. Only a phone
+// without a normal registration is rung by its emergency one.
+func CalledBack(contacts []Contact, uri string, called time.Time) []Contact {
 	caller, err := sipmsg.ParseURI(uri)
-	atCaller := func(c Contact) bool {
+	own := slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool {
 		u, _ := sipmsg.ParseURI(c.URI)
-		return err == nil && strings.EqualFold(u.Host, caller.Host) && u.Port == caller.Port
-	}
-	phone := slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool {
-		return !slices.ContainsFunc(contacts, func(own Contact) bool {
-			return atCaller(own) && (own.URI == c.URI || own.Instance() != "" && own.Instance() == c.Instance())
-		})
+		return err != nil || !strings.EqualFold(u.Host, caller.Host) || u.Port != caller.Port
 	})
-	switch normal := Normal(phone); {
-	case len(normal) > 0:
-		return normal
-	case len(phone) > 0:
-		return phone
+	ofPhone := func(c Contact) bool {
+		return slices.ContainsFunc(own, func(o Contact) bool { return o.URI == c.URI || o.Instance() != "" && o.Instance() == c.Instance() })
 	}
-	return Normal(contacts)
+	rung := slices.DeleteFunc(slices.Clone(Normal(contacts)), func(c Contact) bool {
+		return len(own) > 0 && !ofPhone(c) && c.Since.UnixMilli() <= called.UnixMilli()
+	})
+	if !slices.ContainsFunc(rung, ofPhone) {
+		rung = append(rung, own...)
+	}
+	for i := range rung {
+		rung[i].Q = rung[0].Q // so that a dead one holds up no other
+	}
+	return rung
 }
