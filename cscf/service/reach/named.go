@@ -33,7 +33,7 @@ var clirCodes = []string{withholdCode, "#31#", "*31#"}
 func (c Call) Judge(author, uri, joined string) (v Verdict) {
 	uri, _, _ = strings.Cut(uri, "?")
 	u, err := sipmsg.ParseURI(uri)
-	if method, _ := u.Params.Value("method"); err != nil || !slices.Contains([]string{"", "INVITE", "BYE"}, method) {
+	if method, _ := u.Params.Value("method"); err != nil || !slices.Contains([]string{"", "INVITE", "BYE"}, strings.ToUpper(method)) {
 		return Forbidden // a phone may complete the URI, or send a REFER of its own
 	}
 	// Many phones dial the user part in their own domain, and take a host alone for one.
