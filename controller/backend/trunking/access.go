@@ -3,6 +3,7 @@ package trunking
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"bellwether/controller/api"
@@ -135,8 +136,12 @@ func (a *Admin) stageReplacement(ctx context.Context, stale []state.Route) (kept
 		return nil, err
 	}
 	n := a.sites(ctx)
-	for _, trunk := range n.Access(a.State).TrunksLost(n.Access(with)) {
-		kept = append(kept, state.Route{Match: state.MatchEmergency, Trunk: trunk, Priority: defaultPriority})
+	priority := defaultPriority
+	for _, r := range with.OutgoingRoutes(state.MatchEmergency) {
+		priority = max(priority, r.Priority+1)
+	}
+	for i, trunk := range n.Access(a.State).TrunksLost(n.Access(with)) {
+		kept = append(kept, state.Route{Match: state.MatchEmergency, Trunk: trunk, Priority: min(priority+i, math.MaxUint16)})
 	}
 	if len(kept) == 0 {
 		return nil, nil

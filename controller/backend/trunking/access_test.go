@@ -264,3 +264,23 @@ func TestTheAccessLeavesOutTrunksThatAreDown(t *testing.T) {
 		}
 	}
 }
+
+func TestTheBackupTrunkOfEmergencyCallsStaysSecondOrIsMissed(t *testing.T) {
+	in := newInstallation()
+	for _, cmd := range []state.Command{
+		state.PutTrunk(state.Trunk{Name: "a", Server: "sip:a.test", Number: "+49305550100"}), state.PutTrunk(state.Trunk{Name: "b", Server: "sip:b.test"}),
+		state.PutRoutes(state.Route{Match: "+", Trunk: "a", Priority: 10}, state.Route{Match: "+", Trunk: "b", Priority: 20}),
+	} {
+		if err := in.store(t.Context(), cmd); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err := in.admin().PutRoutes(t.Context(), api.RouteChange{Routes: []api.Route{{Match: "+33", Trunk: "b"}}, Replace: true})
+	if access, _ := in.admin().EmergencyAccess(t.Context()); err != nil || !slices.Equal(access.Sites[0].Trunks, []string{"a", "b"}) {
+		t.Errorf("after the import the access is %+v, %v", access, err)
+	}
+	result, err := in.admin().RemoveRoutes(t.Context(), api.RouteRemoval{Route: api.Route{Match: "emergency", Trunk: "b"}})
+	if err != nil || !slices.Contains(result.Warnings, "emergency calls no longer fall back to trunk b") {
+		t.Errorf("the removal warns %q, %v", result.Warnings, err)
+	}
+}

@@ -9,7 +9,7 @@ import (
 )
 
 // Since returns a warning for all that a change has made worse: each new problem, each dial string
-// that no longer gets through, and each site whose calls now leave at another. The last two also
+// that no longer gets through, each lost backup trunk, and each site whose calls now leave at another. The last three also
 // where that is no Problem, as at a PN without phones.
 func (a Access) Since(before Access) (warnings []string) {
 	problems := a.newSince(before)
@@ -33,6 +33,11 @@ func (a Access) Since(before Access) (warnings []string) {
 		}
 		if text != "" && !slices.Contains(warnings, text) {
 			warnings = append(warnings, text)
+		}
+		for _, step := range was.Decision.Steps[min(1, len(was.Decision.Steps)):] {
+			if site.reaches(sosURN) && !site.tries(sosURN, step.Trunk) {
+				warnings = append(warnings, site.Calls()+" no longer fall back to trunk "+step.Trunk)
+			}
 		}
 		if site.Elsewhere != "" && was.Elsewhere == "" && (site.Phones || was.reaches(sosURN)) {
 			warnings = append(warnings, site.Calls()+" now leave by "+site.Elsewhere+", so the emergency services may see that site's location")
@@ -63,19 +68,31 @@ func (a Access) site(pn string) SiteAccess {
 	return SiteAccess{}
 }
 
-// TrunksLost returns the trunks that took a site's emergency calls first, and are no longer tried for them.
+// TrunksLost returns the trunks that a site's emergency calls no longer try, in their former order.
+// It includes those that came before one by a national route, since a route for emergency calls
+// would overtake them.
 func (a Access) TrunksLost(before Access) (trunks []string) {
 	for _, was := range before.Sites {
-		now := a.site(was.PN)
 		for _, dialled := range was.Numbers {
-			steps := was.decisions[dialled].Steps
-			if len(steps) > 0 && !slices.Contains(trunks, steps[0].Trunk) &&
-				!slices.ContainsFunc(now.decisions[dialled].Steps, func(s Step) bool { return s.Trunk == steps[0].Trunk }) {
-				trunks = append(trunks, steps[0].Trunk)
+			steps, passed := was.decisions[dialled].Steps, 0
+			for i, step := range steps {
+				if a.site(was.PN).tries(dialled, step.Trunk) {
+					continue
+				}
+				for _, s := range steps[passed : i+1] {
+					if (s.Trunk == step.Trunk || isGlobal(s.Route.Match)) && !slices.Contains(trunks, s.Trunk) {
+						trunks = append(trunks, s.Trunk)
+					}
+				}
+				passed = i + 1
 			}
 		}
 	}
 	return trunks
+}
+
+func (s SiteAccess) tries(dialled, trunk string) bool {
+	return slices.ContainsFunc(s.decisions[dialled].Steps, func(step Step) bool { return step.Trunk == trunk })
 }
 
 // Stranded returns a TrunksDown for each site with phones of which each trunk for emergency calls is down.
