@@ -60,7 +60,7 @@ func (h *handler) clashTexts(ctx context.Context, all ...api.NewSubscriber) (tex
 	return texts
 }
 
-// setAttendant answers q, with the warnings of the attendant's number.
+// setAttendant answers q, with the warnings of the attendant's number and of its transfers.
 func (h *handler) setAttendant(ctx context.Context, q api.MediaQuery) (any, error) {
 	plan := h.src.DialPlan() // as it is before the change
 	result, err := h.src.Media(ctx, q)
@@ -75,6 +75,12 @@ func (h *handler) setAttendant(ctx context.Context, q api.MediaQuery) (any, erro
 	found, _ := plan.EmergencyClashes(ctx, []string{at.Number})
 	for _, c := range found {
 		at.Warnings = append(at.Warnings, c.Text)
+	}
+	numbers, _ := plan.ListEmergencyNumbers(ctx) // a failed check stops no change
+	for _, n := range numbers {
+		if slices.Contains(at.Transfers, n.Number) && !slices.Contains(n.Kinds, "help") && !slices.Contains(n.Kinds, "none") {
+			at.Warnings = append(at.Warnings, "the menu's transfer to "+n.Number+" is refused, since that is an emergency number")
+		}
 	}
 	return at, nil
 }

@@ -99,6 +99,7 @@ type PN struct {
 	Replicas    int            `json:"replicas"`             // users of other owners
 	CallRecords int            `json:"waiting_call_records"` // on its disk, for the cluster
 
+	Trunks  []string          `json:"trunks,omitempty"` // that it runs
 	Storage *VoicemailStorage `json:"voicemail_storage,omitempty"`
 }
 

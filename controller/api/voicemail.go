@@ -82,6 +82,7 @@ type Attendant struct {
 	Open    bool              `json:"open"`   // now, by the opening hours
 	Prompts []AttendantPrompt `json:"prompts"`
 
+	Transfers    []string      `json:"transfers,omitempty"`     // the targets of the menu
 	AddedWorkers []AddedWorker `json:"added_workers,omitempty"` // by this change
 	Warnings     []string      `json:"warnings,omitempty"`      // of this change
 }

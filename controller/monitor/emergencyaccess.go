@@ -40,8 +40,10 @@ func AccessAlarms(access dialplan.Access, sites dialplan.Sites, others []api.Ala
 		out = append(out, a)
 	}
 	down := func(trunk string) bool {
-		return slices.ContainsFunc(others, func(a api.Alarm) bool {
-			return a.Code == alarm.TrunkDown.Code+":"+trunk || a.Code == alarm.NodeDown.Code+":"+sites.Trunks[trunk].PN
+		pn := sites.Trunks[trunk].PN
+		left := !slices.ContainsFunc(access.Sites, func(s dialplan.SiteAccess) bool { return s.PN == pn })
+		return left || slices.ContainsFunc(others, func(a api.Alarm) bool {
+			return a.Code == alarm.TrunkDown.Code+":"+trunk || a.Code == alarm.NodeDown.Code+":"+pn
 		})
 	}
 	for _, p := range access.Stranded(down) {

@@ -84,7 +84,13 @@ func (p *PN) Ring(ctx context.Context) (api.Ring, error) {
 	mu.Unlock()
 	wg.Wait()
 	ring := api.Ring{Domain: p.cfg.Home.Domain, Self: string(p.self), Cuts: cutsOf(reports)}
+	st, sites := p.DialPlan()
 	for _, m := range found {
+		for _, t := range st.Trunks() {
+			if sites.Trunks[t.Name].PN == m.Address {
+				m.Trunks = append(m.Trunks, t.Name)
+			}
+		}
 		ring.PNs = append(ring.PNs, m)
 	}
 	slices.SortFunc(ring.PNs, func(a, b api.PN) int { return cmp.Compare(a.Address, b.Address) })

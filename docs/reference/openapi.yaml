@@ -3027,6 +3027,10 @@ components:
             $ref: '#/components/schemas/AttendantPrompt'
           nullable: true
           type: array
+        transfers:
+          items:
+            type: string
+          type: array
         warnings:
           items:
             type: string
@@ -5262,6 +5266,10 @@ components:
           type: string
         tls:
           type: boolean
+        trunks:
+          items:
+            type: string
+          type: array
         up:
           type: boolean
         users:

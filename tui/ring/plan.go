@@ -71,6 +71,10 @@ func PlanLeave(r api.Ring, pn string) (Plan, error) {
 			plan.Reattach = append(plan.Reattach, p.Address)
 		}
 	}
+	for _, trunk := range leaver.Trunks {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf(
+			"Trunk %s stops, also for emergency calls; move it first with bellwether trunk set %[1]s --pn PN.", trunk))
+	}
 	var refusals []string
 	if isSuper(leaver) && len(staying) == 0 {
 		refusals = append(refusals, fmt.Sprintf("%s is the last super node that is up: the ring would lose %s", pn, count(leaver.Users, "user")))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/tui/ring"
 )
 
 //test:long
@@ -68,5 +69,34 @@ func TestARingNamesEachPNWhosePhonesCannotCall112(t *testing.T) {
 		alarms("no_emergency_route:"+at, "no_emergency_route:"+string(ring[0].Peer()))
 		hq.set("dial.no_emergency_calls", at)
 		alarms("no_emergency_route:" + string(ring[0].Peer()))
+	})
+}
+
+//test:long
+func TestAPNThatLeavesWithTheOnlyTrunkRaisesAnAlarm(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		pns := newRing(t, 2, "101")
+		hq, leaver := operate(t, pns[0]), operate(t, pns[1])
+		newPhone(t, "101", pns[0], false).register(200)
+		leaver.set("dial.country", "DE")
+		leaver.provider("only", func(s *api.TrunkSettings) { s.ShareEmergency = true })
+		hq.explains(api.RouteQuery{Number: "112"}, "trunk only")
+		menu, err := hq.SetAttendant(t.Context(), "50", api.AttendantChange{Menu: []byte("menus: {main: {keys: {1: transfer 112, 2: transfer 101}}}")})
+		if got := fmt.Sprint(menu.Warnings); err != nil || got != "[the menu's transfer to 112 is refused, since that is an emergency number]" {
+			t.Errorf("a menu warns %s, %v", got, err)
+		}
+
+		r, err := pns[0].Client.Ring(t.Context())
+		must(t, err)
+		plan, err := ring.PlanLeave(r, string(pns[1].Peer()))
+		if err != nil || !strings.Contains(plan.String(), "Trunk only stops, also for emergency calls") {
+			t.Errorf("the plan is %v, %v", plan, err)
+		}
+		must(t, pns[0].LeaveRing(t.Context(), plan.PN, false))
+		time.Sleep(80 * time.Second)
+		st, err := hq.Status(t.Context())
+		if err != nil || !slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return a.Code == "emergency_trunks_down:"+string(pns[0].Peer()) }) {
+			t.Errorf("the alarms are %+v, %v", st.Alarms, err)
+		}
 	})
 }

@@ -10,6 +10,6 @@ var (
 		Do: "run 'bellwether route add emergency --trunk NAME'; another PN's trunk needs 'bellwether trunk set NAME --share-emergency'. " +
 			"If this is meant, run 'bellwether settings set dial.no_emergency_calls all', or name the PNs in place of all"})
 	EmergencyTrunksDown = define(Definition{Code: "emergency_trunks_down", About: "PN, in a ring", Severity: Critical, After: time.Minute,
-		Means: "for a minute, each trunk that could carry the emergency calls of a cluster or a PN has been down, or at a PN that is down",
+		Means: "for a minute, each trunk that could carry the emergency calls of a cluster or a PN has been down, or at a PN that is down or has left",
 		Do:    "tell the users to call the emergency services by another line; 'bellwether trunk list' shows the cause"})
 )

@@ -8,8 +8,8 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// transferTargets returns those of all menus as they are written, sorted.
-func (p *Plan) transferTargets() (targets []string) {
+// TransferTargets returns those of all menus as they are written, sorted.
+func (p *Plan) TransferTargets() (targets []string) {
 	for _, m := range p.menus {
 		for _, a := range slices.AppendSeq([]action{m.onTimeout, m.onInvalid}, maps.Values(m.keys)) {
 			if a.verb == transfer {

@@ -102,7 +102,7 @@ func NewDraft(menu []byte, files map[string][]byte) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, samples := &Draft{menu: menu, audio: map[string][]byte{}, targets: plan.transferTargets()}, 0
+	d, samples := &Draft{menu: menu, audio: map[string][]byte{}, targets: plan.TransferTargets()}, 0
 	if len(plan.ranges) > 0 {
 		d.written = plan.Text
 		if d.menu, err = plan.withoutRanges(); err != nil {
