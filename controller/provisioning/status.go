@@ -17,6 +17,8 @@ const (
 	meansDisabled
 	// A column status has as many vocabularies as there are systems, and may be about presence.
 	meansStatus
+	// A column state may be part of an address, so only a word such as disabled counts there.
+	meansState
 )
 
 // The words are folded, and model-compiled from the exports of FusionPBX, 3CX, Open5GS and others.
@@ -53,6 +55,8 @@ func senseOf(heading string) sense {
 			return meansDisabled
 		case name == "status":
 			return meansStatus
+		case name == "state":
+			return meansState
 		}
 	}
 	return 0
@@ -76,6 +80,9 @@ func (s sense) read(cell string) verdict {
 	word := sheet.Fold(text)
 	if whole, fraction, _ := strings.Cut(strings.ReplaceAll(text, ",", "."), "."); word == "" || strings.Trim(whole, "+-0123456789") == "" && strings.Trim(fraction, "0") == "" {
 		word = whole // a sign or a mark counts, and 1.0 is 1
+	}
+	if s == meansState && !slices.Contains(disabledWords, word) {
+		return enabled
 	}
 	yes, no := slices.Contains(yesWords, word), slices.Contains(noWords, word)
 	if s == meansDisabled {

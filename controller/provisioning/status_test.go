@@ -34,6 +34,8 @@ func TestADisabledAccountIsSkippedAndNamed(t *testing.T) {
 		{"disabled,Suspended,account_locked,subscriber_status", "1,true,x,OPERATOR_DETERMINED_BARRING,maybe", "skipped"},
 		{"Status,account status", ",Active,enabled,1", "imported"},
 		{"Status,account status", "Inactive,Not active,SUSPENDED,0", "skipped"},
+		{"State,account state", "Disabled,suspended", "skipped"},
+		{"State", ",Active,CA,NO", "imported"},
 		{"Status", "Offline", "in doubt"},
 		{"voicemail_enabled,Enabled (voicemail),forward_all_enabled,state", "false", "imported"},
 	} {
