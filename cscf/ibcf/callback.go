@@ -40,6 +40,8 @@ const (
 type callbacks struct {
 	mu  sync.Mutex
 	all map[string]trunkstatus.Callback
+	// ended has, by number, when the callbacks would have expired that an operator has ended.
+	ended map[string]time.Time
 }
 
 func callbackKey(cb trunkstatus.Callback) string { return callbackPrefix + hash(cb.Key()) }
@@ -62,11 +64,18 @@ func (c *callbacks) open(now time.Time) []trunkstatus.Callback {
 	return trunkstatus.SortCallbacks(slices.Collect(maps.Values(c.all)))
 }
 
-// PutCallback stores a callback, unless one of that caller and number lasts as long.
+// PutCallback takes one that a PN shares, unless the order to end it has overtaken it.
 func (b *IBCF) PutCallback(cb trunkstatus.Callback) {
+	b.callbacks.mu.Lock()
+	defer b.callbacks.mu.Unlock()
+	if cb.Until.After(b.callbacks.ended[cb.Number]) {
+		b.storeCallback(cb)
+	}
+}
+
+// storeCallback stores one, unless another of that caller and number lasts as long. callbacks.mu is held.
+func (b *IBCF) storeCallback(cb trunkstatus.Callback) {
 	c, key := &b.callbacks, callbackKey(cb)
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if !cb.Until.After(c.all[key].Until) {
 		return
 	}
@@ -82,9 +91,13 @@ func (b *IBCF) PutCallback(cb trunkstatus.Callback) {
 
 // endCallbacks removes those of some numbers.
 func (b *IBCF) endCallbacks(numbers []string) {
-	c := &b.callbacks
+	c, now := &b.callbacks, time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	maps.DeleteFunc(c.ended, func(_ string, until time.Time) bool { return until.Before(now) })
+	for _, number := range numbers {
+		c.ended[number] = now.Add(trunkstatus.CallbackPeriod)
+	}
 	for key, cb := range c.all {
 		if slices.Contains(numbers, cb.Number) {
 			delete(c.all, key)
@@ -96,7 +109,9 @@ func (b *IBCF) endCallbacks(numbers []string) {
 // openCallback begins the period of a callback anew, at every PN of a ring.
 func (b *IBCF) openCallback(cb trunkstatus.Callback) {
 	cb.Until = time.Now().Add(trunkstatus.CallbackPeriod)
-	b.PutCallback(cb)
+	b.callbacks.mu.Lock()
+	b.storeCallback(cb)
+	b.callbacks.mu.Unlock()
 	if site := b.cfg.Site; site != nil {
 		site.ShareCallback(cb)
 	}

@@ -75,7 +75,7 @@ func Start(cfg Config, env role.Env, media *alg.ALG) *IBCF {
 	}
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.connections.stored = make(map[sipmsg.Flow]time.Time)
-	b.callbacks.all = make(map[string]trunkstatus.Callback)
+	b.callbacks.all, b.callbacks.ended = make(map[string]trunkstatus.Callback), make(map[string]time.Time)
 	b.watch(b.load())
 	media.OnKey(b.sendKey)
 	return b
