@@ -160,6 +160,7 @@ func TestAPNCallsOutAndIsCalled(t *testing.T) {
 	ring := newRing(t, 2, "1001", "1002", "8001")
 	here, there := operate(t, ring[0]), operate(t, ring[1])
 	here.set("dial.country", "DE")
+	here.set("dial.no_emergency_calls", string(ring[1].Peer())) // it has a phone and no trunk
 	acme := here.provider("acme", nil)
 	alice, bob := newPhone(t, "1001", ring[0], false), newPhone(t, "1002", ring[1], false)
 	alice.register(200)
