@@ -109,6 +109,8 @@ type Node struct {
 	// CertificateEnd is when the certificate runs out by which the answering node knows
 	// it; zero: it does not reach it.
 	CertificateEnd time.Time `json:"certificate_end,omitzero"`
+	// Fitness is how well it can serve; nil: the answering node has no recent report.
+	Fitness *Fitness `json:"fitness,omitempty"`
 }
 
 // Router is how busy the event router of a worker process is.

@@ -77,7 +77,7 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 	st := s.cfg.Controller.State()
 	leader, _ := s.cfg.Controller.Leader()
 	members := s.cfg.Controller.Members()
-	out := []api.Node{}
+	out, reports := []api.Node{}, s.cfg.Monitor.Fitness(seen)
 	for n := range st.Nodes() {
 		node := api.Node{
 			Name: n.Name, Address: n.ClusterAddr, Controller: n.Controller, Witness: n.Witness(),
@@ -89,6 +89,9 @@ func (s *Backend) nodes(seen hub.Picture) []api.Node {
 		}
 		if n.Name == s.cfg.Node {
 			node.CertificateEnd = s.cfg.CertificateEnd()
+		}
+		if r, ok := reports[n.Name]; ok {
+			node.Fitness = monitor.Describe(r)
 		}
 		node.FailedOver = failover.Manual(st, n.Name)
 		if h := st.Holder(n.Name); h != n.Name {

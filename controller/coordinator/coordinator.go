@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"bellwether/controller/consensus"
+	"bellwether/controller/fitness"
 	"bellwether/controller/hub"
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
@@ -35,13 +36,14 @@ type Config struct {
 	Mesh       *mesh.Mesh
 	Hub        *hub.Hub
 	Log        *slog.Logger
+	Fitness    *fitness.Tracker // of this front
 }
 
 // New returns a Coordinator that answers worker processes and the supervisor
 // through cfg.Hub, and other controllers through cfg.Controller.
 func New(cfg Config) *Coordinator {
 	o := &Coordinator{
-		ctl: cfg.Controller, mesh: cfg.Mesh, node: cfg.Node, log: cfg.Log,
+		ctl: cfg.Controller, mesh: cfg.Mesh, node: cfg.Node, log: cfg.Log, fitness: cfg.Fitness,
 		yield: cfg.Hub.Yield, serves: cfg.Hub.Serving, now: cfg.Machine.Now,
 		counts: newTakeovers(), instance: rand.Uint64() | 1, wake: make(chan struct{}, 1), processes: map[process]uint64{},
 	}

@@ -11,6 +11,7 @@ import (
 
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
+	"bellwether/controller/fitness"
 	"bellwether/controller/link/rpc"
 )
 
@@ -33,6 +34,8 @@ type renewRequest struct {
 	WithFront uint64 `cbor:"4,keyasint,omitempty"`
 	// ChecksTerm says that the sender honours renewReply.Term.
 	ChecksTerm bool `cbor:"5,keyasint,omitempty"`
+	// FrontFitness goes with WithFront.
+	FrontFitness fitness.Report `cbor:"6,keyasint,omitzero"`
 }
 
 type renewReply struct {

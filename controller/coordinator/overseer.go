@@ -11,6 +11,7 @@ import (
 
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
+	"bellwether/controller/fitness"
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine/cadence"
@@ -43,6 +44,8 @@ type Coordinator struct {
 	now    func() time.Duration // the lease clock
 	yield  func(ctx context.Context, node string, m rpc.YieldMsg) (rpc.YieldReply, error)
 	serves func(g state.GroupID) (node string, found rpc.Held)
+
+	fitness *fitness.Tracker
 
 	granted func(*link.Conn, rpc.LeaseMsg) // see OnGrant
 
@@ -79,6 +82,7 @@ type reign struct {
 	machine  *failover.Machine
 	sight    sight
 	heard    map[string]hearing // by the node that says so
+	measured map[string]hearing // the same, of fronts
 	fenced   map[string]int     // nodes whose worker processes get no lease
 	silenced map[string]int     // nodes whose fronts get none
 	judged   map[string]bool    // nodes whose worker process ended, and the last step knew
@@ -94,6 +98,7 @@ type hearing struct {
 	ages       map[string]int64
 	frontStill bool
 	came       time.Duration
+	fitness    fitness.Report
 }
 
 // renewal is a question for a lease that waits for a majority.
@@ -119,7 +124,7 @@ func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
 	r := &reign{
 		ctx: ctx, term: l.Term, voters: l.Voters, elected: elected, cold: cold, judged: map[string]bool{}, workers: lease.Begin(len(l.Voters), elected, o.ended), fronts: lease.Begin(len(l.Voters), elected, o.ended),
 		machine: failover.Begin(now, cold), sight: sight{last: now}, returns: map[string]time.Duration{},
-		heard: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}, busy: map[state.GroupID]bool{}, leaving: map[string]leaver{},
+		heard: map[string]hearing{}, measured: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}, busy: map[state.GroupID]bool{}, leaving: map[string]leaver{},
 	}
 	defer func() { o.ended = o.now() }()
 	o.mu.Lock()
@@ -324,6 +329,7 @@ func (o *Coordinator) view(r *reign, now time.Duration) failover.View {
 				node.Heard[other] = time.Duration(ms) * time.Millisecond
 			}
 		}
+		node.Fitness = fitness.Merge(r.measured[n.Name].fitness, r.heard[n.Name].fitness)
 		v.Nodes[n.Name] = node
 	}
 	return v
@@ -331,9 +337,9 @@ func (o *Coordinator) view(r *reign, now time.Duration) failover.View {
 
 // answer is called with the coordinator's mu held.
 func (r *reign) answer(w *renewal, now time.Duration, st *state.State) rpc.RenewReply {
-	grantor, fenced := r.workers, r.fenced
+	grantor, fenced, heard := r.workers, r.fenced, r.heard
 	if w.front {
-		grantor, fenced = r.fronts, r.silenced
+		grantor, fenced, heard = r.fronts, r.silenced, r.measured
 	}
 	if fenced[w.msg.Node] > 0 {
 		return rpc.RenewReply{}
@@ -342,8 +348,8 @@ func (r *reign) answer(w *renewal, now time.Duration, st *state.State) rpc.Renew
 	if !ok {
 		return rpc.RenewReply{}
 	}
-	if !w.front && w.came >= r.heard[w.msg.Node].came { // requests overtake each other
-		r.heard[w.msg.Node] = hearing{w.msg.Heard, w.msg.FrontStill, w.came}
+	if w.came >= heard[w.msg.Node].came { // requests overtake each other
+		heard[w.msg.Node] = hearing{w.msg.Heard, w.msg.FrontStill, w.came, w.msg.Fitness}
 	}
 	return rpc.RenewReply{Granted: true, ValidMS: valid.Milliseconds(), Index: st.Index()}
 }
@@ -378,7 +384,7 @@ func (o *Coordinator) exited(node string, pid int) {
 
 // carryOut does a switch that was decided here.
 func (o *Coordinator) carryOut(r *reign, sw failover.Switch) {
-	done, err := o.change(r.ctx, sw.Group, sw.To, unheard)
+	done, err := o.change(r.ctx, sw, unheard)
 	o.mu.Lock()
 	delete(r.busy, sw.Group)
 	if err != nil {

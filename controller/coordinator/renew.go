@@ -62,7 +62,7 @@ func (o *Coordinator) verify(ctx context.Context, r *reign, from string, q renew
 func (r *reign) grant(q renewRequest, came, now time.Duration, st *state.State) (reply renewReply, ended bool) {
 	r.sight.confirmed(came, now)
 	if q.WithFront != 0 {
-		reply.Front = r.answer(&renewal{msg: rpc.RenewMsg{Node: q.Msg.Node, Instance: q.WithFront}, front: true, came: came}, now, st)
+		reply.Front = r.answer(&renewal{msg: rpc.RenewMsg{Node: q.Msg.Node, Instance: q.WithFront, Fitness: q.FrontFitness}, front: true, came: came}, now, st)
 	}
 	if !q.Front && r.mustWait(q.Msg, now, st) {
 		return reply, r.workers.Ended(q.Msg.Node)
@@ -89,7 +89,7 @@ func (o *Coordinator) request(ctx context.Context, q renewRequest) (renewReply, 
 func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply, error) {
 	q, asked := renewRequest{Msg: m}, o.now()
 	if m.Node == o.node && o.replayed() {
-		q.WithFront = o.instance
+		q.WithFront, q.FrontFitness = o.instance, o.fitness.Report()
 	}
 	reply, err := o.request(ctx, q)
 	if err == nil && reply.Front.Granted {
@@ -161,7 +161,7 @@ func (o *Coordinator) hold(ctx context.Context) {
 	asked := o.now()
 	ctx, cancel := context.WithTimeout(ctx, beatWithin)
 	defer cancel()
-	reply, err := o.request(ctx, renewRequest{Msg: rpc.RenewMsg{Node: o.node, Instance: o.instance}, Front: true})
+	reply, err := o.request(ctx, renewRequest{Msg: rpc.RenewMsg{Node: o.node, Instance: o.instance, Fitness: o.fitness.Report()}, Front: true})
 	if err == nil && reply.Granted {
 		o.await(ctx, reply.RenewReply, asked)
 	}

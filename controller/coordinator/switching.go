@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
+	"bellwether/controller/failover"
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
@@ -86,7 +87,7 @@ func (o *Coordinator) switchHere(ctx context.Context, q switchRequest) (plan.Swi
 	if q.Forced {
 		return o.force(ctx, r, q)
 	}
-	return o.change(ctx, q.Group, q.To, q.now)
+	return o.change(ctx, failover.Switch{Group: q.Group, To: q.To}, q.now)
 }
 
 // unheard is for what nobody waits to see.
@@ -168,7 +169,8 @@ func (o *Coordinator) unfence(r *reign, node string) {
 // change is a planned takeover: the server lets go, its standby holds
 // everything, the takeover is committed, and the server is the standby in sync
 // from then on.
-func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, now func(api.Outcome)) (done plan.Switched, err error) {
+func (o *Coordinator) change(ctx context.Context, sw failover.Switch, now func(api.Outcome)) (done plan.Switched, err error) {
+	id, to := sw.Group, sw.To
 	if err := o.ctl.Writable(); err != nil { // a group that has yielded is silent until the commit
 		return plan.Switched{}, err
 	}
@@ -199,9 +201,11 @@ func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, n
 		return done, fmt.Errorf("the process of worker %s has just exited", to)
 	}
 	now(api.Switching)
-	cmds := []state.Command{{Takeover: &state.Takeover{
-		Group: id, From: g.Serving, To: to, Epoch: g.Epoch, Reason: state.Planned, At: time.Now().UnixMilli(),
-	}}}
+	takeover := state.Takeover{Group: id, From: g.Serving, To: to, Epoch: g.Epoch, Reason: state.Planned, At: time.Now().UnixMilli()}
+	if sw.Unfit {
+		takeover.Reason, takeover.Evidence = state.Yield, fmt.Sprintf("%.400s", sw.Reason)
+	}
+	cmds := []state.Command{{Takeover: &takeover}}
 	if let.Process != 0 && !o.leaves(server.Node) { // if it leaves, everybody would wait for it first
 		cmds = append(cmds, state.Command{SetSynced: &state.SetSynced{
 			Group: id, Epoch: g.Epoch + 1, Standby: g.Serving, Synced: true, Process: let.Process, At: time.Now().UnixMilli(),
@@ -214,7 +218,7 @@ func (o *Coordinator) change(ctx context.Context, id state.GroupID, to string, n
 	if err := results[0].Check(); err != nil {
 		return done, err
 	}
-	o.counts.total.WithLabelValues(string(state.Planned)).Inc()
+	o.counts.total.WithLabelValues(string(takeover.Reason)).Inc()
 	found, err := o.given(ctx, g, to, g.Process)
 	done.Outage = o.now() - began
 	if err != nil {

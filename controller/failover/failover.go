@@ -11,13 +11,16 @@
 // only if the server does not come back. What is decided is a command, pinned to
 // what it was decided on, or a switch, which needs the server's cooperation first.
 //
+// A node that is up but unfit, by its own report, is relieved by switches and moves, and
+// only for one that is better off: see [fitness.Report.HandsOver].
+//
 // The package holds no sockets, goroutines or clocks, and commits nothing: its
 // caller is the leader. It trusts its caller that while a takeover from a node is
 // under way no worker process of that node gets a lease.
 //
 // Failure modes: what cannot be decided is left as it is, and shown in
 // [Machine.Report]: a group that has nobody to take it over. One that was taken
-// over too often waits for its server, too, before its standby serves.
+// over too often is not given back.
 package failover
 
 import (
@@ -25,6 +28,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/state"
 )
 
@@ -62,6 +66,8 @@ type Node struct {
 	FrontStill bool          // its worker process says that its front process answers nothing
 
 	Leaving time.Duration // since its front process said that the node is about to stop; 0: it did not
+
+	Fitness fitness.Report // as its processes said with their last renewals
 }
 
 // Alive reports whether something may be moved to the node's worker process.
@@ -99,6 +105,7 @@ type Switch struct {
 	Group  state.GroupID
 	To     string // worker
 	Reason string // for the log
+	Unfit  bool   // Reason is a fault of the server's node
 }
 
 // Actions are what is to be done now.
@@ -123,6 +130,7 @@ type Machine struct {
 	ready  map[state.GroupID]time.Duration // since when its home could have it back
 	settle map[string]time.Duration        // nodes, since when their fronts are back
 	failed map[state.GroupID]time.Duration // switches, when they failed
+	unfit  map[string]time.Duration        // nodes, when they were degraded or failed for the last time
 }
 
 // Begin returns the memory of a leader that begins at now. cold says that
@@ -131,7 +139,7 @@ func Begin(now time.Duration, cold bool) *Machine {
 	m := &Machine{
 		cold: now, seen: map[string]time.Duration{}, fronts: map[string]time.Duration{},
 		down: map[state.GroupID]time.Duration{}, ready: map[state.GroupID]time.Duration{}, settle: map[string]time.Duration{},
-		failed: map[state.GroupID]time.Duration{},
+		failed: map[state.GroupID]time.Duration{}, unfit: map[string]time.Duration{},
 	}
 	if cold {
 		m.cold += ColdStart
@@ -175,12 +183,16 @@ func (s *step) observe() {
 		if _, ok := s.fronts[n.Name]; !ok || node.FrontAlive() {
 			s.fronts[n.Name] = s.Now
 		}
+		if node.Fitness.Level() >= fitness.Degraded {
+			s.unfit[n.Name] = s.Now
+		}
 	}
 	for n := range s.seen {
 		if _, ok := s.State.Node(n); !ok {
 			delete(s.seen, n)
 			delete(s.fronts, n)
 			delete(s.settle, n)
+			delete(s.unfit, n)
 		}
 	}
 	for _, known := range []map[state.GroupID]time.Duration{s.down, s.ready, s.failed} {
@@ -261,7 +273,7 @@ func (s *step) group(g state.Group) {
 	}
 	switch {
 	case paused:
-	case able && !s.limited(g.ID):
+	case able:
 		s.takeover(g, standby, reason, evidence)
 		s.act.Fenced = append(s.act.Fenced, server.Node)
 		return
@@ -271,8 +283,7 @@ func (s *step) group(g state.Group) {
 	case !ok:
 		s.down[g.ID] = s.Now
 	case !paused && s.Now-since >= UnserveAfter && nearly:
-		// Either the group was taken over too often, and once in this time does no
-		// harm, or the standby began anew, so it may lack what its process before had
+		// The standby began anew, so it may lack what its process before had
 		// not written yet: less than would be lost with nobody to serve the group.
 		s.takeover(g, standby, reason, fmt.Sprintf("%s, no recovery within %v", evidence, UnserveAfter))
 		s.act.Fenced = append(s.act.Fenced, server.Node)
@@ -298,7 +309,7 @@ func (s *step) takeover(g state.Group, to state.Worker, reason state.Reason, evi
 // back to its home.
 func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 	server, from := s.worker(g.Serving)
-	standby, _ := s.worker(g.Standby())
+	standby, to := s.worker(g.Standby())
 	can := s.able(g)
 	if failed, ok := s.failed[g.ID]; ok && s.Now-failed < RetryAfter {
 		can = false
@@ -312,6 +323,11 @@ func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 	case from.leaves() && g.Kind == state.Voicemail && s.hasAddress(server.Node): // its re-INVITEs would meet a moving address
 	case from.leaves():
 		s.change(g, standby, fmt.Sprintf("node %s is stopping", server.Node))
+	case s.relieves(g):
+		delete(s.ready, g.ID)
+		s.act.Switches = append(s.act.Switches, Switch{Group: g.ID, To: standby.ID, Reason: from.Fitness.Worst().Text, Unfit: true})
+	case !s.recovered(standby.Node) || to.Fitness.Suspected() >= fitness.Degraded:
+		delete(s.ready, g.ID)
 	case g.Serving == g.Home || standby.ID != home.ID || giveBack == "manual" || Manual(s.State, home.Node):
 		delete(s.ready, g.ID)
 	default:
@@ -324,6 +340,19 @@ func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 			s.change(g, home, fmt.Sprintf("worker %s has been up for %v", home.ID, HoldDown))
 		}
 	}
+}
+
+// relieves reports whether a group's standby is to serve because the server's node is unfit.
+func (s *step) relieves(g state.Group) bool {
+	_, from := s.worker(g.Serving)
+	_, to := s.worker(g.Standby())
+	return g.Kind != state.PN && from.Alive() && from.Fitness.HandsOver(to.Fitness)
+}
+
+// recovered reports whether a node has been fit for as long as one that was down must be up.
+func (s *step) recovered(node string) bool {
+	at, was := s.unfit[node]
+	return !was || s.Now-at >= HoldDown
 }
 
 // back is for how long the home of a group has been back, as far as the state tells,

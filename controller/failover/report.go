@@ -15,7 +15,7 @@ type Group struct {
 	Synced    bool          `cbor:"5,keyasint" json:"synced"`
 	Epoch     uint64        `cbor:"6,keyasint" json:"epoch"`
 	Lease     time.Duration `cbor:"7,keyasint" json:"lease_ns"` // since the server's process renewed its lease; negative: it has none
-	Frozen    bool          `cbor:"8,keyasint" json:"frozen"`   // taken over too often: its standby waits before it serves, and it is not given back
+	Frozen    bool          `cbor:"8,keyasint" json:"frozen"`   // taken over too often: it is not given back
 	Takeovers int           `cbor:"9,keyasint" json:"takeovers"`
 	// GiveBack is how long it will take until the group is given back to its
 	// home; negative: that is not under way.

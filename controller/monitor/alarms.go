@@ -233,6 +233,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = append(out, singlePointAlarms(mon.cfg.Controller.Voters(), len(mon.cfg.Controller.Membership().Get().Members), led)...)
 	out = append(out, familyAlarms(mon.cfg.Controller.State())...)
 	out = append(out, mon.addressAlarms.list(now)...)
+	out = append(out, fitnessAlarms(mon.Fitness(seen))...)
 	out = append(out, applicationServerAlarms(seen.Reports)...)
 	out = withJournalDiskAlarms(out, seen.Reports)
 	out = append(out, callRecordAlarms(mon.cfg.Controller.State())...)

@@ -19,6 +19,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
+	"bellwether/controller/fitness"
 	"bellwether/controller/front"
 	"bellwether/controller/front/guard"
 	"bellwether/controller/hub"
@@ -46,7 +47,8 @@ type Config struct {
 	Hub        *hub.Hub
 	Addresses  *vip.Addresses
 	Notify     *notify.Sender
-	Relay      Relay // may be nil
+	Fitness    *fitness.Tracker // of this front
+	Relay      Relay            // may be nil
 	Log        *slog.Logger
 	// Conditions returns the alarms that only others know of, such as those of certificates.
 	Conditions func(now time.Time) []api.Alarm
@@ -70,6 +72,7 @@ type Monitor struct {
 	cfg       Config
 	alarms    *alarms
 	troubles  troubles
+	fronts    frontReports
 	elections elections
 	ready     *prober
 	timeline  timeline
@@ -104,6 +107,9 @@ func New(cfg Config) *Monitor {
 	})
 	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Trouble, func(from hub.Peer, m rpc.TroubleMsg) {
 		mon.troubles.note(from.Node, m, time.Now())
+	})
+	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Fitness, func(from hub.Peer, m rpc.FitnessMsg) {
+		mon.fronts.set(from.Node, m, time.Now())
 	})
 	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Alarms, func(from hub.Peer, m rpc.AlarmsMsg) {
 		mon.alarms.learn(m.Alarms)
@@ -141,6 +147,7 @@ func (mon *Monitor) Run(ctx context.Context) {
 // operator's targets.
 func (mon *Monitor) publish(now time.Time) {
 	mon.tellTrouble()
+	mon.tellFitness()
 	own := mon.ownAddressAlarms()
 	mon.addressAlarms.set(mon.cfg.Node, own, now)
 	mon.observe(mon.cfg.Controller.State(), now)

@@ -29,7 +29,7 @@ type Reason string
 const (
 	Exit     Reason = "exit"     // the supervisor saw the process end
 	Silent   Reason = "silent"   // its lease was waited out
-	Yield    Reason = "yield"    // it gave the group up by itself
+	Yield    Reason = "yield"    // its node was unfit, and gave the group up
 	Planned  Reason = "planned"  // a plan: switch, give-back, drain
 	Operator Reason = "operator" // an operator, whatever the cluster thinks
 	Resume   Reason = "resume"   // the same server goes on, or the last one came back

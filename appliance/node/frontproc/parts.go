@@ -52,7 +52,7 @@ func (p *Process) assemble() (err error) {
 	hub.Subscribe(p.hub, hub.WorkerProcess, rpc.Protect, func(_ hub.Peer, u ipsec.Update) { p.front.Protect(u) })
 	p.broadcasts = subscribeBroadcasts(p.hub)
 	p.coordinator = coordinator.New(coordinator.Config{
-		Node: node, Controller: p.ctl, Mesh: p.mesh, Hub: p.hub, Log: p.log, Machine: p.os,
+		Node: node, Controller: p.ctl, Mesh: p.mesh, Hub: p.hub, Log: p.log, Machine: p.os, Fitness: p.fitness,
 	})
 	vc := p.machine()
 	vc.Front, vc.Hub, vc.State, vc.Wait, vc.LeaseEnds = p.front, p.hub, p.ctl.State, p.ctl.Wait, p.coordinator.LeaseEnds
@@ -69,7 +69,7 @@ func (p *Process) assemble() (err error) {
 		Addresses: p.addresses, Notify: notify.New(node, append(targets(cfg), p.targets...), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 
-		HookFailure: hostaddr.HookFailure, Relay: p.relay, OwnAlarms: p.ownAlarms,
+		Fitness: p.fitness, HookFailure: hostaddr.HookFailure, Relay: p.relay, OwnAlarms: p.ownAlarms,
 		Upgrading: func() string { return p.backend.Upgrading() }, Renewed: p.coordinator.Renewed, Files: p.historyFiles(),
 		MissedOpen: func() *int { return p.backend.MissedOpen() },
 	})

@@ -39,6 +39,7 @@ import (
 	"bellwether/controller/consensus"
 	"bellwether/controller/coordinator"
 	"bellwether/controller/failover/membership"
+	"bellwether/controller/fitness"
 	"bellwether/controller/front"
 	"bellwether/controller/front/hep"
 	"bellwether/controller/hub"
@@ -99,6 +100,7 @@ type Process struct {
 	broadcasts  map[state.Kind]chan []byte // for the Front hooks
 	coordinator *coordinator.Coordinator
 	addresses   *vip.Addresses
+	fitness     *fitness.Tracker
 	monitor     *monitor.Monitor
 	targets     []notify.Target
 	backend     *backend.Backend
@@ -140,7 +142,7 @@ func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelC
 // Run serves until ctx ends. It returns an error only when it cannot start, or
 // not close the log.
 func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Options) (err error) {
-	p := &Process{os: o.Machine, cfg: cfg, version: o.Version, log: o.Log, reload: o.Reload, targets: o.Targets}
+	p := &Process{os: o.Machine, cfg: cfg, version: o.Version, log: o.Log, reload: o.Reload, targets: o.Targets, fitness: fitness.NewTracker(cfg.Node.Name)}
 	mc := id.Mesh(cfg.Cluster.Address.String(), o.Log)
 	mc.Machine = p.os
 	members, err := identity.Members(cfg)

@@ -95,7 +95,7 @@ func (p *Process) renewAt(ctx context.Context, f *front) bool {
 	asked := p.clock()
 	b, err := f.control.Call(ctx, rpc.Renew, rpc.Encode(rpc.RenewMsg{
 		Node: p.cfg.Node.Name, Instance: p.instance, Index: p.State().Index(), Heard: p.store.Silences(), AgeMS: max(1, time.Since(p.began).Milliseconds()),
-		FrontStill: p.links.ownStandsStill(),
+		FrontStill: p.links.ownStandsStill(), Fitness: p.fitness.Report(),
 	}))
 	if err != nil {
 		return false // another front may have an answer

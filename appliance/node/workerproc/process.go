@@ -58,6 +58,7 @@ import (
 	"bellwether/appliance/sys/loading"
 	"bellwether/controller/failover/membership"
 	"bellwether/controller/failover/plan"
+	"bellwether/controller/fitness"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/crew"
@@ -110,6 +111,7 @@ type Process struct {
 	timers  *timers.Wheel
 	direct  *direct
 	fast    *fastPath
+	fitness *fitness.Tracker
 
 	unmapTail   func()        // of the store's journal
 	restarted   bool          // another process has written to the store
@@ -222,6 +224,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		cfg: cfg, version: o.Version, kinds: o.Kinds, log: o.Log, machine: o.Machine,
 		state:   newCopy(),
 		timers:  timers.New(),
+		fitness: fitness.NewTracker(cfg.Node.Name),
 		ctx:     ctx,
 		calling: make(chan struct{}, maxCalling),
 		crew:    crew.New(ctx.Done()),

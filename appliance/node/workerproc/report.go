@@ -64,7 +64,7 @@ func (p *Process) report(ctx context.Context) {
 				m.Diameter = m.Diameter.Merge(k.Diameter())
 			}
 		}
-		m.Memory, m.StoreError = rpc.Memory(), p.storeTrouble()
+		m.Memory, m.StoreError, m.Fitness = rpc.Memory(), p.storeTrouble(), p.fitness.Report()
 		if s := p.space.Load(); s != nil {
 			m.DiskLow, m.DiskFull = s.low, s.full
 		}

@@ -68,10 +68,11 @@ var imports = map[string][]string{
 
 	"controller/admin":           {"controller/api"},
 	"controller/admin/admintest": {"controller/...", "cscf/ibcf/trunkstatus", "cscf/routing/..."},
-	"controller/consensus":       {"controller/consensus/unary", "controller/failover/membership", "controller/machine/...", "controller/mesh", "controller/state"},
-	"controller/failover/...":    {"controller/failover/...", "controller/api", "controller/mesh", "controller/state"},
+	"controller/consensus":       {"controller/consensus/unary", "controller/failover/membership", "controller/fitness", "controller/machine/...", "controller/mesh", "controller/state"},
+	"controller/failover/...":    {"controller/failover/...", "controller/api", "controller/fitness", "controller/mesh", "controller/state"},
 	"controller/front/...":       {"controller/front/...", "controller/link/...", "controller/machine/...", "controller/state", "cscf/eventrouter/...", "cscf/ipsec", "cscf/report/trace", "cscf/routing/home", "cscf/routing/token", "cscf/sipmsg"},
-	"controller/link/...":        {"controller/link", "controller/machine/...", "controller/state", "cscf/diameter", "cscf/eventrouter", "cscf/report/...", "cscf/role", "cscf/sipmsg", "ha"},
+	"controller/fitness":         {},
+	"controller/link/...":        {"controller/fitness", "controller/link", "controller/machine/...", "controller/state", "cscf/diameter", "cscf/eventrouter", "cscf/report/...", "cscf/role", "cscf/sipmsg", "ha"},
 	"controller/machine":         {"ha/lease"},
 	"controller/mesh/...":        {"controller/mesh", "controller/machine/..."},
 
@@ -119,7 +120,7 @@ func wing(within ...string) []string {
 
 // running is the rule of a part of the running controller: what all parts build on, and these.
 func running(more ...string) []string {
-	return append(more, "controller/monitor/alarm", "controller/api", "controller/consensus", "controller/failover/...", "controller/front/...",
+	return append(more, "controller/monitor/alarm", "controller/api", "controller/consensus", "controller/failover/...", "controller/fitness", "controller/front/...",
 		"controller/link/...", "controller/machine/...", "controller/mesh", "controller/state", "cscf/sipmsg", "ha/lease")
 }
 

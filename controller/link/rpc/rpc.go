@@ -24,6 +24,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/link"
 	"bellwether/controller/state"
 	"bellwether/cscf/diameter"
@@ -86,6 +87,7 @@ const (
 
 	CallSetups = "call-setups" // front to front, call: the name of a node, the number of call setups at its service addresses
 
+	Fitness = "fitness" // front to front, notification: FitnessMsg
 	Trouble = "trouble" // front to front, notification: TroubleMsg
 	Alarms  = "alarms"  // front to front, notification: AlarmsMsg
 
@@ -126,6 +128,8 @@ type RenewMsg struct {
 	AgeMS    int64            `cbor:"5,keyasint,omitempty"` // of the process
 	// FrontStill says that the front of its node has not answered it for half a second.
 	FrontStill bool `cbor:"6,keyasint,omitempty"`
+	// Fitness is what the sender has measured of its node.
+	Fitness fitness.Report `cbor:"7,keyasint,omitzero"`
 }
 
 // RenewReply grants the lease, or not.
@@ -299,7 +303,8 @@ type LoadMsg struct {
 	Pairs  []PairLoad `cbor:"9,keyasint,omitempty"`  // the groups that it serves or stands by for
 	Leased bool       `cbor:"10,keyasint,omitempty"` // it holds a lease
 
-	StoreLoss *StoreLoss `cbor:"30,keyasint,omitempty"`
+	StoreLoss *StoreLoss     `cbor:"30,keyasint,omitempty"`
+	Fitness   fitness.Report `cbor:"33,keyasint,omitzero"`
 
 	AMR         bool                                `cbor:"57,keyasint,omitempty"` // the node has the AMR program
 	AMRFailures struct{ Start, Crash, Hang uint64 } `cbor:"58,keyasint,omitzero"`  // see amr.Failures
@@ -467,6 +472,11 @@ type ChildExitMsg struct {
 // second while it is so.
 type TroubleMsg struct {
 	Address string `cbor:"1,keyasint"` // why a service address cannot be served
+}
+
+// FitnessMsg is what a front has measured of its node. It is said each second.
+type FitnessMsg struct {
+	Report fitness.Report `cbor:"1,keyasint,omitzero"`
 }
 
 // AlarmsMsg lists the alarms that a front shows. It is said each second, so that one

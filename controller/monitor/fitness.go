@@ -1,0 +1,82 @@
+package monitor
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/fitness"
+	"bellwether/controller/hub"
+	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/alarm"
+)
+
+// frontReports is what the other fronts have lately said of their nodes.
+type frontReports struct {
+	mu   sync.Mutex
+	said map[string]frontReport // by node
+}
+
+type frontReport struct {
+	rpc.FitnessMsg
+	received time.Time
+}
+
+func (f *frontReports) set(node string, m rpc.FitnessMsg, now time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.said == nil {
+		f.said = map[string]frontReport{}
+	}
+	f.said[node] = frontReport{m, now}
+}
+
+func (f *frontReports) recent(now time.Time) map[string]frontReport {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.said, func(_ string, r frontReport) bool { return now.Sub(r.received) > troubleFor })
+	return maps.Clone(f.said)
+}
+
+func (mon *Monitor) tellFitness() {
+	mon.cfg.Hub.TellFronts(rpc.Fitness, rpc.Encode(rpc.FitnessMsg{Report: mon.cfg.Fitness.Report()}))
+}
+
+// Fitness returns that of each node from which this one has a recent report.
+func (mon *Monitor) Fitness(seen hub.Picture) map[string]fitness.Report {
+	all := map[string]fitness.Report{mon.cfg.Node: mon.cfg.Fitness.Report()}
+	for node, r := range mon.fronts.recent(time.Now()) {
+		if seen.Nodes[node] {
+			all[node] = r.Report
+		}
+	}
+	for node, load := range seen.Reports {
+		all[node] = fitness.Merge(all[node], load.Fitness)
+	}
+	return all
+}
+
+// fitnessAlarms returns one alarm for each faulty part of a node.
+func fitnessAlarms(reports map[string]fitness.Report) (out []api.Alarm) {
+	for node, r := range reports {
+		for _, part := range fitness.Parts {
+			f := r.Worst(part)
+			if d, ok := alarm.Find(f.Code); ok {
+				out = append(out, d.Alarm(node, node, f.Text))
+			}
+		}
+	}
+	return out
+}
+
+// Describe returns a report as the admin API shows it.
+func Describe(r fitness.Report) *api.Fitness {
+	out := &api.Fitness{Level: r.Level().String(), SyncMS: r.SyncTime.Milliseconds(), ClockOffsetMS: r.ClockOffset.Milliseconds()}
+	for _, f := range r.Findings {
+		if !f.Pending {
+			out.Faults = append(out.Faults, api.Fault{Part: string(f.Part), Level: f.Level.String(), Alarm: f.Code, Text: f.Text})
+		}
+	}
+	return out
+}
