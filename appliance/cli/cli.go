@@ -183,7 +183,7 @@ func (a *app) root() *cobra.Command {
 		a.accesses(), a.setup(), a.check(), a.supportBundle(), a.banner(),
 		a.node(), a.hiddenProcess("front-process", a.hooks.Front), a.hiddenProcess("worker-process", a.hooks.Worker), a.hiddenProcess("console-process", a.hooks.Console),
 		a.tui(), a.worker(), a.demo(), a.bench(), a.simulations(), a.drill(), a.drillGuard(), a.reload(), a.debug(),
-		a.status(), a.eventRouters(), a.users(), a.calls(), a.callRecords(), a.webcall(), a.voicemail(), a.attendant(), a.pn(), a.subscribers(), a.filterCriteria(), a.trunks(), a.routes(), a.callers(), a.emergency(), a.ringGroups(), a.rooms(), a.openingHours(), a.hss(), a.sms(), a.bans(), a.controllers(), a.alarmCommands(), a.incidents(), a.audit(), a.settings(), a.backups(), a.cluster(), a.configs(), a.console(), a.version(),
+		a.status(), a.eventRouters(), a.users(), a.calls(), a.callRecords(), a.webcall(), a.voicemail(), a.attendant(), a.pn(), a.subscribers(), a.filterCriteria(), a.trunks(), a.routes(), a.callers(), a.emergency(), a.ringGroups(), a.rooms(), a.openingHours(), a.hss(), a.sms(), a.bans(), a.controllers(), a.alarmCommands(), a.incidents(), a.audit(), a.settings(), a.backups(), a.recovery(), a.cluster(), a.configs(), a.console(), a.version(),
 	)
 	root.SetHelpCommand(help(root))
 	root.InitDefaultHelpCmd()

@@ -106,7 +106,6 @@ var meant = map[string]string{
 
 	"cluster members": "use bellwether node list",
 	"restore":         "use bellwether backup restore FILE",
-	"recover":         "use bellwether cluster recover",
 
 	"ban show":       "use bellwether ban list",
 	"ban allow":      "use bellwether ban add --allow ADDRESS",

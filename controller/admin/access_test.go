@@ -25,6 +25,7 @@ var planRole = map[string]api.Role{
 	api.NodeResume: api.Operator, api.ControllerTransfer: api.Operator, api.NodeFailover: api.Operator, api.NodeGiveback: api.Operator,
 	api.WorkerAdd: api.Administrator, api.WorkerRemove: api.Administrator, api.WorkerServeAlone: api.Administrator,
 	api.NodeReplace: api.Administrator, api.NodeRemove: api.Administrator, api.ControllerRemove: api.Administrator, api.ClusterTakeover: api.Administrator,
+	api.Recover:      api.Administrator,
 	"worker upgrade": api.Administrator, // what nobody knows is nothing for operators
 }
 

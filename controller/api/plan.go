@@ -39,12 +39,14 @@ const (
 	ControllerRemove   = "controller remove"   // a controller that is gone for good counts no more
 	ControllerTransfer = "controller transfer" // the lead goes to another controller
 	ClusterTakeover    = "cluster takeover"    // the answering node of two gets the vote, all groups and all addresses; the target, if any, is the other
+	Recover            = "recover"             // the way back into service that fits the present state; see Recovery
 )
 
 // PlanKinds lists every kind.
 var PlanKinds = []string{
 	WorkerFailover, WorkerGiveback, WorkerDrain, WorkerResume, WorkerPause, WorkerAdd, WorkerRemove, WorkerServeAlone,
 	NodeFailover, NodeGiveback, NodeDrain, NodeResume, NodeRemove, NodeReplace, ControllerRemove, ControllerTransfer, ClusterTakeover,
+	Recover,
 }
 
 // Plan says what a change would do, before anything is done.
@@ -59,6 +61,8 @@ type Plan struct {
 	Warnings []string          `json:"warnings"`
 	// Removal is set in a NodeRemove plan while the node is a member.
 	Removal *Removal `json:"removal,omitempty"`
+	// Recovery is set in a Recover plan.
+	Recovery *Recovery `json:"recovery,omitempty"`
 }
 
 // Removal is the progress of a node's removal. Once it has begun, the leader completes it.
@@ -213,6 +217,8 @@ type PlanLine struct {
 type PlanRun struct {
 	Request PlanRequest       `json:"request"`
 	Basis   map[string]string `json:"basis"` // of the plan as it was shown
+	// Off are the nodes that the operator confirms to be switched off. It must have all of Recovery.Off.
+	Off []string `json:"off,omitempty"`
 }
 
 // AuditLog is what was done to the cluster, the oldest first.

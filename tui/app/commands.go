@@ -128,6 +128,7 @@ func commands(c *view.Context) []view.Command {
 		plan(api.NodeFailover, "NAME", nodes), plan(api.NodeGiveback, "NAME", nodes),
 		plan(api.NodeDrain, "NAME", nodes), plan(api.NodeResume, "NAME", nodes), plan(api.NodeRemove, "NAME", nodes), plan(api.NodeReplace, "NAME", nodes),
 		{Words: "cluster token", Takes: "NODE", Does: "Add a node: create its join token", Role: api.Administrator, Ask: cluster.AddNode(""), With: cluster.AddNode},
+		{Words: api.Recover, Role: api.Administrator, Ask: view.Plan{Request: api.PlanRequest{Kind: api.Recover}}},
 		{Words: api.ClusterTakeover, Role: api.Administrator, Ask: view.Plan{Request: api.PlanRequest{Kind: api.ClusterTakeover}}},
 		{Words: "controller list", Ask: view.Go{Page: "nodes"}},
 		plan(api.ControllerTransfer, "NAME", voters), plan(api.ControllerRemove, "NAME", voters),
