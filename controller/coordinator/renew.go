@@ -88,7 +88,7 @@ func (o *Coordinator) request(ctx context.Context, q renewRequest) (renewReply, 
 // carries that of the front.
 func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply, error) {
 	q, asked := renewRequest{Msg: m}, o.now()
-	if m.Node == o.node && o.replayed() {
+	if m.Node == o.node && o.Replayed() {
 		q.WithFront, q.FrontFitness = o.instance, o.fitness.Report()
 	}
 	reply, err := o.request(ctx, q)
@@ -105,9 +105,9 @@ func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply
 	return reply.RenewReply, err
 }
 
-// replayed reports whether this front can use a lease. Before, it asks for none, because its
+// Replayed reports whether this front can use a lease. Before, it asks for none, because its
 // requests would keep the leader from moving the addresses that it does not serve.
-func (o *Coordinator) replayed() bool {
+func (o *Coordinator) Replayed() bool {
 	select {
 	case <-o.ctl.Replayed():
 		return true

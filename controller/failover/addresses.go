@@ -4,22 +4,25 @@ import (
 	"cmp"
 	"slices"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/state"
 )
 
-// addresses moves the service addresses of nodes whose front is gone, and
-// those of nodes that are back.
+// addresses moves the service addresses of nodes whose front is gone or whose link has
+// failed, and those of nodes that are back.
 func (s *step) addresses() {
 	for n := range s.State.Nodes() {
 		if !n.Fronts() {
 			continue
 		}
 		holder := s.State.Holder(n.Name)
-		switch {
+		switch relief := s.relief(n, holder); {
 		case s.frontGone(holder), s.node(holder).leaves() && !s.hasMore(holder, state.Voicemail):
 			if to := s.shelter(n, holder); to != "" {
 				s.moveAddress(n.Name, holder, to)
 			}
+		case relief != "":
+			s.moveAddress(n.Name, holder, relief)
 		case holder != n.Name && s.returned(n):
 			s.moveAddress(n.Name, holder, n.Name)
 		}
@@ -28,6 +31,19 @@ func (s *step) addresses() {
 
 func (s *step) moveAddress(node, from, to string) {
 	s.act.Commands = append(s.act.Commands, state.Command{MoveAddress: &state.MoveAddress{Node: node, From: from, To: to}})
+}
+
+// relief is the node that is to hold the addresses of n because the link of their holder has
+// failed, or "".
+func (s *step) relief(n state.Node, holder string) string {
+	from := s.node(holder)
+	if !from.FrontAlive() || from.Fitness.Level(fitness.Link) < fitness.Degraded {
+		return ""
+	}
+	if to := s.shelter(n, holder); to != "" && from.Fitness.HandsOver(s.node(to).Fitness, fitness.Link) {
+		return to
+	}
+	return ""
 }
 
 // frontGone reports whether a node holds its addresses no longer: its front is
@@ -72,8 +88,8 @@ func (s *step) heard(name string) bool {
 	return false
 }
 
-// shelter is the node that is to hold the addresses of a node: the one that
-// serves most of its groups, else the one that holds the fewest addresses, and a
+// shelter is the node that is to hold the addresses of a node: of those whose link works,
+// the one that serves most of its groups, else the one that holds the fewest addresses, and a
 // drained one only if there is no other; "" if there is none, or they stay where
 // they are.
 func (s *step) shelter(n state.Node, not string) string {
@@ -82,6 +98,7 @@ func (s *step) shelter(n state.Node, not string) string {
 	}
 	type candidate struct {
 		name         string
+		cut          int
 		drained      int
 		serves, held int
 	}
@@ -91,6 +108,9 @@ func (s *step) shelter(n state.Node, not string) string {
 			continue
 		}
 		c := candidate{name: other.Name}
+		if s.node(other.Name).Fitness.Suspected(fitness.Link) >= fitness.Degraded {
+			c.cut = 1
+		}
 		if s.drained(other.Name) {
 			c.drained = 1
 		}
@@ -110,7 +130,7 @@ func (s *step) shelter(n state.Node, not string) string {
 		return ""
 	}
 	return slices.MinFunc(all, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.drained, b.drained), cmp.Compare(b.serves, a.serves), cmp.Compare(a.held, b.held), cmp.Compare(a.name, b.name))
+		return cmp.Or(cmp.Compare(a.cut, b.cut), cmp.Compare(a.drained, b.drained), cmp.Compare(b.serves, a.serves), cmp.Compare(a.held, b.held), cmp.Compare(a.name, b.name))
 	}).name
 }
 
@@ -131,17 +151,19 @@ func (s *step) serving(g state.Group) string {
 	if to, ok := s.moved[g.ID]; ok {
 		return to
 	}
-	if _, n := s.worker(g.Serving); !n.Alive() {
+	if _, n := s.worker(g.Serving); !n.Alive() || s.able(g) && s.relieves(g) {
 		return g.Standby()
 	}
 	return g.Serving
 }
 
-// returned reports whether a node can have its addresses again: its front has
-// been back for a moment, and the groups at home there are served there, save
+// returned reports whether a node can have its addresses again: it is fit, its front has
+// been back for a moment and is in no crash loop, and the groups at home there are served there, save
 // those of drained workers. A node whose workers are all drained does not get them.
 func (s *step) returned(n state.Node) bool {
-	if !s.node(n.Name).FrontAlive() || !s.node(n.Name).stays() || Manual(s.State, n.Name) {
+	home := s.node(n.Name)
+	if !home.FrontAlive() || !home.stays() || Manual(s.State, n.Name) || !s.recovered(n.Name) ||
+		home.Fitness.Suspected(fitness.Link) >= fitness.Degraded || home.Fitness.Level(fitness.Front) > fitness.OK {
 		delete(s.settle, n.Name)
 		return false
 	}

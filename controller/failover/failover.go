@@ -63,7 +63,7 @@ type Node struct {
 
 	FrontAge   time.Duration // since its front process was heard; negative: never by this leader
 	FrontOver  bool          // its front process has given up every address it holds
-	FrontStill bool          // its worker process says that its front process answers nothing
+	FrontStill bool          // its worker process says that its front process answers nothing, or has exited
 
 	Leaving time.Duration // since its front process said that the node is about to stop; 0: it did not
 
@@ -320,7 +320,7 @@ func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 		delete(s.ready, g.ID)
 	case server.Mode == state.Drained:
 		s.change(g, standby, fmt.Sprintf("worker %s is drained", server.ID))
-	case from.leaves() && g.Kind == state.Voicemail && s.hasAddress(server.Node): // its re-INVITEs would meet a moving address
+	case g.Kind == state.Voicemail && s.shedsAddress(server.Node): // its re-INVITEs would meet a moving address
 	case from.leaves():
 		s.change(g, standby, fmt.Sprintf("node %s is stopping", server.Node))
 	case s.relieves(g):

@@ -17,6 +17,16 @@ func (m *Machine) Left(v View, node string) bool {
 	return !s.hasAddress(node)
 }
 
+// shedsAddress reports whether an address is about to be moved from a node that is up.
+func (s *step) shedsAddress(node string) bool {
+	for n := range s.State.HeldBy(node) {
+		if n.Fronts() && s.relief(n, node) != "" {
+			return true
+		}
+	}
+	return s.node(node).leaves() && s.hasAddress(node)
+}
+
 // hasAddress reports whether a node holds a service address that another one can take.
 func (s *step) hasAddress(node string) bool {
 	for n := range s.State.HeldBy(node) {

@@ -54,6 +54,9 @@ type Finding struct {
 	// Pending says that the fault is too young to count. It only keeps work from being moved
 	// here, so that nothing moves while a fault of all nodes is being found at each.
 	Pending bool `cbor:"5,keyasint,omitempty"`
+	// Ending says that the fault was not there at the last reading. Nothing moves for it, so
+	// that nothing does while a fault of all nodes ends at each.
+	Ending bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Report is the fitness of a node, or what one of its processes knows of it. The zero value is fit.
@@ -90,7 +93,8 @@ func (r Report) Suspected(parts ...Part) (level Level) {
 // HandsOver reports whether the node of r is to give its work to the node of to: r cannot
 // serve everybody, and to is better off. It judges by the given parts, or else by all.
 func (r Report) HandsOver(to Report, parts ...Part) bool {
-	return r.Level(parts...) >= Degraded && to.Suspected(parts...) < r.Level(parts...)
+	worst := r.Worst(parts...)
+	return worst.Level >= Degraded && !worst.Ending && to.Suspected(parts...) < worst.Level
 }
 
 // Merge joins the reports of a node's processes. Of a part it keeps the worst finding that
@@ -113,8 +117,11 @@ func Merge(reports ...Report) (all Report) {
 }
 
 func (f Finding) rank() int {
-	if f.Pending {
-		return 2 * int(f.Level)
+	switch {
+	case f.Pending:
+		return 3 * int(f.Level)
+	case f.Ending:
+		return 3*int(f.Level) + 1
 	}
-	return 2*int(f.Level) + 1
+	return 3*int(f.Level) + 2
 }

@@ -3,34 +3,47 @@ package fitness
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 )
+
+const linkSilent = "link_silent"
 
 const (
 	carrierAfter = 300 * time.Millisecond // longer than the change of a bond to its other port
 	silentAfter  = 2 * time.Second
 	unboundAfter = 3 * time.Second
 	linkHold     = 5 * time.Second
+	unboundHold  = time.Minute // an address that has moved away cannot be tried
 )
 
 // LinkReading is the state of the networks of a node's own service addresses.
 type LinkReading struct {
 	NoCarrier string     // the name of an interface without one
 	Silent    netip.Addr // in whose network nobody answers
-	Unbound   string     // why an own address cannot be brought up
+	Unbound   string     // why an address that the node holds cannot be brought up
+	Own       bool       // it is the node's own
 }
 
 func (r LinkReading) judge(node string) (Part, []fault) {
-	failed := func(code string, after time.Duration, format string, args ...any) []fault {
-		return []fault{{Finding{Level: Failed, Code: code, Text: fmt.Sprintf(format, args...)}, after, linkHold}}
+	found := func(level Level, code string, after, hold time.Duration, format string, args ...any) []fault {
+		return []fault{{Finding{Level: level, Code: code, Text: fmt.Sprintf(format, args...)}, after, hold}}
 	}
+	const unbound = "node %s cannot serve a service address: %s"
 	switch {
 	case r.NoCarrier != "":
-		return Link, failed("link_down", carrierAfter, "interface %s of node %s has no carrier", r.NoCarrier, node)
+		return Link, found(Failed, "link_down", carrierAfter, linkHold, "interface %s of node %s has no carrier", r.NoCarrier, node)
 	case r.Silent.IsValid():
-		return Link, failed("link_silent", silentAfter, "nothing answers node %s in the network of its service address %s", node, r.Silent)
-	case r.Unbound != "":
-		return Link, failed("address_failed", unboundAfter, "node %s cannot serve a service address: %s", node, r.Unbound)
+		return Link, found(Failed, linkSilent, silentAfter, linkHold, "nothing answers node %s in the network of its service address %s", node, r.Silent)
+	case r.Unbound != "" && r.Own:
+		return Link, found(Failed, "address_failed", unboundAfter, unboundHold, unbound, node, r.Unbound)
+	case r.Unbound != "": // that of a node that is down, which may be in no subnet here
+		return Link, found(Warning, "address_failed", unboundAfter, linkHold, unbound, node, r.Unbound)
 	}
 	return Link, nil
+}
+
+// Explains reports whether the node itself knows why it does not answer at a service address.
+func (r Report) Explains() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Part == Link && !f.Ending && f.Code != linkSilent })
 }

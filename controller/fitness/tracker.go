@@ -10,7 +10,7 @@ const (
 	// maxStep is the most that one reading counts for, so a process that stood still blames no part.
 	maxStep = 500 * time.Millisecond
 	// forgiveness is how many times slower a fault is forgotten than it builds up.
-	forgiveness = 4
+	forgiveness = 10
 )
 
 // Reading is what a process has measured of one part.
@@ -31,7 +31,6 @@ type fault struct {
 
 type tracked struct {
 	fault
-	present  bool
 	seenFor  time.Duration
 	lastSeen time.Duration
 	lastRead time.Duration
@@ -57,7 +56,7 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 	defer t.mu.Unlock()
 	for _, f := range present {
 		if !slices.ContainsFunc(t.faults, func(k *tracked) bool { return k.Part == part && k.Code == f.Code }) {
-			f.Part, f.Pending = part, true
+			f.Part, f.Pending, f.Ending = part, true, true
 			t.faults = append(t.faults, &tracked{fault: f, lastRead: now})
 		}
 	}
@@ -70,7 +69,7 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 	next := t.report
 	next.Findings = nil
 	for _, k := range t.faults {
-		if k.present || !k.Pending {
+		if !k.Ending || !k.Pending {
 			next.Findings = append(next.Findings, k.Finding)
 		}
 	}
@@ -87,21 +86,21 @@ func (k *tracked) read(now time.Duration, present []fault) {
 	switch {
 	case i < 0:
 		k.seenFor -= step / forgiveness
-	case k.present:
+	case !k.Ending:
 		k.seenFor += step
 	}
-	k.lastRead, k.present = now, i >= 0
-	if k.present {
-		k.lastSeen, k.Level, k.Text = now, present[i].Level, present[i].Text
+	k.lastRead, k.Ending = now, i < 0
+	if !k.Ending {
+		k.lastSeen, k.Level, k.Text, k.hold = now, present[i].Level, present[i].Text, present[i].hold
 		k.Pending = k.Pending && k.seenFor < k.after
 	}
 }
 
 func (k *tracked) over() bool {
 	if k.Pending {
-		return !k.present && k.seenFor <= 0
+		return k.Ending && k.seenFor <= 0
 	}
-	return !k.present && k.lastRead-k.lastSeen >= k.hold
+	return k.Ending && k.lastRead-k.lastSeen >= k.hold
 }
 
 // Report returns what the readings so far amount to. That of a nil Tracker is fit.

@@ -58,6 +58,8 @@ type Config struct {
 	Log        *slog.Logger
 	// PeerCertificate reads the certificate of a connection from another node.
 	PeerCertificate func(net.Conn) Certificate
+	// Starting reports whether this front has yet to replay the Raft log; may be nil.
+	Starting func() bool
 	// Fenced reports whether a node must get no link; may be nil.
 	Fenced func(node string) bool
 }

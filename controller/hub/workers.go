@@ -248,6 +248,9 @@ func (w *Hub) CallContext(ctx context.Context, c *link.Conn, method string, payl
 	defer cancel()
 	switch method {
 	case rpc.Ping:
+		if w.cfg.Starting != nil && w.cfg.Starting() {
+			return []byte(rpc.Starting), nil
+		}
 		return nil, nil
 	case rpc.Propose:
 		cmd, err := state.DecodeCommand(payload)

@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor/alarm"
 )
+
+// troubleFor is how long what another front says each second counts.
+const troubleFor = 4 * time.Second
 
 // frontReports is what the other fronts have lately said of their nodes.
 type frontReports struct {
@@ -39,8 +43,45 @@ func (f *frontReports) recent(now time.Time) map[string]frontReport {
 	return maps.Clone(f.said)
 }
 
-func (mon *Monitor) tellFitness() {
-	mon.cfg.Hub.TellFronts(rpc.Fitness, rpc.Encode(rpc.FitnessMsg{Report: mon.cfg.Fitness.Report()}))
+// ownFitness is what this front tells the others.
+func (mon *Monitor) ownFitness() *rpc.FitnessMsg {
+	m := &rpc.FitnessMsg{Report: mon.cfg.Fitness.Report()}
+	for _, l := range mon.links {
+		if said := l.said.Load(); said != nil {
+			m.Links = append(m.Links, *said)
+		}
+	}
+	return m
+}
+
+// exits are the last ones of this node's processes.
+type exits struct {
+	mu   sync.Mutex
+	last map[fitness.Part]exit
+}
+
+type exit struct {
+	number int
+	at     time.Time
+}
+
+func (e *exits) note(m rpc.ChildExitMsg, now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.last == nil {
+		e.last = map[fitness.Part]exit{}
+	}
+	if part := fitness.Part(m.Child); part == fitness.Front || part == fitness.Worker {
+		e.last[part] = exit{m.Restarts, now}
+	}
+}
+
+func (mon *Monitor) readExits(now time.Time) {
+	mon.exits.mu.Lock()
+	defer mon.exits.mu.Unlock()
+	for part, e := range mon.exits.last {
+		mon.cfg.Fitness.Observe(mon.cfg.Machine.Now(), fitness.ExitReading{Process: part, Exits: e.number, Ago: now.Sub(e.at)})
+	}
 }
 
 // Fitness returns that of each node from which this one has a recent report.
@@ -53,6 +94,16 @@ func (mon *Monitor) Fitness(seen hub.Picture) map[string]fitness.Report {
 	}
 	for node, load := range seen.Reports {
 		all[node] = fitness.Merge(all[node], load.Fitness)
+	}
+	fronts := mon.cfg.Hub.Fronts()
+	for w := range mon.cfg.Controller.State().Workers() {
+		switch _, works := seen.Reports[w.Node]; {
+		case !seen.Nodes[w.Node]:
+		case !works:
+			all[w.Node] = fitness.Merge(all[w.Node], fitness.Absent(fitness.Worker, w.Node))
+		case w.Node != mon.cfg.Node && !slices.Contains(fronts, w.Node):
+			all[w.Node] = fitness.Merge(all[w.Node], fitness.Absent(fitness.Front, w.Node))
+		}
 	}
 	return all
 }

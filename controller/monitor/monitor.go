@@ -50,6 +50,11 @@ type Config struct {
 	Fitness    *fitness.Tracker // of this front
 	Relay      Relay            // may be nil
 	Log        *slog.Logger
+
+	Interfaces  Interfaces
+	Interface   string // sip.interface
+	ClusterAddr netip.Addr
+
 	// Conditions returns the alarms that only others know of, such as those of certificates.
 	Conditions func(now time.Time) []api.Alarm
 	// OwnAlarms returns alarms that only this node can detect, and that all nodes show. It may be nil.
@@ -73,6 +78,9 @@ type Monitor struct {
 	alarms    *alarms
 	troubles  troubles
 	fronts    frontReports
+	exits     exits
+	links     []*serviceLink
+	soon      chan struct{} // holds one: publish now
 	elections elections
 	ready     *prober
 	timeline  timeline
@@ -93,7 +101,12 @@ func New(cfg Config) *Monitor {
 	mon := &Monitor{cfg: cfg, alarms: newAlarms(), ready: &prober{machine: cfg.Machine, entries: cfg.Probes}}
 	mon.ready.idle = func() bool { return withoutSIPEntries(cfg.Controller.State()) }
 	mon.history = &history{files: cfg.Files, log: cfg.Log, wake: make(chan struct{}, 1), archives: new(archive.Set)}
-	mon.samples = make(chan api.Sample, 1)
+	mon.samples, mon.soon = make(chan api.Sample, 1), make(chan struct{}, 1)
+	for _, entry := range cfg.Probes {
+		if !entry.Addr().IsLoopback() {
+			mon.links = append(mon.links, &serviceLink{addr: entry.Addr()})
+		}
+	}
 	cfg.Hub.OnSample(func(s api.Sample) {
 		select {
 		case mon.samples <- s:
@@ -102,16 +115,19 @@ func New(cfg Config) *Monitor {
 	})
 	mon.followEvents()
 	hub.Subscribe(cfg.Hub, hub.Supervisor, rpc.ChildExit, func(from hub.Peer, m rpc.ChildExitMsg) {
+		if from.Node == cfg.Node {
+			mon.exits.note(m, time.Now())
+		}
 		mon.Raise(alarm.ChildCrashed.Alarm(m.Child, from.Node, fmt.Sprintf("%s process of node %s exited (%s) at %s, restart %d",
 			m.Child, from.Node, m.Reason, m.At.UTC().Format(time.DateTime), m.Restarts)), time.Now())
 	})
 	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Trouble, func(from hub.Peer, m rpc.TroubleMsg) {
 		mon.troubles.note(from.Node, m, time.Now())
 	})
-	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Fitness, func(from hub.Peer, m rpc.FitnessMsg) {
-		mon.fronts.set(from.Node, m, time.Now())
-	})
 	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Alarms, func(from hub.Peer, m rpc.AlarmsMsg) {
+		if m.Fitness != nil {
+			mon.fronts.set(from.Node, *m.Fitness, time.Now())
+		}
 		mon.alarms.learn(m.Alarms)
 		mon.addressAlarms.set(from.Node, m.Addresses, time.Now())
 	})
@@ -127,6 +143,7 @@ func (mon *Monitor) Run(ctx context.Context) {
 	wg.Go(func() { mon.endAcks(ctx) })
 	wg.Go(func() { mon.record(ctx) })
 	wg.Go(func() { mon.probePeers(ctx) })
+	wg.Go(func() { mon.watchLinks(ctx) })
 	wg.Go(func() { mon.pollTrunks(ctx) })
 	wg.Go(func() { mon.pollWebProxies(ctx) })
 	wg.Go(func() {
@@ -138,8 +155,9 @@ func (mon *Monitor) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-cadence.After(time.Second):
-			mon.publish(time.Now())
+		case <-mon.soon:
 		}
+		mon.publish(time.Now())
 	}
 }
 
@@ -147,16 +165,21 @@ func (mon *Monitor) Run(ctx context.Context) {
 // operator's targets.
 func (mon *Monitor) publish(now time.Time) {
 	mon.tellTrouble()
-	mon.tellFitness()
+	mon.readExits(now)
 	own := mon.ownAddressAlarms()
 	mon.addressAlarms.set(mon.cfg.Node, own, now)
 	mon.observe(mon.cfg.Controller.State(), now)
 	mon.Evaluate(now)
-	if known := mon.alarms.known(); len(known) > 0 {
-		mon.cfg.Hub.TellFronts(rpc.Alarms, rpc.Encode(rpc.AlarmsMsg{Alarms: known, Addresses: own}))
-	}
+	mon.cfg.Hub.TellFronts(rpc.Alarms, rpc.Encode(rpc.AlarmsMsg{Alarms: mon.alarms.known(), Addresses: own, Fitness: mon.ownFitness()}))
 	leader, _ := mon.cfg.Controller.Leader()
 	mon.cfg.Notify.See(mon.cfg.Controller.State().ClusterID(), mon.Alarms(now), leader, mon.cfg.Hub.Fronts(), now)
+}
+
+func (mon *Monitor) publishSoon() {
+	select {
+	case mon.soon <- struct{}{}:
+	default:
+	}
 }
 
 // Raise records an event; its alarm stays for ten minutes.

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"bellwether/controller/api"
+	"bellwether/controller/fitness"
 	"bellwether/controller/hub"
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/monitor/alarm"
@@ -108,6 +109,14 @@ func (r *reachability) alarms(self string) (out []api.Alarm) {
 		}
 	}
 	return out
+}
+
+// unreachable leaves out what the fault of a link explains: the own one's, or the holder's.
+func (mon *Monitor) unreachable() []api.Alarm {
+	own, others := mon.cfg.Fitness.Report(), mon.fronts.recent(time.Now())
+	return slices.DeleteFunc(mon.reachability.alarms(mon.cfg.Node), func(a api.Alarm) bool {
+		return max(own.Level(fitness.Link), others[a.Node].Report.Level(fitness.Link)) == fitness.Failed
+	})
 }
 
 // probePeers probes the service addresses of other nodes until ctx ends.

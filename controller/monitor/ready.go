@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
@@ -127,6 +128,9 @@ func (mon *Monitor) Ready() error {
 			return errors.New("this witness has no leader")
 		}
 		return nil
+	}
+	if worst := mon.cfg.Fitness.Report().Worst(); worst.Level == fitness.Failed {
+		return errors.New(worst.Text)
 	}
 	if h := mon.cfg.Controller.State().Holder(own); h != own {
 		return fmt.Errorf("node %s holds the service addresses of this node", h)

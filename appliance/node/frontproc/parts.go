@@ -46,6 +46,7 @@ func (p *Process) assemble() (err error) {
 	p.hub = hub.New(hub.Config{
 		Node: node, Version: p.version, Members: p.ctl.Membership(), Direct: cfg.Node.Isolation == config.None,
 		Controller: p.ctl, Mesh: p.mesh, Front: p.front, Log: p.log, PeerCertificate: peerCertificate, Machine: p.os, Fenced: p.ctl.Fenced,
+		Starting: func() bool { return !p.coordinator.Replayed() },
 	})
 	p.relay = p.newRelay()
 	serveFastPath(p.hub, p.front)
@@ -69,7 +70,8 @@ func (p *Process) assemble() (err error) {
 		Addresses: p.addresses, Notify: notify.New(node, append(targets(cfg), p.targets...), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 
-		Fitness: p.fitness, HookFailure: hostaddr.HookFailure, Relay: p.relay, OwnAlarms: p.ownAlarms,
+		Fitness: p.fitness, Interfaces: p.interfaces(), Interface: cfg.SIP.Interface, ClusterAddr: cfg.Cluster.Address.Addr(),
+		HookFailure: hostaddr.HookFailure, Relay: p.relay, OwnAlarms: p.ownAlarms,
 		Upgrading: func() string { return p.backend.Upgrading() }, Renewed: p.coordinator.Renewed, Files: p.historyFiles(),
 		MissedOpen: func() *int { return p.backend.MissedOpen() },
 	})
@@ -102,6 +104,30 @@ func (host) Find(a netip.Addr, name string) (vip.Place, error) {
 	place, err := hostaddr.HelperHook().Find(a, name)
 	return vip.Place(place), err
 }
+
+func (p *Process) interfaces() monitor.Interfaces {
+	if v := p.os.Virtual; v != nil {
+		return v.(monitor.Interfaces)
+	}
+	return interfaces{}
+}
+
+// loopback is the index of that interface on Linux.
+const loopback = 1
+
+// interfaces are those of this machine.
+type interfaces struct{}
+
+func (interfaces) Find(a netip.Addr, name string) (vip.Place, error) {
+	place, err := hostaddr.Find(a, name)
+	if place.Interface == loopback {
+		return vip.Place{Present: place.Present}, err // it is routed here
+	}
+	return vip.Place(place), err
+}
+
+func (interfaces) Carrier(index int) (string, bool)  { return hostaddr.Carrier(index) }
+func (interfaces) Neighbours(index int) []netip.Addr { return hostaddr.Neighbours(index) }
 
 // targets are where alarms are sent.
 func targets(cfg *config.Config) []notify.Target {

@@ -375,6 +375,7 @@ func (l *links) lost(f *front) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.up, f.node)
+	l.ownStill = l.ownStill || f.node == l.p.cfg.Node.Name
 	l.refeed()
 }
 

@@ -19,7 +19,8 @@ func (l *links) watch(ctx context.Context, f *front) {
 	answered := make(chan struct{}, 1)
 	owed := 0
 	if l.ownStandsStill() {
-		owed = stillAfter
+		owed = stillAfter + 1
+		go f.ping(ctx, answered)
 	}
 	for tick := cadence.After(lease.RenewEvery); ; {
 		select {
@@ -31,7 +32,7 @@ func (l *links) watch(ctx context.Context, f *front) {
 			owed = 0
 		case <-tick:
 			tick = cadence.After(lease.RenewEvery)
-			if l.p.clock()-time.Duration(f.renewed.Load()) <= lease.RenewEvery {
+			if owed <= stillAfter && l.p.clock()-time.Duration(f.renewed.Load()) <= lease.RenewEvery {
 				owed = 1 // the next request for a lease is the ping
 				break
 			}
@@ -47,11 +48,12 @@ func (l *links) watch(ctx context.Context, f *front) {
 	}
 }
 
-// ping tells if the front answers in time, be it by a refusal.
+// ping tells if a front that has started answers in time, be it by a refusal.
 func (f *front) ping(ctx context.Context, answered chan<- struct{}) {
 	ctx, cancel := context.WithTimeout(ctx, lease.Length)
 	defer cancel()
-	if _, _ = f.control.Call(ctx, rpc.Ping, nil); ctx.Err() == nil {
+	answer, _ := f.control.Call(ctx, rpc.Ping, nil)
+	if ctx.Err() == nil && string(answer) != rpc.Starting {
 		select {
 		case answered <- struct{}{}:
 		default:
@@ -59,10 +61,10 @@ func (f *front) ping(ctx context.Context, answered chan<- struct{}) {
 	}
 }
 
-// ownStandsStill reports whether the front of this node is linked and answers nothing.
+// ownStandsStill reports whether the front of this node answers nothing, or has exited
+// and the next one has yet to answer.
 func (l *links) ownStandsStill() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	f := l.up[l.p.cfg.Node.Name]
-	return f != nil && f.still
+	return l.ownStill
 }

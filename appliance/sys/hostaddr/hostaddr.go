@@ -130,41 +130,46 @@ func change(kind uint16, flags uint16, a netip.Addr, index int, more ...[]byte) 
 }
 
 func netlinkRequest(kind, flags uint16, body []byte) error {
+	_, err := netlinkExchange(kind, unix.NLM_F_ACK|flags, body)
+	return err
+}
+
+// netlinkExchange returns the kernel's answer, or its error.
+func netlinkExchange(kind, flags uint16, body []byte) ([]syscall.NetlinkMessage, error) {
 	req := make([]byte, unix.SizeofNlMsghdr, unix.SizeofNlMsghdr+len(body))
 	binary.NativeEndian.PutUint32(req, uint32(unix.SizeofNlMsghdr+len(body)))
 	binary.NativeEndian.PutUint16(req[4:], kind)
-	binary.NativeEndian.PutUint16(req[6:], unix.NLM_F_REQUEST|unix.NLM_F_ACK|flags)
+	binary.NativeEndian.PutUint16(req[6:], unix.NLM_F_REQUEST|flags)
 	req = append(req, body...)
 
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer unix.Close(fd)
 	if err := unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Sec: 1}); err != nil {
-		return err
+		return nil, err
 	}
 	if err := unix.Sendto(fd, req, 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
-		return err
+		return nil, err
 	}
-	buf := make([]byte, 4096)
+	buf := make([]byte, 16<<10)
 	n, _, err := unix.Recvfrom(fd, buf, 0)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	msgs, err := syscall.ParseNetlinkMessage(buf[:n])
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, m := range msgs {
 		if m.Header.Type == unix.NLMSG_ERROR && len(m.Data) >= 4 {
 			if code := int32(binary.NativeEndian.Uint32(m.Data)); code != 0 {
-				return syscall.Errno(-code)
+				return nil, syscall.Errno(-code)
 			}
-			return nil
 		}
 	}
-	return errors.New("the kernel gave no answer")
+	return msgs, nil
 }
 
 // attr is a route attribute.

@@ -64,11 +64,12 @@ type cluster struct {
 	running  sync.WaitGroup
 	pager    pager
 
-	syncCalls  bool
-	diameter   config.Diameter
-	pairs      []string                // the letters of further workers on n1 and n2
-	editKind   func(*node, *role.Kind) // may be nil
-	replicated atomic.Int64            // writes to partner links of the size of a pending INVITE
+	twoNetworks bool
+	syncCalls   bool
+	diameter    config.Diameter
+	pairs       []string                // the letters of further workers on n1 and n2
+	editKind    func(*node, *role.Kind) // may be nil
+	replicated  atomic.Int64            // writes to partner links of the size of a pending INVITE
 }
 
 func address(host int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(host)}) }
@@ -123,6 +124,7 @@ func (c *cluster) create() {
 	}
 	for i := 1; i <= c.nodes; i++ {
 		spec.Nodes = append(spec.Nodes, nodeSpec(i))
+		spec.Nodes[i-1].Address = c.clusterAddress(address(i))
 		if n := &spec.Nodes[i-1]; c.office != nil && i <= 2 {
 			n.Workers = append(n.Workers, fmt.Sprint("v", i))
 		}
@@ -163,6 +165,9 @@ func (c *cluster) addMachine(f *localcluster.Node) *node {
 		cfg.Diameter = c.diameter
 	}
 	n := &node{c: c, name: f.Name, cfg: cfg, host: c.net.AddHost(f.Address), processes: map[string]*virtual.Process{}}
+	if c.twoNetworks {
+		n.host.AddInterface(address(int(f.Address.As4()[3])))
+	}
 	n.admin = api.Over(n.name, n.dialAdmin)
 	c.machines = append(c.machines, n)
 	return n

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/controller/failover"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
@@ -97,11 +96,7 @@ func (s *scene) orRestart(bound time.Duration) time.Duration {
 }
 
 func (s *scene) killFront() {
-	bound := leaseEnd
-	if s.suffered > 0 { // the supervisor may pause until the address has moved
-		bound += failover.FrontAlone
-	}
-	s.judge("killed", s.orRestart(bound), func() { s.a.kill(front) })
+	s.judge("killed", s.orRestart(leaseEnd), func() { s.a.kill(front) })
 }
 
 // moveFilter needs as a relay the node that a worker process has just had a detour to.

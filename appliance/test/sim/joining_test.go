@@ -17,7 +17,7 @@ func (c *cluster) newMachine(name, role string) *node {
 	files := localcluster.Cluster{Spec: c.spec}
 	files.Spec.Dir = filepath.Join(c.spec.Dir, fmt.Sprint(len(c.machines)))
 	spec := nodeSpec(int(name[1] - '0'))
-	spec.Address = address(100 + len(c.machines))
+	spec.Address = c.clusterAddress(address(100 + len(c.machines)))
 	if role == joining.Witness {
 		spec.Role, spec.Workers, spec.Setup = role, nil, nil
 	}

@@ -121,7 +121,7 @@ func (n *node) holdSupervisor(d time.Duration) {
 // supervise runs a process again and again, until the power goes.
 func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual.Process, *slog.Logger) error) {
 	ctx := parent.Context()
-	for pause, restarts := firstPause, 0; ctx.Err() == nil; pause, restarts = min(2*pause, lastPause), restarts+1 {
+	for pause, restarts := firstPause, 1; ctx.Err() == nil; pause, restarts = min(2*pause, lastPause), restarts+1 {
 		p, began := n.spawn(name), time.Now()
 		log := n.c.story.logger(p.Context()).With("node", n.name, "process", name)
 		n.c.running.Go(func() {

@@ -24,6 +24,14 @@ func Is(raw []byte) bool {
 		int(binary.BigEndian.Uint16(raw[2:])) == len(raw)-stunHeader
 }
 
+// Request returns a Binding request, for a socket that sends no other.
+func Request() []byte {
+	out := make([]byte, stunHeader)
+	binary.BigEndian.PutUint16(out, stunRequest)
+	binary.BigEndian.PutUint32(out[4:], stunCookie)
+	return out
+}
+
 // Answer is the response to a Binding request, nil for anything else. It is
 // at most 24 bytes longer than the request.
 func Answer(raw []byte, remote netip.AddrPort) []byte {

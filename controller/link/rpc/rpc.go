@@ -20,6 +20,7 @@ package rpc
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -87,7 +88,6 @@ const (
 
 	CallSetups = "call-setups" // front to front, call: the name of a node, the number of call setups at its service addresses
 
-	Fitness = "fitness" // front to front, notification: FitnessMsg
 	Trouble = "trouble" // front to front, notification: TroubleMsg
 	Alarms  = "alarms"  // front to front, notification: AlarmsMsg
 
@@ -126,11 +126,15 @@ type RenewMsg struct {
 	Index    uint64           `cbor:"3,keyasint"`           // of the copy of the cluster state that it acts on
 	Heard    map[string]int64 `cbor:"4,keyasint,omitempty"` // partner's node to the age in ms of its last heartbeat
 	AgeMS    int64            `cbor:"5,keyasint,omitempty"` // of the process
-	// FrontStill says that the front of its node has not answered it for half a second.
+	// FrontStill says that the front of its node has not answered it for half a second,
+	// has exited, or is still starting.
 	FrontStill bool `cbor:"6,keyasint,omitempty"`
 	// Fitness is what the sender has measured of its node.
 	Fitness fitness.Report `cbor:"7,keyasint,omitzero"`
 }
+
+// Starting is the answer to Ping of a front that holds no address yet.
+const Starting = "starting"
 
 // RenewReply grants the lease, or not.
 type RenewReply struct {
@@ -477,6 +481,14 @@ type TroubleMsg struct {
 // FitnessMsg is what a front has measured of its node. It is said each second.
 type FitnessMsg struct {
 	Report fitness.Report `cbor:"1,keyasint,omitzero"`
+	Links  []LinkReport   `cbor:"8,keyasint,omitempty"`
+}
+
+// LinkReport says that a front has had no answer from another in the network of a service address.
+type LinkReport struct {
+	Address    netip.Addr   `cbor:"1,keyasint"`           // its own
+	Neighbours []netip.Addr `cbor:"2,keyasint,omitempty"` // hosts there that it has lately reached
+	Answered   bool         `cbor:"3,keyasint,omitempty"` // by anybody else
 }
 
 // AlarmsMsg lists the alarms that a front shows. It is said each second, so that one
@@ -485,6 +497,7 @@ type AlarmsMsg struct {
 	Alarms []KnownAlarm `cbor:"1,keyasint"`
 	// Addresses are the alarms of the sender's own address probes, address hook and disk.
 	Addresses []KnownAlarm `cbor:"2,keyasint,omitempty"`
+	Fitness   *FitnessMsg  `cbor:"3,keyasint,omitempty"` // nil from 0.2.0
 }
 
 // KnownAlarm is an alarm that a front shows.

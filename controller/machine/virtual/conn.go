@@ -55,7 +55,7 @@ func (c *conn) Write(b []byte) (int, error) {
 }
 
 func (c *conn) send(s segment) {
-	s.due, s.held = time.Now().Add(c.p.net.delay(c.p.host, c.peer.p.host)), c.p.frozen()
+	s.due, s.held = time.Now().Add(c.p.net.delay(c.p.host, c.peer.p.host, c.peer.local.Addr())), c.p.frozen()
 	s.left = !s.held && c.rto == 0 && c.p.host.has(c.local.Addr())
 	c.unsent = append(c.unsent, s)
 	c.transmit()
@@ -99,7 +99,7 @@ func (c *conn) deliver(s segment) bool {
 		return false
 	}
 	if h != peer.p.host || peer.broken != nil || peer.closed && len(peer.unsent) == 0 {
-		if n.reaches(h, from) {
+		if n.reaches(h, from, c.local.Addr()) {
 			c.fail(syscall.ECONNRESET)
 		}
 		return false
@@ -127,7 +127,7 @@ func (c *conn) close() {
 	c.descriptor.close()
 	if h := c.p.host; h.off {
 		c.fail(syscall.ECONNRESET)
-		if c.local.Addr() == h.addr { // phones, at a service address, send no probe
+		if h.owns(c.local.Addr()) { // phones, at a service address, send no probe
 			c.p.net.after(keepAlive, func() { c.peer.send(segment{}) })
 		}
 	}

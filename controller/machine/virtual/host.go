@@ -10,7 +10,7 @@ const firstEphemeralPort = 32768
 // Host is one machine.
 type Host struct {
 	net  *Network
-	addr netip.Addr
+	nics []*nic
 
 	distance   time.Duration
 	off        bool
@@ -31,7 +31,7 @@ func (n *Network) AddHost(addr netip.Addr) *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	h := &Host{
-		net: n, addr: addr, booted: time.Now().Add(-time.Minute - time.Duration(n.random.Int64N(int64(time.Hour)))),
+		net: n, nics: []*nic{{addr: addr}}, booted: time.Now().Add(-time.Minute - time.Duration(n.random.Int64N(int64(time.Hour)))),
 		processes: map[*Process]bool{}, added: map[netip.Addr]time.Time{}, neighbours: map[netip.Addr]*Host{},
 		udp: map[netip.AddrPort][]*udpSocket{}, listeners: map[string]*listener{}, disk: newDisk(), neverRefused: map[netip.Addr][]uint16{},
 	}
@@ -62,14 +62,14 @@ func (h *Host) PowerOff() {
 }
 
 func (h *Host) has(a netip.Addr) bool {
-	return a == h.addr || a.IsLoopback() || time.Now().Before(h.added[a])
+	return h.owns(a) || a.IsLoopback() || time.Now().Before(h.added[a])
 }
 
 // bind fills in the address and the port, where a socket leaves them open.
-func (h *Host) bind(at netip.AddrPort) netip.AddrPort {
+func (h *Host) bind(at, to netip.AddrPort) netip.AddrPort {
 	ip := at.Addr().Unmap()
 	if !ip.IsValid() {
-		ip = h.addr
+		ip = h.nicFor(to.Addr()).addr
 	}
 	if at.Port() != 0 {
 		return netip.AddrPortFrom(ip, at.Port())
@@ -90,7 +90,9 @@ type addressPlace = struct {
 
 // Find implements vip.Host.
 func (p *Process) Find(a netip.Addr, _ string) (place addressPlace, err error) {
-	err = p.call(func() { place = addressPlace{Interface: 1, Present: p.host.has(a), Lasting: a == p.host.addr} })
+	err = p.call(func() {
+		place = addressPlace{Interface: 1 + p.host.nicIndex(a), Present: p.host.has(a), Lasting: p.host.owns(a)}
+	})
 	return place, err
 }
 
@@ -116,7 +118,7 @@ func (p *Process) Announce(a netip.Addr, _ int) error {
 			p.net.StaleAnnouncements.Add(1)
 		}
 		for _, h := range p.net.hosts {
-			if h != p.host && p.net.reaches(p.host, h) && !p.net.chance(p.net.impairment.Loss) {
+			if h != p.host && p.net.reaches(p.host, h, a) && !p.net.chance(p.net.impairment.Loss) {
 				h.neighbours[a] = p.host
 			}
 		}

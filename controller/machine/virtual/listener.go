@@ -100,7 +100,7 @@ func (p *Process) Dial(ctx context.Context, network string, local net.Addr, addr
 		return p.openUDP(from, to)
 	}
 	for pause := 2 * latency; err == nil; pause = max(2*pause, synTimeout) {
-		if err = p.sleep(ctx, pause); err != nil {
+		if err = p.sleep(ctx, pause+2*p.linkDelay(to.Addr())); err != nil {
 			break
 		}
 		var c *conn
@@ -115,7 +115,7 @@ func (p *Process) Dial(ctx context.Context, network string, local net.Addr, addr
 
 // connect is one handshake. It returns nil, nil if a packet of it is lost.
 func (p *Process) connect(from, to netip.AddrPort, address string) (*conn, error) {
-	from = p.host.bind(from)
+	from = p.host.bind(from, to)
 	h := p.net.route(p.host, to.Addr())
 	if h == nil || p.net.route(h, from.Addr()) != p.host || p.filtered(h) {
 		return nil, nil

@@ -1,4 +1,4 @@
-// Package virtual simulates machines on one subnet, inside a testing/synctest bubble:
+// Package virtual simulates machines on one or two subnets, inside a testing/synctest bubble:
 // their processes, sockets, addresses and disks. A Process is a machine.Virtual.
 //
 // It does not schedule goroutines, so a seed fixes the rates of the faults and not the
@@ -87,8 +87,9 @@ func (n *Network) Restore() {
 	n.impairment = Impairment{}
 }
 
-func (n *Network) reaches(from, to *Host) bool {
-	return !from.off && !to.off && !n.cuts[cut{from: from, to: to}]
+// reaches reports whether packets pass between two hosts in the subnet of a.
+func (n *Network) reaches(from, to *Host, a netip.Addr) bool {
+	return !from.off && !to.off && !n.cuts[cut{from: from, to: to}] && from.nicFor(a).passes() && to.nicFor(a).passes()
 }
 
 // route returns the host that gets a packet, nil if the packet is lost.
@@ -98,13 +99,13 @@ func (n *Network) route(from *Host, to netip.Addr) *Host {
 	}
 	if from.neighbours[to] == nil { // ARP
 		for _, h := range n.hosts {
-			if h.has(to) && n.reaches(from, h) && n.reaches(h, from) {
+			if h.has(to) && n.reaches(from, h, to) && n.reaches(h, from, to) {
 				from.neighbours[to] = h
 			}
 		}
 	}
 	h := from.neighbours[to]
-	if h == nil || !h.has(to) || !n.reaches(from, h) || n.chance(n.impairment.Loss) {
+	if h == nil || !h.has(to) || !n.reaches(from, h, to) || n.chance(n.impairment.Loss) {
 		return nil
 	}
 	return h
@@ -113,11 +114,11 @@ func (n *Network) route(from *Host, to netip.Addr) *Host {
 func (n *Network) chance(p float64) bool { return p > 0 && n.random.Float64() < p }
 
 // delay draws the time of one packet.
-func (n *Network) delay(from, to *Host) time.Duration {
+func (n *Network) delay(from, to *Host, a netip.Addr) time.Duration {
 	if from == to {
 		return 0
 	}
-	return latency + from.distance + to.distance + n.impairment.Delay + time.Duration(n.random.Int64N(int64(n.impairment.Jitter)+1))
+	return latency + from.distance + to.distance + from.nicFor(a).Delay + to.nicFor(a).Delay + n.impairment.Delay + time.Duration(n.random.Int64N(int64(n.impairment.Jitter)+1))
 }
 
 // after runs fn under the lock, which the caller holds: at once if d is 0.

@@ -31,7 +31,7 @@ func (p *Process) ListenUDP(at netip.AddrPort) (machine.UDPConn, error) {
 
 func (p *Process) openUDP(local, remote netip.AddrPort) (c machine.UDPConn, err error) {
 	err = p.call(func() {
-		s := &udpSocket{local: p.host.bind(local), remote: remote}
+		s := &udpSocket{local: p.host.bind(local, remote), remote: remote}
 		s.open(p, s)
 		p.host.udp[s.local] = append(p.host.udp[s.local], s)
 		c = s
@@ -64,7 +64,7 @@ func (s *udpSocket) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
 	h := n.route(from, to.Addr())
 	for again := h != nil; again; again = h != from && n.chance(n.impairment.Duplicate) {
 		d := wire.Datagram{Bytes: bytes.Clone(b), Peer: s.local}
-		n.after(n.delay(from, h), func() { h.receive(d, to) })
+		n.after(n.delay(from, h, to.Addr()), func() { h.receive(d, to) })
 	}
 	return len(b), nil
 }

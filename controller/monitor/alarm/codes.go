@@ -9,9 +9,9 @@ var (
 	AddressFamily = define(Definition{Code: "address_family", About: "node", Severity: Warning,
 		Means: "a node that serves phones lacks an IPv4 or IPv6 address that other nodes have, so it cannot serve phones of that family",
 		Do:    "give all nodes with a P-CSCF the same address families (sip.address, sip.address6)"})
-	AddressFailed = define(Definition{Code: "address_failed", About: "node", Severity: Critical, After: 3 * time.Second,
-		Means: "a node cannot bring up a service address: the address cannot be configured, or the address or its ports are in use",
-		Do:    "on node NODE, free the address or its ports, fix sip.address or sip.interface, or grant CAP_NET_ADMIN and CAP_NET_RAW"})
+	AddressFailed = define(Definition{Code: "address_failed", About: "node", Severity: Critical,
+		Means: "for 3 s a node could not bring up a service address: it cannot be configured, or it or its ports are in use. The node's own address moves to another node, and is tried again after two minutes",
+		Do:    "on node NODE, free the address or its ports, fix sip.address or sip.interface, or grant CAP_NET_ADMIN and CAP_NET_RAW; then run 'bellwether node giveback NODE'"})
 	AddressHookFailed = define(Definition{Code: "address_hook_failed", About: "node", Severity: Critical, After: 3 * time.Second,
 		Means: "a node's address hook failed, timed out or is not safe to run, so a service address may be routed to the wrong node; the hook is retried",
 		Do:    "fix /etc/bellwether-address-hook on node NODE; 'journalctl -u bellwether-addresses' shows its errors"})
@@ -92,9 +92,9 @@ var (
 	Drained = define(Definition{Code: "drained", About: "worker", Severity: Warning,
 		Means: "an operator drained a worker: it gets no new users and is no failover target",
 		Do:    "after maintenance, run 'bellwether worker resume SUBJECT'"})
-	Frozen = define(Definition{Code: "frozen", About: "worker", Severity: Critical,
-		Means: "a worker's group has reached ha.takeovers_per_hour: the next failover is delayed by 30 s, and automatic giveback is suspended",
-		Do:    "find out why its processes exit, then move the group with 'bellwether worker failover' or 'giveback', or raise ha.takeovers_per_hour"})
+	Frozen = define(Definition{Code: "frozen", About: "worker", Severity: Warning,
+		Means: "a worker's group has reached ha.takeovers_per_hour: automatic giveback is suspended for up to an hour; failovers go on",
+		Do:    "'bellwether incident list' shows the causes; when node NODE is stable, run 'bellwether worker giveback SUBJECT', or raise ha.takeovers_per_hour"})
 	HSSRefusesUser = define(Definition{Code: "hss_refuses_user", Severity: Warning,
 		Means: "within the last 10 minutes the outside HSS has refused the REGISTER of a user that it had accepted",
 		Do:    "check the subscriber at the HSS; the log of node NODE names the user, and 'bellwether user show' gives the HSS's answer"})

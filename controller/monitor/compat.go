@@ -8,10 +8,9 @@ import (
 	"bellwether/controller/link/rpc"
 )
 
-const (
-	troubleFor  = 4 * time.Second // it is said each second
-	maxTroubles = 64              // nodes
-)
+// A front of 0.2.0 reports no fitness, only an address that it cannot serve.
+
+const maxTroubles = 64 // nodes
 
 // troubles are what other nodes say that they cannot do. The zero value has none.
 type troubles struct {
@@ -47,12 +46,11 @@ func (t *troubles) addresses(now time.Time) map[string]string {
 	return out
 }
 
-// addressTroubles is what is wrong with addresses anywhere; what is so here the other
-// nodes are told, since whoever leads sends alarms for the whole cluster.
+// addressTroubles is what is wrong with the addresses of such fronts.
 func (mon *Monitor) addressTroubles(now time.Time) map[string]string {
 	out := mon.troubles.addresses(now)
-	if why := mon.cfg.Addresses.Trouble(); why != "" {
-		out[mon.cfg.Node] = why
+	for node := range mon.fronts.recent(now) {
+		delete(out, node)
 	}
 	return out
 }
