@@ -27,7 +27,7 @@ const countWithin = time.Second
 func (s *Backend) view(ctx context.Context, who string) plan.View {
 	seen := s.cfg.Hub.Picture()
 	v := plan.View{State: s.cfg.Controller.State(), Up: seen.Nodes, By: who, At: time.Now().UnixMilli()}
-	v.Workers = map[string]bool{}
+	v.Workers, v.Fitness = map[string]bool{}, s.cfg.Monitor.Fitness(seen)
 	for node := range seen.Processes {
 		v.Workers[node] = true
 	}

@@ -27,7 +27,7 @@ var settings = append([]api.Setting{
 	{Name: state.PlacementSetting, Value: state.PlaceByMinUser, Text: "min-user: a new user gets the workers with the fewest users; arrival: those of the node where it registers"},
 	{Name: state.RebalanceSetting, Value: "", Text: "Users per second moved at re-registration to a worker with over 10 % fewer users; empty: no rebalancing"},
 	{Name: state.SpreadSetting, Value: strconv.Itoa(state.DefaultSpread), Text: "Maximum users per second moved at re-registration to the workers of a new node, or a new worker; 0: off"},
-	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Maximum automatic failovers of a group per hour, after which the group is frozen"},
+	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Automatic failovers of a group per hour, after which it is not given back automatically"},
 	{Name: rx.RequiredSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: a handset's call is ended if the PCRF gives it no voice bearer; off: it goes on, with an alarm"},
 	{Name: membership.WaitSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the voter of two nodes serves after a start only when the other answers, or after a takeover; on in new clusters"},
 	{Name: ipsec.ModeSetting, Value: ipsec.Off, Words: []string{ipsec.Off, ipsec.On, ipsec.PreferNull}, Text: "on: a SIM must register with IPsec; null: the same without encryption, so that captures can be read"},

@@ -53,10 +53,13 @@ func (s *step) frontGone(name string) bool {
 	if !n.FrontOver || n.FrontAge < 0 && s.Now < s.cold {
 		return false
 	}
+	if n.FrontStill && n.Alive() {
+		return true
+	}
 	if n.Reconnecting && s.Now-s.fronts[name] < HeardFor {
 		return false
 	}
-	if s.Now-s.fronts[name] >= FrontAlone || n.Ended || n.FrontStill && n.Alive() {
+	if s.Now-s.fronts[name] >= FrontAlone || n.Ended {
 		return true
 	}
 	return n.Over && !s.heard(name)

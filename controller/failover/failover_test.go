@@ -134,8 +134,7 @@ func TestWhatIsDecidedAtOnce(t *testing.T) {
 		{"a drained standby has the only copy", apply(t, s, mode("s2", state.Drained)), failover.Node{Age: time.Second, Over: true}, well, well, "1: s1>s2 silent, switch 2 to s3"},
 		{"its own worker is paused", apply(t, s, mode("s1", state.Paused)), gone, well, well, ""},
 		{"its standby is paused", apply(t, s, mode("s2", state.Paused)), ended, well, well, ""},
-		{"it was taken over six times within the hour", often, ended, well, well, ""},
-		{"and more are allowed", apply(t, often, state.Command{Set: &state.Set{Name: state.TakeoversSetting, Value: "7"}}), ended, well, well, "1: s1>s2 exit"},
+		{"it was taken over six times within the hour", often, ended, well, well, "1: s1>s2 exit"},
 		{"two of three are gone", s, gone, gone, well, "2: s2>s3 silent, n1@n1>n3, n2@n2>n3"},
 		{"the home is not in sync yet", away, well, well, well, ""},
 		{"who adopted the group ends, and the home is in sync", apply(t, away, inSync(1, 2, "s1")), well, ended, well, "1: s2>s1 exit, 2: s2>s3 exit"},
@@ -273,21 +272,19 @@ func TestANodeThatMayBeWellIsWaitedForAWhile(t *testing.T) {
 	}
 }
 
-// A server that fails again and again is waited for; its users are not given up
-// while another worker holds everything.
-func TestAGroupThatWasTakenOverTooOftenIsServedByItsStandbyInTheEnd(t *testing.T) {
+func TestTheLimitOfTakeoversDelaysNone(t *testing.T) {
 	nodes := map[string]failover.Node{"n1": ended, "n2": well, "n3": well}
 	_, log := run(t, failover.Begin(0, false), often(t, "s1", "s2", wall), 0, 100*time.Second, nodes)
-	if got := strings.Join(log, "; "); got != "30s 1: s1>s2 exit" {
+	if got := strings.Join(log, "; "); got != "0s 1: s1>s2 exit" {
 		t.Errorf("decided: %s", got)
 	}
 }
 
 // Leaders before this one may have had clocks that were ahead.
 func TestWhatWillHaveHappenedDoesNotCountAsTooOften(t *testing.T) {
-	nodes := map[string]failover.Node{"n1": ended, "n2": well, "n3": well}
-	_, log := run(t, failover.Begin(0, false), often(t, "s1", "s2", wall.Add(time.Hour)), 0, time.Second, nodes)
-	if got := strings.Join(log, "; "); got != "0s 1: s1>s2 exit" {
+	nodes := map[string]failover.Node{"n1": well, "n2": well, "n3": well}
+	_, log := run(t, failover.Begin(0, false), often(t, "s2", "s1", wall.Add(time.Hour)), 0, 70*time.Second, nodes)
+	if got := strings.Join(log, "; "); got != "1m0s switch 1 to s1" {
 		t.Errorf("decided: %s", got)
 	}
 }

@@ -32,7 +32,7 @@ func (r LinkReading) judge(node string) (Part, []fault) {
 	const unbound = "node %s cannot serve a service address: %s"
 	switch {
 	case r.NoCarrier != "":
-		return Link, found(Failed, "link_down", carrierAfter, linkHold, "interface %s of node %s has no carrier", r.NoCarrier, node)
+		return Link, []fault{{NoCarrier(node, r.NoCarrier), carrierAfter, linkHold}}
 	case r.Silent.IsValid():
 		return Link, found(Failed, linkSilent, silentAfter, linkHold, "nothing answers node %s in the network of its service address %s", node, r.Silent)
 	case r.Unbound != "" && r.Own:
@@ -41,6 +41,11 @@ func (r LinkReading) judge(node string) (Part, []fault) {
 		return Link, found(Warning, "address_failed", unboundAfter, linkHold, unbound, node, r.Unbound)
 	}
 	return Link, nil
+}
+
+// NoCarrier is the finding about such an interface.
+func NoCarrier(node, name string) Finding {
+	return Finding{Part: Link, Level: Failed, Code: "link_down", Text: fmt.Sprintf("interface %s of node %s has no carrier", name, node)}
 }
 
 // Explains reports whether the node itself knows why it does not answer at a service address.

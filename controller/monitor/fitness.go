@@ -131,3 +131,19 @@ func Describe(r fitness.Report) *api.Fitness {
 	}
 	return out
 }
+
+var (
+	descFitness     = desc("node_fitness", "How well a part of a node works: 0 ok, 1 warning, 2 degraded, 3 failed.", "node", "part")
+	descSyncTime    = desc("node_disk_sync_seconds", "How long a node's disk has lately taken to sync.", "node")
+	descClockOffset = desc("node_clock_offset_seconds", "How far a node's clock is ahead of those of the other nodes.", "node")
+)
+
+func collectFitness(s sink, reports map[string]fitness.Report) {
+	for node, r := range reports {
+		for _, part := range fitness.Parts {
+			s.gauge(descFitness, float64(r.Level(part)), node, string(part))
+		}
+		s.gauge(descSyncTime, r.SyncTime.Seconds(), node)
+		s.gauge(descClockOffset, r.ClockOffset.Seconds(), node)
+	}
+}

@@ -49,6 +49,7 @@ func (mon *Monitor) collectCluster(s sink, st *state.State, seen hub.Picture) {
 	for _, node := range mon.members() {
 		s.gauge(descNodeUp, number(seen.Nodes[node]), node)
 	}
+	collectFitness(s, mon.Fitness(seen))
 	for w := range st.Workers() {
 		g, _ := st.Group(w.Group)
 		l, connected := seen.Loads[w.Group]

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -88,6 +89,11 @@ func identity(c *view.Context, n api.Node) []view.Property {
 // process describes the worker process and its event router.
 func process(n api.Node) []view.Property {
 	var all []view.Property
+	if f := n.Fitness; f != nil {
+		fit := cmp.Or(view.FaultCell(n), draw.Text(f.Level))
+		all = append(all, view.Property{Label: "Fitness", Value: fit},
+			view.Prop("Disk sync", fmt.Sprintf("%d ms", f.SyncMS)), view.Prop("Clock offset", (time.Duration(f.ClockOffsetMS)*time.Millisecond).String()))
+	}
 	if n.Memory > 0 {
 		all = append(all, view.Prop("Process", fmt.Sprintf("%s CPU, %d MB", cpu(n), n.Memory>>20)))
 	}

@@ -43,8 +43,11 @@ func cards(c *view.Context, selected, w, h int) []string {
 	})
 }
 
-// nodeState is the state of a node, and for how long one has been down.
+// nodeState is the state of a node, and for how long one has been down. A fault takes its place.
 func nodeState(c *view.Context, n api.Node) draw.Cell {
+	if fault := view.FaultCell(n); fault.Text != "" {
+		return fault
+	}
 	cell := view.StateCell(c.Status.NodeState(n))
 	i := slices.IndexFunc(c.Status.Alarms, func(a api.Alarm) bool { return a.Code == "node_down:"+n.Name })
 	if i >= 0 && !n.Connected {

@@ -84,7 +84,7 @@ func All(file string) (all []Finding) {
 	if err := identity.CheckSchema(cfg.Node.DataDir); err != nil {
 		all = append(all, failure("data", err, ""))
 	}
-	return all
+	return withFitness(all, cfg)
 }
 
 // Machine is what can be looked at before there is a node.

@@ -11,7 +11,6 @@ import (
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
-	"bellwether/controller/failover"
 	"bellwether/packaging/soak"
 )
 
@@ -67,9 +66,6 @@ func (c *cluster) sufferWith(habits []phone.Habit, f fault) {
 // retransmission of its SYN or of the caller's INVITE.
 func streamFailures(v crowd.Verdict, udp time.Duration) []string {
 	bound := udp + time.Second
-	if udp == leaseEnd+failover.FrontAlone { // the SYN after 3 s is lost too, and the next follows at 7 s (RFC 6298 §5.5)
-		bound = 7*time.Second + handover
-	}
 	return v.StreamFailures(func(h phone.Habit) time.Duration { return bound + h.Delay(natExpires) })
 }
 

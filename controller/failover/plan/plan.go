@@ -26,11 +26,14 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover/membership"
+	"bellwether/controller/fitness"
 	"bellwether/controller/state"
 )
 
 // View is what a plan is made from.
 type View struct {
+	Fitness map[string]fitness.Report // by node
+
 	// NeverLed says that this node has had no leader since its start.
 	NeverLed bool
 

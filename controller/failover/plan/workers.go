@@ -33,6 +33,9 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 			Advise("wait until 'bellwether worker list' shows it in sync").OrForce()
 	}
 	m.moved = append(m.moved, g.ID)
+	if server, _ := m.v.State.Worker(g.Serving); m.v.Up[server.Node] && server.Mode == "" && m.v.Fitness[target.Node].HandsOver(m.v.Fitness[server.Node]) {
+		m.warn("the group of %s may move back at once: %s", g.Home, m.v.Fitness[target.Node].Worst().Text)
+	}
 	if !safe {
 		m.unsafe = append(m.unsafe, g.ID)
 		m.exposed = append(m.exposed, g.ID)
