@@ -172,3 +172,12 @@ func TestTheProgressOfASpreadIsShown(t *testing.T) {
 		t.Errorf("the overview lacks the users that remain:\n%s", got)
 	}
 }
+
+func TestACardNamesTheFaultOfItsNode(t *testing.T) {
+	c := viewtest.Small()
+	c.Width, c.Height = 80, 24
+	c.Status.Nodes[1].Fitness = &api.Fitness{Level: "failed", Faults: []api.Fault{{Part: "link", Level: "failed", Alarm: "link_down"}}}
+	if got := text(New(nil), c); strings.Count(got, "link down") != 1 {
+		t.Errorf("one card should say link down:\n%s", got)
+	}
+}
