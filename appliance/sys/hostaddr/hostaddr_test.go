@@ -53,6 +53,13 @@ func act(role string) error {
 		fmt.Printf("present:%t,lasting:%t\n", p.Present, p.Lasting)
 		return nil
 	}
+	if words[0] == "link" {
+		Taken(a)
+		name, up := Carrier(p.Interface)
+		_, removed := Carrier(9999)
+		fmt.Printf("%s,%t,%t,%v\n", name, up, removed, Neighbours(p.Interface))
+		return nil
+	}
 	if p.Interface == 0 || p.Present {
 		return fmt.Errorf("before: %+v", p)
 	}
@@ -348,4 +355,11 @@ func TestFind(t *testing.T) {
 	if err := (Kernel{}).Keep(netip.MustParseAddr("240.1.2.3"), 1<<30, time.Second); !errors.Is(err, unix.ENODEV) {
 		t.Errorf("an interface that is not there takes an address: %v", err)
 	}
+}
+
+func TestAPulledCableShowsAtOnce(t *testing.T) {
+	n1, _, _ := lan(t)
+	run(t, n1, "link 10.77.0.2").says("eth0,true,false,[10.77.0.2]")
+	sh(t, "ip -n "+strings.TrimSuffix(n1, "a")+"br link set e1 down; ip -n "+n1+" neigh flush all")
+	run(t, n1, "link 10.77.0.2").says("eth0,false,false,[]")
 }
