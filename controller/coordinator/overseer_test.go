@@ -37,7 +37,7 @@ func TestALeaderThatHearsNoMajorityFindsNobodySilent(t *testing.T) {
 }
 
 func TestWhoLosesSomethingGetsNoLeaseMeanwhile(t *testing.T) {
-	r := &reign{workers: lease.Begin(1, 0, 0), fronts: lease.Begin(1, 0, 0), heard: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}}
+	r := &reign{workers: lease.Begin(1, 0, 0), fronts: lease.Begin(1, 0, 0), heard: map[string]hearing{}, measured: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}}
 	granted := func(node string, front bool) bool {
 		return r.answer(&renewal{msg: rpc.RenewMsg{Node: node, Instance: 1}, front: front, came: 1}, 1, state.New()).Granted
 	}

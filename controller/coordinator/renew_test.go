@@ -10,7 +10,7 @@ import (
 )
 
 func freshReign() *reign {
-	return &reign{workers: lease.Begin(1, 0, 0), fronts: lease.Begin(1, 0, 0), heard: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}}
+	return &reign{workers: lease.Begin(1, 0, 0), fronts: lease.Begin(1, 0, 0), heard: map[string]hearing{}, measured: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}}
 }
 
 func TestTwoLeasesOfOneRequestAreGrantedEachByItself(t *testing.T) {

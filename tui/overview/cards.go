@@ -43,12 +43,14 @@ func cards(c *view.Context, selected, w, h int) []string {
 	})
 }
 
-// nodeState is the state of a node, and for how long one has been down. A fault takes its place.
+// nodeState is the state of a node, and for how long one has been down. A fault takes the place of
+// a state that no operator has chosen.
 func nodeState(c *view.Context, n api.Node) draw.Cell {
-	if fault := view.FaultCell(n); fault.Text != "" {
+	state := c.Status.NodeState(n)
+	if fault := view.FaultCell(n); fault.Text != "" && (state == api.StateUp || state == api.StateFailedOver && !n.FailedOver) {
 		return fault
 	}
-	cell := view.StateCell(c.Status.NodeState(n))
+	cell := view.StateCell(state)
 	i := slices.IndexFunc(c.Status.Alarms, func(a api.Alarm) bool { return a.Code == "node_down:"+n.Name })
 	if i >= 0 && !n.Connected {
 		cell.Text += " " + draw.Span(c.Now.Sub(c.Status.Alarms[i].Since))

@@ -112,15 +112,15 @@ func (p *Process) interfaces() monitor.Interfaces {
 	return interfaces{}
 }
 
-// loopback is the index of that interface on Linux.
-const loopback = 1
+// loopbackIndex is the index of that interface on Linux.
+const loopbackIndex = 1
 
 // interfaces are those of this machine.
 type interfaces struct{}
 
 func (interfaces) Find(a netip.Addr, name string) (vip.Place, error) {
 	place, err := hostaddr.Find(a, name)
-	if place.Interface == loopback {
+	if place.Interface == loopbackIndex {
 		return vip.Place{Present: place.Present}, err // it is routed here
 	}
 	return vip.Place(place), err

@@ -63,6 +63,9 @@ func TestTheNodeTellsWhatItIs(t *testing.T) {
 		if err == nil && len(got) == 1 && got[0].CertificateEnd.After(time.Now()) {
 			want.CertificateEnd = got[0].CertificateEnd
 		}
+		if err == nil && len(got) == 1 && got[0].Fitness != nil && got[0].Fitness.Level == "ok" {
+			got[0].Fitness = nil
+		}
 		if err != nil || len(got) != 1 || got[0] != want || got[0].CertificateEnd.IsZero() {
 			t.Errorf("nodes %+v, %v", got, err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
+	"bellwether/controller/fitness"
 	"bellwether/controller/state"
 )
 
@@ -33,9 +34,7 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 			Advise("wait until 'bellwether worker list' shows it in sync").OrForce()
 	}
 	m.moved = append(m.moved, g.ID)
-	if server, _ := m.v.State.Worker(g.Serving); m.v.Up[server.Node] && server.Mode == "" && m.v.Fitness[target.Node].HandsOver(m.v.Fitness[server.Node]) {
-		m.warn("the group of %s may move back at once: %s", g.Home, m.v.Fitness[target.Node].Worst().Text)
-	}
+	m.warnOfUnfit(g, target)
 	if !safe {
 		m.unsafe = append(m.unsafe, g.ID)
 		m.exposed = append(m.exposed, g.ID)
@@ -145,6 +144,16 @@ func (m *maker) giveback(w state.Worker, force bool) error {
 		return nil // it is there already
 	}
 	return m.leave(g, w.ID, force)
+}
+
+// warnOfUnfit warns of a target that the leader would relieve of a group. A process that is down
+// is the matter of leases.
+func (m *maker) warnOfUnfit(g state.Group, target state.Worker) {
+	server, _ := m.v.State.Worker(g.Serving)
+	report, parts := m.v.Fitness[target.Node], []fitness.Part{fitness.Link, fitness.Disk, fitness.Clock}
+	if m.v.Up[server.Node] && server.Mode == "" && report.HandsOver(m.v.Fitness[server.Node], parts...) {
+		m.warn("the group of %s may move back at once: %s", g.Home, report.Worst(parts...).Text)
+	}
 }
 
 // spare refuses to do without the last worker of a kind that registrations need.
