@@ -22,6 +22,7 @@ type compaction struct {
 	seq   uint64
 	view  view
 	bytes int64  // more than its snapshot takes
+	in    string // directory of the journal
 	to    string // directory to which the journal moves with it; "": none
 }
 
@@ -59,12 +60,12 @@ func (j *Journal) settle(c compacted) {
 // compact writes a snapshot and removes what it makes superfluous, beside the
 // writer.
 func (j *Journal) compact(c compaction) error {
-	if err := j.room(j.in, c); err != nil {
+	if err := j.room(c.in, c); err != nil {
 		return err
 	}
 	now := j.o.now()
 	passive := j.observer() != nil
-	f, err := publish(j.o.fs, j.in, fileName(snapshotFile, c.seq), func(f file) error {
+	f, err := publish(j.o.fs, c.in, fileName(snapshotFile, c.seq), func(f file) error {
 		return j.writeSnapshot(f, c, func(r Record) bool { return passive || !r.Expired(now) })
 	})
 	if err != nil {
@@ -84,12 +85,12 @@ func (j *Journal) compact(c compaction) error {
 		}
 		j.mu.Unlock()
 	}
-	return j.removeBefore(c.seq)
+	return removeBefore(j.o.fs, c.in, c.seq)
 }
 
 // removeBefore removes the files that a snapshot makes superfluous.
-func (j *Journal) removeBefore(snapshot uint64) error {
-	names, err := j.o.fs.Names(j.in)
+func removeBefore(fs fileSystem, dir string, snapshot uint64) error {
+	names, err := fs.Names(dir)
 	if err != nil {
 		return err
 	}
@@ -98,11 +99,11 @@ func (j *Journal) removeBefore(snapshot uint64) error {
 		if !ok || seq > snapshot || kind == snapshotFile && seq == snapshot {
 			continue
 		}
-		if err := j.o.fs.Remove(filepath.Join(j.in, name)); err != nil {
+		if err := fs.Remove(filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}
-	return j.o.fs.SyncDir(j.in)
+	return fs.SyncDir(dir)
 }
 
 // room returns an error unless the disk has room for a snapshot, and for as much

@@ -39,8 +39,9 @@
 // Options.Salvage, what can be read is taken and the damaged files are set aside
 // (damaged-*).
 //
-// With Options.Overflow a full disk is no failure. While JournalStats.Overflowed, and only
-// then, durable(nil) does not mean that a record survives a power cut.
+// With Options.Overflow a disk that is full, fails or stalls is no failure. While
+// JournalStats.Overflowed, and only then, durable(nil) does not mean that a record
+// survives a power cut.
 //
 // A journal that began empty or damaged is marked (file "unproven") until its
 // groups have been compared with their partners. As long as the cluster state

@@ -1,6 +1,7 @@
 package ha
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -35,9 +36,9 @@ type Options struct {
 	Tail []byte
 
 	// Overflow is a directory of its own, in memory that outlives the process. With it, the journal
-	// goes on while its disk is full: see CheckSpace. "": a full disk turns the journal failed.
-	Overflow   string
-	OnOverflow func() // called when the journal leaves its disk; must not block
+	// goes on while its disk is full, fails or stalls: see CheckSpace and WatchDisk. "": an error
+	// turns the journal failed.
+	Overflow string
 
 	Gather      time.Duration // longest wait for callers of the last sync group to come again; default 1 ms, negative: none
 	SegmentSize int64         // bytes at which a segment ends; default 16 MiB
@@ -109,6 +110,16 @@ type Journal struct {
 	moveTo    string    // directory in which the writer is to continue; "": the same
 	moveAfter time.Time // no move is requested before
 
+	left        error     // why the journal is not on its disk
+	returned    time.Time // when it last came back
+	relapsed    bool      // it has left soon after that
+	returnAfter time.Time
+	lastSync    time.Duration // of the disk, by the writer or a probe
+	syncedAt    time.Time     // by the writer
+
+	writing, probing stopwatch
+	abandoned        atomic.Int64 // operations that have not ended; the journal does not return before
+
 	enough chan struct{} // capacity 1: pending has reached goal
 	late   *time.Timer   // makes pending urgent while a group is open
 	log                  // of the writer goroutine
@@ -143,7 +154,7 @@ type JournalStats struct {
 	Refused     uint64 // records that were not taken
 	Compactions uint64
 	Uncompacted uint64 // compactions that went wrong
-	Overflowed  bool   // the disk is full: what is acknowledged survives no power cut
+	Overflowed  bool   // it has left its disk: what is acknowledged survives no power cut
 }
 
 // OpenJournal opens the journal in dir, or creates it there. Errors are
@@ -182,7 +193,7 @@ func openJournal(dir string, o Options) (*Journal, error) {
 		dir: dir, in: in, o: o, recovery: rec.report, lock: lock, done: make(chan struct{}), enough: make(chan struct{}, 1),
 		table: rec.table, seq: rec.report.LastSeq, meta: rec.meta, synced: make(chan struct{}, 1), replacing: make(chan struct{}, 1),
 	}
-	j.wake.L = &j.mu
+	j.wake.L, j.left = &j.mu, ErrStalled // until CheckSpace knows better
 	j.stats.Durable, j.stats.Overflowed = j.seq, in != dir
 	if err := j.begin(rec); err != nil {
 		lock.Close()
@@ -403,12 +414,14 @@ const probeSize = 1 << 20
 // Probe tries whether a journal that failed would find its disk in order if it
 // were opened anew: nil means that a megabyte can be made safe there. It changes
 // nothing that counts, and the journal stays failed.
-func (j *Journal) Probe() error {
+func (j *Journal) Probe() error { return j.probe(probeSize) }
+
+func (j *Journal) probe(size int) error {
 	name := filepath.Join(j.dir, fileName(segmentFile, 0)+tempSuffix) // what is left of it goes at the next opening
 	f, err := j.o.fs.Create(name)
 	if err == nil {
-		_, err = f.Write(make([]byte, probeSize))
-		err = errors.Join(err, f.Sync(), f.Close(), j.o.fs.Remove(name))
+		_, err = f.Write(make([]byte, size))
+		err = cmp.Or(err, f.Sync(), f.Close(), j.o.fs.Remove(name))
 	}
 	if err != nil {
 		return fmt.Errorf("probe the disk of journal %s: %w", j.dir, err)

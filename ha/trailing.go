@@ -24,11 +24,11 @@ const standbyTimeout = time.Second
 // markRotation creates the temporary file of the next segment before the current one is
 // sealed. Without that file, a power cut in between would look like Close.
 func (j *Journal) markRotation(next uint64) error {
-	f, err := j.o.fs.Create(filepath.Join(j.in, fileName(segmentFile, next)+tempSuffix))
+	f, err := j.writerFS().Create(filepath.Join(j.in, fileName(segmentFile, next)+tempSuffix))
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Close(), j.o.fs.SyncDir(j.in))
+	return errors.Join(f.Close(), j.writerFS().SyncDir(j.in))
 }
 
 // closed reports whether the last process closed the journal.

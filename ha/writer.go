@@ -22,6 +22,10 @@ type log struct {
 	peak     int64          // the most bytes of records since a compaction began
 	busy     bool           // a compaction is under way
 	finished chan compacted // capacity 1
+
+	// What the successor of an abandoned writer has to finish.
+	unanswered group
+	moving     bool
 }
 
 // open prepares the directory that was recovered for appending.
@@ -35,7 +39,7 @@ func (l *log) open(j *Journal, rec *recovered) error {
 	if rec.last == "" {
 		return l.create(j, j.seq+1)
 	}
-	f, err := j.o.fs.Append(filepath.Join(j.in, rec.last))
+	f, err := j.writerFS().Append(filepath.Join(j.in, rec.last))
 	if err != nil {
 		return err
 	}
@@ -52,7 +56,7 @@ func (l *log) open(j *Journal, rec *recovered) error {
 func (l *log) create(j *Journal, first uint64) error {
 	b := appendHeader(nil, header{segmentFile, first, j.o.Identity})
 	name := fileName(segmentFile, first)
-	f, err := publish(j.o.fs, j.in, name, func(f file) error {
+	f, err := publish(j.writerFS(), j.in, name, func(f file) error {
 		_, err := f.Write(b)
 		return err
 	})
@@ -92,26 +96,13 @@ func publish(fs fileSystem, dir, name string, write func(file) error) (file, err
 
 // write is the writer goroutine: one group after the other.
 func (j *Journal) write() {
-	defer close(j.done)
 	var spare group
 	for {
 		g, compact, ok := j.take(spare)
 		if !ok {
 			break
 		}
-		err := j.commit(g)
-		if err != nil {
-			j.fail(err)
-		}
-		for i, durable := range g.promises {
-			durable(err)
-			g.promises[i] = nil
-		}
-		if g.urgent || err != nil {
-			if written := j.observer(); written != nil {
-				written(g.first+uint64(g.count)-1, err)
-			}
-		}
+		err := j.answer(g)
 		if g.urgent && err == nil {
 			j.tidy(g.first+uint64(g.count), compact)
 		}
@@ -121,6 +112,27 @@ func (j *Journal) write() {
 		}
 	}
 	j.finish()
+	close(j.done)
+}
+
+// answer commits a group, and tells those who wait for it.
+func (j *Journal) answer(g group) error {
+	j.unanswered = g
+	err := j.commit(g)
+	j.unanswered = group{}
+	if err != nil {
+		j.fail(err)
+	}
+	for i, durable := range g.promises {
+		durable(err)
+		g.promises[i] = nil
+	}
+	if g.urgent || err != nil {
+		if written := j.observer(); written != nil {
+			written(g.first+uint64(g.count)-1, err)
+		}
+	}
+	return err
 }
 
 // take waits for a group and returns it, and what to compact once it is safe. One that
@@ -164,7 +176,7 @@ func (j *Journal) take(spare group) (g group, c *compaction, ok bool) {
 	if moves {
 		c = &compaction{seq: j.seq, view: j.freeze(), bytes: j.table.bytes, to: j.moveTo}
 	} else if j.err == nil && j.in != "" && j.due(int64(len(g.bytes))) {
-		c = &compaction{seq: j.seq, view: j.freeze(), bytes: j.table.bytes}
+		c = &compaction{seq: j.seq, view: j.freeze(), bytes: j.table.bytes, in: j.in}
 		j.peak = j.table.bytes
 	}
 	return g, c, true
@@ -240,6 +252,9 @@ func (j *Journal) commit(g group) error {
 	case j.synced <- struct{}{}:
 	default:
 	}
+	if j.in == j.dir {
+		j.lastSync, j.syncedAt = j.took, begin.Add(j.took)
+	}
 	s.SyncTime += j.took
 	s.SlowestSync = max(s.SlowestSync, j.took)
 	return nil
@@ -268,7 +283,8 @@ func (j *Journal) tidy(next uint64, c *compaction) {
 	}
 	if c != nil {
 		j.busy = true
-		go func() { j.finished <- compacted{before, j.compact(*c)} }()
+		finished := j.finished
+		go func() { finished <- compacted{before, j.compact(*c)} }()
 	}
 }
 

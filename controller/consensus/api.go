@@ -81,6 +81,7 @@ func (c *Controller) serveAPI() {
 	c.mux.HandleFunc("POST "+handOverPath, c.onlyMembers(c.answerHandOver))
 	c.mux.HandleFunc("POST "+versionPath, c.onlyMembers(c.serveVersion))
 	c.mux.HandleFunc("POST "+spacePath, c.onlyMembers(c.answerSpace))
+	c.mux.HandleFunc("POST "+committedPath, c.onlyMembers(c.answerCommitted))
 	calls := c.cfg.Mesh.Handle(unaryProtocol)
 	c.run(func() { c.serveUnary(calls) })
 	c.server = &http.Server{

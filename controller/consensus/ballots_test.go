@@ -38,7 +38,7 @@ func slowCluster(t testing.TB, slow int, takes time.Duration) (c *cluster, leade
 		d := &slowVotes{}
 		disks[cfg.Node] = d
 		cfg.voteStore = func(s raft.StableStore) raft.StableStore { d.StableStore = s; return d }
-		cfg.electionTimeout, cfg.diskTime = electionTimeout, time.Minute
+		cfg.electionTimeout = electionTimeout
 	})
 	leader = c.leader().cfg.Node
 	left = slices.DeleteFunc(slices.Collect(maps.Values(c.running)), func(m *member) bool { return m.cfg.Node == leader })

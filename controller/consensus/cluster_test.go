@@ -116,7 +116,6 @@ func (c *cluster) config(name string, m *mesh.Mesh) Config {
 		Machine: virtual.MachineOf(c.t),
 		Init:    &state.Init{ClusterID: c.ca.ClusterID, Name: "test"},
 		Log:     slog.New(slog.DiscardHandler),
-		OnStall: func() { c.t.Errorf("the watchdog of %s bites", name) },
 	}
 	if len(c.members) > 1 {
 		// Most tests are not about elections; none should come in between.

@@ -21,13 +21,10 @@
 // of memory.
 //
 // Failure modes: without a majority, Propose and Reserve wait until their
-// context ends and then say that the outcome is unknown. A leader whose own
-// disk hangs keeps its followers quiet for ever, and no part of Raft notices;
-// a watchdog does, after three seconds without progress, and calls OnStall. So
-// it does for any member whose disk refuses a write, or hangs for 1.5 s: that
-// one would learn nothing more and hold what it has all the same. Disks that are
-// only slow make an election take longer: each ballot gets twice the time of the last.
-// A member with a full disk ends only if the others are a quorum: see Space.
+// context ends and then say that the outcome is unknown. A member whose disk is full,
+// fails or stalls keeps running, and gives up the leadership only if the voters that are
+// better off are a quorum: see Space. Disks that are slow make an election take longer:
+// each ballot gets twice the time of the last.
 package consensus
 
 import (
@@ -49,6 +46,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"bellwether/controller/failover/membership"
+	"bellwether/controller/fitness"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
@@ -116,23 +114,20 @@ type Config struct {
 	Restarted bool
 	// Begun says that the cluster is known to have begun: with an empty log this
 	// member only comes back to it.
-	Begun bool
-	// OnStall is called once when this member has to end: it leads and makes no
-	// progress, or its disk fails or hangs. nil: Machine.Exit(3).
-	OnStall func()
-	Log     *slog.Logger // nil: slog.Default()
+	Begun   bool
+	Fitness *fitness.Tracker // gets the readings of the disk; may be nil
+	Log     *slog.Logger     // nil: slog.Default()
 
 	// For tests.
-	logStore               func(raft.LogStore) raft.LogStore       // puts a fault in the log's way
-	voteStore              func(raft.StableStore) raft.StableStore // and in that of the votes
-	watchPeriod, stallTime time.Duration                           // of the watchdog
-	diskTime               time.Duration                           // after which a write hangs
-	electionTimeout        time.Duration                           // also the leader lease
-	snapshotCheck          time.Duration                           // 0: the constant
-	cut                    func(to string) bool                    // nothing gets to that member; nil: everything does
-	version                int                                     // that this member reports; 0: state.Version
-	versionTimeout         time.Duration                           // for the other members' reports
-	since                  func(state.Command) int                 // nil: Command.Since
+	logStore        func(raft.LogStore) raft.LogStore       // puts a fault in the log's way
+	voteStore       func(raft.StableStore) raft.StableStore // and in that of the votes
+	watchPeriod     time.Duration                           // between the leader's empty entries
+	electionTimeout time.Duration                           // also the leader lease
+	snapshotCheck   time.Duration                           // 0: the constant
+	cut             func(to string) bool                    // nothing gets to that member; nil: everything does
+	version         int                                     // that this member reports; 0: state.Version
+	versionTimeout  time.Duration                           // for the other members' reports
+	since           func(state.Command) int                 // nil: Command.Since
 }
 
 // Controller is this member. Its methods may be called from any goroutine.
@@ -145,12 +140,12 @@ type Controller struct {
 	raft      *raft.Raft
 	trans     *raft.NetworkTransport
 	ballots   chan uint64 // terms in which this member asks for votes; capacity 1
-	mute      atomic.Bool // nothing of raft leaves any more: see stall
+	mute      atomic.Bool // nothing of raft leaves any more: see judgeDisk
+	oldLeader atomic.Bool // see Stranded
 	store     *raftboltdb.BoltStore
 	merging   barrier[*mergedBatch]
 	disk      *disk // around store
 	spaces    spaces
-	stalled   sync.Once
 	mux       *http.ServeMux
 	server    *http.Server
 	client    *client
@@ -164,6 +159,7 @@ type Controller struct {
 	ousted    chan error    // capacity 1
 	campaigns chan struct{} // capacity 1: see forgetLeader
 	fencing   chan struct{} // capacity 1: wakes keepFence
+	lagging   chan struct{} // capacity 1: wakes readAhead
 	batches   chan *proposal
 	slots     chan struct{} // one per batch under way
 
@@ -194,15 +190,7 @@ func start(cfg Config) (*Controller, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.Default()
 	}
-	if cfg.OnStall == nil {
-		cfg.OnStall = func() { cfg.Machine.Exit(3) }
-	}
-	if cfg.watchPeriod == 0 {
-		cfg.watchPeriod, cfg.stallTime = watchPeriod, stallTime
-	}
-	if cfg.diskTime == 0 {
-		cfg.diskTime = diskTime
-	}
+	cfg.watchPeriod = cmp.Or(cfg.watchPeriod, watchPeriod)
 	if cfg.electionTimeout == 0 {
 		cfg.electionTimeout = electionTimeout
 	}
@@ -248,9 +236,10 @@ func start(cfg Config) (*Controller, error) {
 	c := &Controller{
 		cfg: cfg, log: cfg.Log, local: newReplica(cfg.Log), ousted: make(chan error, 1), replayed: make(chan struct{}),
 		known: membership.NewWatcher(known), gossip: make(chan state.Membership, 1), reconciler: newReconciler(), fencing: make(chan struct{}, 1),
-		campaigns: make(chan struct{}, 1),
-		door:      newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay), ballots: make(chan uint64, 1),
+		campaigns: make(chan struct{}, 1), lagging: make(chan struct{}, 1),
+		door: newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay), ballots: make(chan uint64, 1),
 	}
+	c.leader.events, c.leader.deposed = make(chan raft.Observation, 1), make(chan struct{}, 1)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	if err := c.open(); err != nil {
 		c.cancel()
@@ -265,6 +254,7 @@ func start(cfg Config) (*Controller, error) {
 	c.run(c.watchReplay)
 	c.run(c.watchDisk)
 	c.run(c.watchSpace)
+	c.run(c.readAhead)
 	c.run(c.compact)
 	c.run(c.keepStanding)
 	c.run(c.followMembership)
@@ -342,9 +332,7 @@ func (c *Controller) open() (err error) {
 	if c.cfg.voteStore != nil {
 		votes = c.cfg.voteStore(votes)
 	}
-	c.disk = newDisk(c.ctx, logs, votes, func(err error) {
-		c.stall("controller disk is not writable; stopping until it recovers", "err", err)
-	})
+	c.disk = newDisk(c.ctx, logs, votes)
 	c.disk.machine, c.disk.dir = c.cfg.Machine, c.cfg.DataDir
 	logs, err = raft.NewLogCache(512, c.disk)
 	if err != nil {

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,31 +9,24 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"bellwether/controller/machine"
-	"bellwether/controller/machine/cadence"
 	"bellwether/controller/machine/diskspace"
 )
-
-// diskLooks is how often, within the time after which a disk counts as hanging,
-// it is looked at.
-const diskLooks = 6
 
 // probeSize is what has to find room before a member takes part.
 const probeSize = 1 << 20
 
-// probe tries whether the disk takes anything. A member that joins and ends at
-// its first write would trouble the others each time.
-func probe(dir string) error {
+// probe tries whether the disk takes so many bytes.
+func probe(dir string, size int) error {
 	f, err := os.Create(filepath.Join(dir, "probe"))
 	if err == nil {
-		_, err = f.Write(make([]byte, probeSize))
-		err = errors.Join(err, f.Sync(), f.Close(), os.Remove(f.Name()))
+		_, err = f.Write(make([]byte, size))
+		err = cmp.Or(err, f.Sync(), f.Close(), os.Remove(f.Name()))
 	}
 	if err != nil {
 		return fmt.Errorf("probe the disk: %w", err)
@@ -40,80 +34,110 @@ func probe(dir string) error {
 	return nil
 }
 
-// disk is the log and the votes of a member on their disk, watched: a write that
-// fails, or that hangs, is reported. Raft itself goes on for ever as a follower
-// that answers heartbeats and learns nothing, or panics.
+// disk is the log and the votes of a member on their disk, watched. A write that fails is
+// repeated until it succeeds: Raft would go on as a follower that learns nothing, or panic.
 type disk struct {
 	raft.LogStore
 	votes raft.StableStore
 	ctx   context.Context // ends with the member
-	fail  func(error)     // may be called more than once
 
 	machine machine.Machine
 	dir     string
 	quiet   quiescence // is told of each new entry
 
-	patient   bool          // a write waits for space; set before Raft starts
-	blocked   atomic.Int64  // writes that do
-	exhausted chan struct{} // capacity 1: one has begun to
+	patient bool          // a write is repeated; set before Raft starts
+	failed  chan struct{} // capacity 1: one has begun to be
 
-	mu    sync.Mutex
-	next  uint64
-	under map[uint64]time.Time // writes that are under way, by when they began
+	mu       sync.Mutex
+	next     uint64
+	under    map[uint64]time.Time // writes that are under way, by when they began
+	blocked  int                  // writes that are being repeated
+	err      error                // of the last attempt
+	took     time.Duration        // by that
+	finished time.Time
 }
 
-func newDisk(ctx context.Context, logs raft.LogStore, votes raft.StableStore, fail func(error)) *disk {
-	return &disk{LogStore: logs, votes: votes, ctx: ctx, fail: fail, under: make(map[uint64]time.Time), exhausted: make(chan struct{}, 1)}
+func newDisk(ctx context.Context, logs raft.LogStore, votes raft.StableStore) *disk {
+	return &disk{LogStore: logs, votes: votes, ctx: ctx, under: make(map[uint64]time.Time), failed: make(chan struct{}, 1)}
 }
 
 // write does a write.
 func (d *disk) write(do func() error) error {
 	err := d.attempt(do)
-	if d.patient && diskspace.Exhausted(err) {
-		d.blocked.Add(1)
-		defer d.blocked.Add(-1)
-		offer(d.exhausted, struct{}{})
-		for diskspace.Exhausted(err) { // bbolt has rolled back, and writes every page again
-			select {
-			case <-d.ctx.Done():
-				return err
-			case <-time.After(rewriteAfter):
-			}
-			err = d.attempt(do)
+	if !d.patient || err == nil {
+		return err
+	}
+	d.block(1)
+	defer d.block(-1)
+	offer(d.failed, struct{}{})
+	for err != nil { // bbolt has rolled back, and writes every page again
+		select {
+		case <-d.ctx.Done():
+			return err
+		case <-time.After(rewriteAfter):
 		}
+		err = d.attempt(do)
 	}
-	if err != nil && d.ctx.Err() == nil {
-		d.fail(err)
-	}
-	return err
+	return nil
+}
+
+func (d *disk) block(by int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.blocked += by
 }
 
 func (d *disk) attempt(do func() error) error {
+	began := time.Now()
 	d.mu.Lock()
 	d.next++
 	id := d.next
-	d.under[id] = time.Now()
+	d.under[id] = began
 	d.mu.Unlock()
 	err := d.machine.AwaitDisk(d.dir)
 	if err == nil {
 		err = do()
 	}
 	d.mu.Lock()
+	defer d.mu.Unlock()
 	delete(d.under, id)
-	d.mu.Unlock()
+	d.err, d.took, d.finished = err, time.Since(began), time.Now()
 	return err
 }
 
-// oldest is the write that has been under way for longest; 0: there is none.
-func (d *disk) oldest() (id uint64) {
+// probe syncs a file beside the log. A lack of space is no error: the log has its reserve.
+func (d *disk) probe() {
+	_ = d.attempt(func() error { // writes has the outcome
+		if d.machine.Virtual != nil {
+			return nil
+		}
+		if err := probe(d.dir, 1); !diskspace.Exhausted(err) {
+			return err
+		}
+		return nil
+	})
+}
+
+// writes is how the writes to a disk fare.
+type writes struct {
+	oldest  uint64        // of those under way; 0: there is none
+	waiting time.Duration // for that
+	took    time.Duration // by the last one
+	idle    time.Duration // since that
+	err     error         // of that
+	blocked bool          // one has failed, and is being repeated
+}
+
+func (d *disk) writes() writes {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for i := range d.under {
-		if id == 0 || i < id {
-			id = i
+	w := writes{took: d.took, idle: time.Since(d.finished), err: d.err, blocked: d.blocked > 0}
+	for id, began := range d.under {
+		if w.oldest == 0 || id < w.oldest {
+			w.oldest, w.waiting = id, time.Since(began)
 		}
 	}
-	return id
+	return w
 }
 
 // StoreLog implements raft.LogStore.
@@ -183,32 +207,4 @@ func (h *hanging) look(now time.Time, oldest uint64) time.Duration {
 		h.id, h.since = oldest, now
 	}
 	return now.Sub(h.since)
-}
-
-// watchDisk ends a member whose disk hangs: it would stay behind the others
-// without end, and hold what it serves all the same.
-func (c *Controller) watchDisk() {
-	h := hanging{limit: c.cfg.diskTime}
-	for {
-		select {
-		case <-c.ctx.Done():
-			return
-		case now := <-cadence.After(c.cfg.diskTime / diskLooks):
-			if d := h.look(now, c.disk.oldest()); d >= c.cfg.diskTime {
-				c.stall("controller disk is stalled; stopping until it recovers", "for", d)
-				return
-			}
-		}
-	}
-}
-
-// stall ends this member, saying why, once. If it leads, its followers hear no
-// more of it from now on, and choose another leader: raft would go on sending
-// heartbeats while its disk hangs.
-func (c *Controller) stall(why string, args ...any) {
-	c.stalled.Do(func() {
-		c.mute.Store(true)
-		c.log.Error(why, append([]any{"node", c.cfg.Node, "dir", c.cfg.DataDir}, args...)...)
-		c.cfg.OnStall()
-	})
 }

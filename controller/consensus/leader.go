@@ -34,6 +34,9 @@ type leaderWatch struct {
 	term     term
 	observer *raft.Observer
 	events   chan raft.Observation // capacity 1: only that something changed counts
+	raft     atomic.Pointer[raft.Raft]
+	newer    atomic.Pointer[newerLeader]
+	deposed  chan struct{} // capacity 1: newer has changed
 	done     chan struct{}
 	stopped  chan struct{}
 
@@ -53,7 +56,7 @@ type Change struct {
 }
 
 func (w *leaderWatch) watch(r *raft.Raft) {
-	w.events = make(chan raft.Observation, 1)
+	w.raft.Store(r)
 	w.done, w.stopped, w.changed = make(chan struct{}), make(chan struct{}), make(chan struct{})
 	w.observer = raft.NewObserver(w.events, false, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.LeaderObservation)
@@ -76,6 +79,9 @@ func (w *leaderWatch) watch(r *raft.Raft) {
 
 func (w *leaderWatch) update(r *raft.Raft) {
 	_, id := r.LeaderWithID()
+	if newer := w.unstored(); newer != nil {
+		id = newer.id
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if string(id) != w.id {
@@ -181,6 +187,11 @@ func (c *Controller) followLeadership() {
 			}
 			c.log.Info("became leader", "node", c.cfg.Node, "term", c.raft.CurrentTerm())
 			c.serve(Leadership{Term: c.raft.CurrentTerm(), Elected: elected, Contact: contact, Voters: c.Voters()})
+		case <-c.leader.deposed:
+			if c.leader.unstored() != nil {
+				c.leader.serving.Store(false)
+				c.leader.term.end()
+			}
 		case <-c.ctx.Done():
 			c.leader.term.end()
 			return

@@ -54,9 +54,8 @@ func (g *gate) StoreLogs(logs []*raft.Log) error {
 
 func (g *gate) StoreLog(log *raft.Log) error { return g.StoreLogs([]*raft.Log{log}) }
 
-// A member whose log cannot be written ends, and no other one does; they go on
-// without it at once.
-func TestAMemberWhoseDiskIsNotInOrderEnds(t *testing.T) {
+// The others go on without a member whose log cannot be written. It keeps learning what they commit.
+func TestAMemberWhoseDiskIsNotInOrderStepsAside(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		leads  bool
@@ -66,17 +65,16 @@ func TestAMemberWhoseDiskIsNotInOrderEnds(t *testing.T) {
 		{"a follower's hangs", false, nil},
 		{"a leader's is full", true, syscall.ENOSPC},
 		{"a follower's is full", false, syscall.ENOSPC},
+		{"a leader's fails", true, syscall.EIO},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				gates := make(map[string]*gate)
-				stalled := make(chan string, 3)
 				c := newCluster(t, 3, func(cfg *Config) {
 					g := &gate{}
 					gates[cfg.Node] = g
 					cfg.logStore = func(l raft.LogStore) raft.LogStore { g.LogStore = l; return g }
-					cfg.OnStall = func() { stalled <- cfg.Node }
-					cfg.watchPeriod, cfg.stallTime, cfg.diskTime = 50*time.Millisecond, stallTime, diskTime
+					cfg.watchPeriod = 50 * time.Millisecond
 				})
 				victim := c.leader().cfg.Node
 				if !tt.leads {
@@ -88,9 +86,6 @@ func TestAMemberWhoseDiskIsNotInOrderEnds(t *testing.T) {
 				} else {
 					gates[victim].set(hang, nil)
 				}
-				if got := <-stalled; got != victim {
-					t.Errorf("%s is ended, want %s", got, victim)
-				}
 				// Another one leads, though the disk is still not in order.
 				for name, m := range c.running {
 					if name == victim {
@@ -99,8 +94,15 @@ func TestAMemberWhoseDiskIsNotInOrderEnds(t *testing.T) {
 					eventually.True(t, pollTimeout, "another member leads", func() bool { leader, ok := m.Leader(); return ok && leader != victim })
 					c.propose(m, state.Command{Set: &state.Set{Name: "a", Value: name}})
 				}
+				aside := c.running[victim]
+				c.propose(aside, state.Command{Set: &state.Set{Name: "a", Value: victim}})
+				index := aside.State().Index()
+				if logged := aside.local.applied().Index(); logged >= index {
+					t.Errorf("its log is at %d, and its state at %d", logged, index)
+				}
 				close(hang)
 				gates[victim].set(nil, nil)
+				eventually.True(t, pollTimeout, "its log catches up", func() bool { return aside.local.applied().Index() >= index && !aside.mute.Load() })
 			})
 		})
 	}
@@ -114,7 +116,7 @@ func TestALeadIsConfirmedWhileTheLogIsWritten(t *testing.T) {
 			g := &gate{}
 			gates[cfg.Node] = g
 			cfg.logStore = func(l raft.LogStore) raft.LogStore { g.LogStore = l; return g }
-			cfg.watchPeriod, cfg.stallTime, cfg.diskTime = time.Minute, time.Minute, time.Minute
+			cfg.watchPeriod = time.Minute
 		})
 		m := c.leader()
 		eventually.True(t, pollTimeout, "the leader serves", func() bool { return m.leader.serving.Load() })
@@ -153,40 +155,10 @@ func TestHanging(t *testing.T) {
 		{"a frozen process does not accuse its disk", []look{{0, 1, 0}, {9, 1, 0}, {9.5, 1, 0.5}}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			h := hanging{limit: diskTime}
+			h := hanging{limit: 1500 * time.Millisecond}
 			for _, l := range tt.looks {
 				if got := h.look(at(l.at), l.id).Seconds(); got != l.want {
 					t.Errorf("after %v s: %v s, want %v s", l.at, got, l.want)
-				}
-			}
-		})
-	}
-}
-
-func TestStalled(t *testing.T) {
-	at := func(s float64) time.Time { return time.Unix(1000, 0).Add(time.Duration(s * float64(time.Second))) }
-	type look struct {
-		at    float64
-		leads bool
-		index uint64
-		want  bool
-	}
-	for _, tt := range []struct {
-		name  string
-		looks []look
-	}{
-		{"a leader that commits", []look{{0, true, 1, false}, {1, true, 2, false}, {2, true, 3, false}, {3, true, 4, false}, {4, true, 5, false}}},
-		{"a leader that commits nothing for three seconds", []look{{0, true, 1, false}, {1, true, 1, false}, {2.1, true, 1, false}, {3, true, 1, true}}},
-		{"a follower may be quiet", []look{{0, false, 1, false}, {1, false, 1, false}, {2, false, 1, false}, {3, false, 1, false}}},
-		{"the time as a follower does not count", []look{{0, false, 1, false}, {1, false, 1, false}, {2, true, 1, false}, {3, true, 1, false}, {4, true, 1, true}}},
-		{"one commit begins the time again", []look{{0, true, 1, false}, {1, true, 1, false}, {2, true, 2, false}, {3, true, 2, false}, {4, true, 2, false}, {5, true, 2, true}}},
-		{"a frozen process does not accuse its disk", []look{{0, true, 1, false}, {1, true, 1, false}, {9, true, 1, false}, {10, true, 1, false}, {11, true, 1, false}, {12, true, 1, true}}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			p := progress{limit: stallTime}
-			for _, l := range tt.looks {
-				if got := p.stalled(at(l.at), l.leads, l.index); got != l.want {
-					t.Errorf("after %v s: stalled %v, want %v", l.at, got, l.want)
 				}
 			}
 		})
@@ -459,7 +431,6 @@ func TestADiskThatIsFullFromTheStart(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c, meshes := unfounded(t, 1, func(cfg *Config) {
 			cfg.logStore = func(l raft.LogStore) raft.LogStore { return &gate{LogStore: l, refuse: syscall.ENOSPC} }
-			cfg.OnStall = func() {}
 		})
 		t.Cleanup(func() { _ = meshes[0].Close() })
 		if _, err := Start(t.Context(), c.config("n1", meshes[0])); err == nil || !strings.Contains(err.Error(), syscall.ENOSPC.Error()) {

@@ -30,7 +30,7 @@ type patient struct {
 	*raft.NetworkTransport
 	ctx  context.Context // ends with the controller
 	cut  func(to string) bool
-	mute *atomic.Bool // nothing leaves: see Controller.stall
+	mute *atomic.Bool // nothing leaves: see Controller.judgeDisk
 	// beats is told of each heartbeat that is taken, here or by another member.
 	beats *beats
 	// heard is told the sender of each heartbeat that arrives.
@@ -42,6 +42,9 @@ type patient struct {
 	suspend func(term, index uint64)
 	// campaign is called before each request for a pre-vote.
 	campaign func()
+	// postpones reports whether a heartbeat is kept from Raft, where it would wait for the disk.
+	postpones func(*raft.AppendEntriesRequest) bool
+	requests  chan raft.RPC // see Consumer
 
 	mu   sync.Mutex
 	away map[raft.ServerID]chan struct{} // closed when the member answers again
@@ -49,11 +52,17 @@ type patient struct {
 }
 
 func newPatient(c *Controller, t *raft.NetworkTransport) *patient {
-	return &patient{
+	p := &patient{
+		postpones: c.postpones, requests: make(chan raft.RPC),
 		NetworkTransport: t, ctx: c.ctx, cut: c.cfg.cut, mute: &c.mute, beats: c.beats, ballots: c.ballots, quiet: &c.disk.quiet, suspend: c.suspend,
 		heard: c.cfg.Mesh.Heartbeat, campaign: func() { offer(c.campaigns, struct{}{}) }, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time),
 	}
+	go c.forwardRequests(t.Consumer(), p.requests)
+	return p
 }
+
+// Consumer implements raft.Transport.
+func (p *patient) Consumer() <-chan raft.RPC { return p.requests }
 
 // AppendEntries implements raft.Transport.
 func (p *patient) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
@@ -84,6 +93,10 @@ func (p *patient) SetHeartbeatHandler(take func(raft.RPC)) {
 		if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
 			p.beats.follow(a.Term, time.Now())
 			p.heard(string(a.ID))
+			if p.postpones(a) {
+				rpc.Respond(nil, errDiskBusy)
+				return
+			}
 		}
 		take(rpc)
 	})

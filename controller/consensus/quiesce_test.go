@@ -31,7 +31,7 @@ func TestWhatEndsASuspension(t *testing.T) {
 		{"the controller is closed", func(s scene) { close(s.closed) }, at},
 	} {
 		virtualtime.Test(t, func(t *testing.T) {
-			s := scene{newDisk(t.Context(), raft.NewInmemStore(), nil, nil), make(chan struct{}), make(chan struct{})}
+			s := scene{newDisk(t.Context(), raft.NewInmemStore(), nil), make(chan struct{}), make(chan struct{})}
 			if err := s.StoreLog(&raft.Log{Index: 7}); err != nil {
 				t.Fatal(err)
 			}

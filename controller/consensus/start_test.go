@@ -35,21 +35,18 @@ func TestAFirstStartReportsAFailedWrite(t *testing.T) {
 
 func TestARestartReportsAFailedWrite(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		broken, stalled := false, make(chan struct{})
+		broken := false
 		c := newCluster(t, 1, func(cfg *Config) {
 			if broken {
 				breakTerms(cfg)
-				cfg.OnStall = func() { close(stalled) }
 			}
 		})
 		c.kill("n1")
 		broken = true
-		c.start("n1")
-		select {
-		case <-stalled:
-		case <-c.ctx().Done():
-			t.Error("the controller runs on a disk that fails")
-		}
+		m := c.start("n1")
+		eventually.True(t, pollTimeout, "changes are refused with the cause", func() bool {
+			return strings.Contains(fmt.Sprint(m.Writable()), "the disk of node n1 cannot be written")
+		})
 	})
 }
 

@@ -208,24 +208,3 @@ func (c *Controller) askLeader(ctx context.Context, request any, ask func(ctx co
 	defer cancel()
 	return c.reason(ask(ctx, leader, body))
 }
-
-// AskOthers is AskLeader for a member whose disk fails or hangs, and who
-// therefore does not learn who leads: it asks each other one. It fails if none of
-// them does what is asked, which only the leader should.
-func (c *Controller) AskOthers(ctx context.Context, path string, request, reply any) error {
-	body, err := cbor.Marshal(request)
-	if err != nil {
-		return fmt.Errorf("ask the others: %w", err)
-	}
-	ctx, cancel := c.bound(ctx)
-	defer cancel()
-	err = ErrNoLeader
-	for _, m := range c.members() {
-		if m.Name != c.cfg.Node {
-			if err = c.askBy(ctx, c.urgent, m.Name, path, body, reply); err == nil {
-				return nil
-			}
-		}
-	}
-	return c.reason(err)
-}

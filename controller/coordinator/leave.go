@@ -70,22 +70,6 @@ func (o *Coordinator) handOverVote(ctx context.Context) error {
 	return nil
 }
 
-// Abandon is leave for a node whose controller can write nothing any more. The
-// others may have to choose a leader first.
-func (o *Coordinator) Abandon(ctx context.Context) error {
-	for {
-		err := o.ctl.AskOthers(ctx, leavePath, leaveRequest{Instance: o.instance}, &struct{}{})
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("hand over: %w", err)
-		case <-time.After(leaveAgain):
-		}
-	}
-}
-
 // leaveHere is leave of any node; without an error only if this controller leads.
 func (o *Coordinator) leaveHere(ctx context.Context, node string, instance uint64) error {
 	tick := time.NewTicker(leaveAgain)

@@ -330,6 +330,10 @@ func (o *Coordinator) view(r *reign, now time.Duration) failover.View {
 			}
 		}
 		node.Fitness = fitness.Merge(r.measured[n.Name].fitness, r.heard[n.Name].fitness)
+		if o.ctl.Slow() { // a move waits for a commit, so no node is better off for its disk
+			suspected := fitness.Finding{Part: fitness.Disk, Level: fitness.Degraded, Pending: true}
+			node.Fitness = fitness.Merge(node.Fitness, fitness.Report{Findings: []fitness.Finding{suspected}})
+		}
 		v.Nodes[n.Name] = node
 	}
 	return v

@@ -110,7 +110,7 @@ func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply
 func (o *Coordinator) Replayed() bool {
 	select {
 	case <-o.ctl.Replayed():
-		return true
+		return !o.ctl.Stranded()
 	default:
 		return false
 	}
@@ -138,7 +138,7 @@ func (o *Coordinator) beat(ctx context.Context) {
 	defer wg.Wait()
 	slots := make(chan struct{}, maxBeats)
 	for {
-		if !o.carried.Swap(false) {
+		if !o.carried.Swap(false) && o.Replayed() {
 			select {
 			case slots <- struct{}{}:
 				wg.Go(func() {

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,12 +91,24 @@ func (o *Coordinator) switchHere(ctx context.Context, q switchRequest) (plan.Swi
 	return o.change(ctx, failover.Switch{Group: q.Group, To: q.To}, q.now)
 }
 
+// checkLog returns why no takeover would be committed: a group that has yielded is silent until
+// then. Only a write shows whether a log on a full disk has any reserve left.
+func (o *Coordinator) checkLog(ctx context.Context) error {
+	if err := o.ctl.Writable(); err != nil || !o.ctl.Strained() || o.ctl.Slow() {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, letGoWithin)
+	defer cancel()
+	_, err := o.ctl.CommitHere(ctx, nil)
+	return cmp.Or(o.ctl.Writable(), err)
+}
+
 // unheard is for what nobody waits to see.
 func unheard(api.Outcome) {}
 
 // force is called with the group busy.
 func (o *Coordinator) force(ctx context.Context, r *reign, q switchRequest) (done plan.Switched, err error) {
-	if err := o.ctl.Writable(); err != nil { // a group that has yielded is silent until the commit
+	if err := o.checkLog(ctx); err != nil {
 		return plan.Switched{}, err
 	}
 	began := o.now()
@@ -171,7 +184,7 @@ func (o *Coordinator) unfence(r *reign, node string) {
 // from then on.
 func (o *Coordinator) change(ctx context.Context, sw failover.Switch, now func(api.Outcome)) (done plan.Switched, err error) {
 	id, to := sw.Group, sw.To
-	if err := o.ctl.Writable(); err != nil { // a group that has yielded is silent until the commit
+	if err := o.checkLog(ctx); err != nil {
 		return plan.Switched{}, err
 	}
 	st := o.ctl.State()

@@ -31,7 +31,7 @@ func controllers(t *testing.T, grant func(renewRequest) renewReply) (all []*cons
 	for i, m := range members {
 		ctl, err := consensus.Start(t.Context(), consensus.Config{
 			Node: m.Name, ClusterID: "c1", DataDir: t.TempDir(), Members: members, Mesh: meshes[i],
-			Init: &state.Init{ClusterID: "c1", Name: "test"}, Log: slog.New(slog.DiscardHandler), OnStall: func() {},
+			Init: &state.Init{ClusterID: "c1", Name: "test"}, Log: slog.New(slog.DiscardHandler),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -65,6 +65,7 @@ type Report struct {
 
 	SyncTime    time.Duration `cbor:"2,keyasint,omitempty"` // of the disk, lately
 	ClockOffset time.Duration `cbor:"3,keyasint,omitempty"` // ahead of the other nodes
+	Disk        DiskEffects   `cbor:"16,keyasint,omitempty"`
 }
 
 // Worst returns the worst finding that counts, in the given parts or else in all.
@@ -103,6 +104,7 @@ func Merge(reports ...Report) (all Report) {
 	var found []Finding
 	for _, r := range reports {
 		found = append(found, r.Findings...)
+		all.Disk |= r.Disk
 		all.SyncTime = max(all.SyncTime, r.SyncTime)
 		all.ClockOffset = cmp.Or(all.ClockOffset, r.ClockOffset)
 	}

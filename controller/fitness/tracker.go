@@ -22,7 +22,7 @@ type Reading interface {
 // measurement is a Reading with a figure for the Report.
 type measurement interface{ record(*Report) }
 
-// fault is a finding with its hysteresis. Part and Code tell faults apart.
+// fault is a finding with its hysteresis. Part, Code and Level tell faults apart.
 type fault struct {
 	Finding
 	after time.Duration // it counts when it has been seen for so long
@@ -55,7 +55,7 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, f := range present {
-		if !slices.ContainsFunc(t.faults, func(k *tracked) bool { return k.Part == part && k.Code == f.Code }) {
+		if !slices.ContainsFunc(t.faults, func(k *tracked) bool { return k.Part == part && k.Code == f.Code && k.Level == f.Level }) {
 			f.Part, f.Pending, f.Ending = part, true, true
 			t.faults = append(t.faults, &tracked{fault: f, lastRead: now})
 		}
@@ -82,7 +82,7 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 // read takes the faults that are present in k's part.
 func (k *tracked) read(now time.Duration, present []fault) {
 	step := min(now-k.lastRead, maxStep)
-	i := slices.IndexFunc(present, func(f fault) bool { return f.Code == k.Code })
+	i := slices.IndexFunc(present, func(f fault) bool { return f.Code == k.Code && f.Level == k.Level })
 	switch {
 	case i < 0:
 		k.seenFor -= step / forgiveness
@@ -91,7 +91,7 @@ func (k *tracked) read(now time.Duration, present []fault) {
 	}
 	k.lastRead, k.Ending = now, i < 0
 	if !k.Ending {
-		k.lastSeen, k.Level, k.Text, k.hold = now, present[i].Level, present[i].Text, present[i].hold
+		k.lastSeen, k.Text, k.hold = now, present[i].Text, present[i].hold
 		k.Pending = k.Pending && k.seenFor < k.after
 	}
 }

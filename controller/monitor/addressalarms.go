@@ -49,10 +49,10 @@ func (a *addressAlarms) list(now time.Time) (out []api.Alarm) {
 	return out
 }
 
-// ownAddressAlarms returns the alarms of this node's probes, hook, disk and backups.
+// ownAddressAlarms returns the alarms of this node's probes, hook and backups.
 func (mon *Monitor) ownAddressAlarms() (out []rpc.KnownAlarm) {
 	self := mon.cfg.Node
-	alarms := append(mon.unreachable(), controllerDiskAlarms(self, mon.cfg.Controller.Space())...)
+	alarms := mon.unreachable()
 	if cause := mon.cfg.HookFailure(); cause != "" {
 		alarms = append(alarms, alarm.AddressHookFailed.Alarm(self, self, "node "+self+": "+cause))
 	}

@@ -200,9 +200,6 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 		}
 	}
 	for node, r := range seen.Reports {
-		if r.StoreError != "" {
-			say(alarm.StoreFailed, node, node, "the journal of node %s cannot be written: %s", node, r.StoreError)
-		}
 		switch {
 		case r.CDRError != "":
 			say(alarm.CallRecordsFailed, node, node, "node %s cannot write call records: %s; %d lost since its worker process started", node, r.CDRError, r.CDRLost)
@@ -235,7 +232,6 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = append(out, mon.addressAlarms.list(now)...)
 	out = append(out, fitnessAlarms(mon.Fitness(seen))...)
 	out = append(out, applicationServerAlarms(seen.Reports)...)
-	out = withJournalDiskAlarms(out, seen.Reports)
 	out = append(out, callRecordAlarms(mon.cfg.Controller.State())...)
 	out = append(out, amrAlarms(seen.Reports)...)
 	out = append(out, storeLossAlarms(seen.Reports)...)

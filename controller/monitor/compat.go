@@ -1,11 +1,14 @@
 package monitor
 
 import (
+	"fmt"
 	"maps"
 	"sync"
 	"time"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/alarm"
 )
 
 // A front of 0.2.0 reports no fitness, only an address that it cannot serve.
@@ -59,4 +62,21 @@ func (mon *Monitor) tellTrouble() {
 	if why := mon.cfg.Addresses.Trouble(); why != "" {
 		mon.cfg.Hub.TellFronts(rpc.Trouble, rpc.Encode(rpc.TroubleMsg{Address: why}))
 	}
+}
+
+// oldDiskReport returns what a worker process of 0.2.0 says of its disk.
+func oldDiskReport(node string, m rpc.LoadMsg) fitness.Report {
+	report := func(level fitness.Level, d alarm.Definition, format, detail string) fitness.Report {
+		return fitness.Report{Findings: []fitness.Finding{{Part: fitness.Disk, Level: level, Code: d.Code, Text: fmt.Sprintf(format, node, detail)}}}
+	}
+	switch {
+	case m.Fitness.Level(fitness.Disk) != fitness.OK:
+	case m.DiskFull != "":
+		return report(fitness.Degraded, alarm.DiskFull, "the disk of node %s is full (%s)", m.DiskFull)
+	case m.StoreError != "":
+		return report(fitness.Degraded, alarm.StoreFailed, "the journal of node %s cannot be written: %s", m.StoreError)
+	case m.DiskLow != "":
+		return report(fitness.Warning, alarm.DiskLow, "the disk of node %s is nearly full (%s)", m.DiskLow)
+	}
+	return fitness.Report{}
 }

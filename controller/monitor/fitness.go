@@ -93,7 +93,7 @@ func (mon *Monitor) Fitness(seen hub.Picture) map[string]fitness.Report {
 		}
 	}
 	for node, load := range seen.Reports {
-		all[node] = fitness.Merge(all[node], load.Fitness)
+		all[node] = fitness.Merge(all[node], load.Fitness, oldDiskReport(node, load))
 	}
 	fronts := mon.cfg.Hub.Fronts()
 	for w := range mon.cfg.Controller.State().Workers() {
@@ -113,6 +113,9 @@ func fitnessAlarms(reports map[string]fitness.Report) (out []api.Alarm) {
 	for node, r := range reports {
 		for _, part := range fitness.Parts {
 			f := r.Worst(part)
+			if part == fitness.Disk {
+				f.Text += r.Disk.String()
+			}
 			if d, ok := alarm.Find(f.Code); ok {
 				out = append(out, d.Alarm(node, node, f.Text))
 			}

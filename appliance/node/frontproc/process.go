@@ -112,33 +112,6 @@ type Process struct {
 	reload      func() (applied, pending []config.Change, err error)
 }
 
-// errStalled means that the disk of the controller is not in order.
-var errStalled = errors.New("the controller's disk is unhealthy")
-
-const (
-	// stalledLeave is how long a process whose disk is not in order tries to have
-	// moved what its node holds.
-	stalledLeave = 2 * time.Second
-	// stalledExit is how long it may take to let go of the rest.
-	stalledExit = 500 * time.Millisecond
-)
-
-// stalled ends a process whose controller can write nothing any more: it would
-// learn nothing more either. Its workers and addresses go to other nodes before.
-func (p *Process) stalled(ctx context.Context, m *mesh.Mesh, end context.CancelCauseFunc) {
-	if len(p.ctl.Membership().Get().Members) > 1 {
-		p.addresses.StopAnnouncing()
-		ctx, cancel := context.WithTimeout(ctx, stalledLeave)
-		if err := p.coordinator.Abandon(ctx); err != nil {
-			p.log.Warn("hand over from a node with an unhealthy disk", "err", err)
-		}
-		cancel()
-	}
-	end(errStalled)
-	go m.Close() // a thread that hangs in a write would keep every connection open
-	time.AfterFunc(stalledExit, func() { p.os.Exit(3) })
-}
-
 // Run serves until ctx ends. It returns an error only when it cannot start, or
 // not close the log.
 func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Options) (err error) {
@@ -166,14 +139,13 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	if err != nil {
 		return err
 	}
-	stalled := make(chan struct{})
 	loaded := loading.Begin()
 	p.ctl, err = consensus.Start(ctx, consensus.Config{
 		Node: cfg.Node.Name, ClusterID: id.ClusterID, DataDir: filepath.Join(cfg.Node.DataDir, "raft"), Mesh: m,
 		Members: consensus.MembersOf(cfg.InitialMembership()), Membership: members, Renumbered: identity.Renumbered(cfg.Node.DataDir),
 		SaveMembership: func(m state.Membership) error { return identity.SaveMembers(cfg.Node.DataDir, m) },
 		Init:           &state.Init{ClusterID: id.ClusterID, Name: id.ClusterName}, Begun: identity.Begun(cfg.Node.DataDir), Log: o.Log,
-		OnStall: func() { close(stalled) }, Machine: p.os,
+		Fitness: p.fitness, Machine: p.os,
 		Settings: []state.Set{{Name: membership.WaitSetting, Value: "on"}}, Restarted: restarted(cfg),
 	})
 	loaded()
@@ -218,8 +190,6 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 		case <-ctx.Done():
 		case err := <-p.ctl.Ousted():
 			cancel(err)
-		case <-stalled:
-			p.stalled(ctx, m, cancel)
 		}
 	})
 	wg.Go(func() { p.addresses.Run(ctx, cancel) })
@@ -265,7 +235,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	// A leader that goes hands over first, which spares the others an election.
 	tctx, tcancel := context.WithTimeout(context.WithoutCancel(ctx), handOver)
 	defer tcancel()
-	if leader, _ := p.ctl.Leader(); leader == cfg.Node.Name && len(p.ctl.Voters()) > 1 && !errors.Is(context.Cause(ctx), errStalled) {
+	if leader, _ := p.ctl.Leader(); leader == cfg.Node.Name && len(p.ctl.Voters()) > 1 {
 		if err := p.ctl.TransferLeadership(tctx, ""); err != nil {
 			p.log.Warn("transfer leadership", "err", err)
 		}
@@ -275,7 +245,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	switch err := context.Cause(ctx); {
 	case errors.As(err, &refusal), errors.Is(err, consensus.ErrOtherHistory), errors.Is(err, consensus.ErrRemoved):
 		return supervisor.Unfit{Why: err}
-	case errors.As(err, &unusable), errors.Is(err, errStalled):
+	case errors.As(err, &unusable):
 		return err
 	}
 	return nil

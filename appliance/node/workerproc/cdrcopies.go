@@ -16,8 +16,7 @@ func (p *Process) newReplicator() *replica.Replicator {
 		Log: p.log, State: p.State, Propose: p.propose,
 		Tick: func() <-chan time.Time { return cadence.After(reportEvery) },
 		DiskLow: func() bool {
-			s := p.space.Load()
-			return s != nil && *s != spaceReport{}
+			return p.diskLow.Load()
 		},
 		Call: func(ctx context.Context, node string, r replica.Request) (reply replica.Reply, err error) {
 			b, err := p.askNode(ctx, node, replica.Service, rpc.Encode(r))

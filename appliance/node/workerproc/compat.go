@@ -1,6 +1,9 @@
 package workerproc
 
 import (
+	"strings"
+
+	"bellwether/controller/fitness"
 	"bellwether/controller/link/rpc"
 	"bellwether/cscf/report/cdr"
 )
@@ -16,4 +19,18 @@ func (p *Process) callRecords(payload []byte) ([]byte, error) {
 		return nil, err
 	}
 	return rpc.Encode(rpc.CDRsReply{Records: page, More: more}), nil
+}
+
+// describeDisk repeats the finding about the disk in the fields that a front of 0.2.0 reads.
+func describeDisk(m *rpc.LoadMsg) {
+	f := m.Fitness.Worst(fitness.Disk)
+	_, detail, _ := strings.Cut(strings.TrimSuffix(f.Text, ")"), "(")
+	switch {
+	case f.Code == "disk_full":
+		m.DiskLow, m.DiskFull = detail, detail
+	case f.Code == "disk_low":
+		m.DiskLow = detail
+	case f.Level >= fitness.Degraded:
+		m.StoreError = detail
+	}
 }

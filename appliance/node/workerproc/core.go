@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
@@ -102,7 +103,11 @@ func (p *Process) tryFronts(ctx context.Context, method string, attempt func(con
 	last := errNoFront
 	for try := 0; ; try++ {
 		if fronts := p.links.fronts(); len(fronts) > 0 {
-			actx, cancel := context.WithTimeout(ctx, attemptWithin)
+			timeout := attemptWithin
+			if p.fitness.Report().SyncTime >= fitness.SlowSync { // a second attempt would queue behind the first
+				timeout = commitWithin
+			}
+			actx, cancel := context.WithTimeout(ctx, timeout)
 			err := attempt(actx, fronts[try%len(fronts)])
 			cancel()
 			if err == nil {

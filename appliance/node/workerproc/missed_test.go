@@ -33,9 +33,9 @@ func TestANodeTakesOnlyMessagesThatItCanKeep(t *testing.T) {
 				t.Errorf("%s it takes %v, want %s", when, got, want)
 			}
 		}
-		p.space.Store(&spaceReport{low: "1 MB"})
+		p.diskLow.Store(true)
 		takes("with little space", "call done")
-		p.space.Store(nil)
+		p.diskLow.Store(false)
 
 		blocker := filepath.Join(p.cfg.Node.DataDir, replica.MissedDir)
 		if err := os.WriteFile(blocker, nil, 0o600); err != nil {

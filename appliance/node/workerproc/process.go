@@ -28,10 +28,8 @@
 // what the state still gives it when there is one; without any front it serves nothing new and keeps what it
 // knows; a front that knows no leader is asked last and feeds nothing while
 // another one does; a lost link is redialled; a full link or shard drops
-// messages, which is counted, and their retransmission is served. A store that
-// failed, or whose disk stalls, takes no registration: groups go to standbys
-// that are in sync; once the disk is in order again the process ends, to be
-// started anew. On a full disk the groups that stay are served from memory.
+// messages, which is counted, and their retransmission is served. On a disk that is
+// full, fails or stalls, the groups are served from memory until the leader moves them.
 // An event router that hangs ends the lease. A worker that the
 // cluster does not take, because another node has its id, is left out, logged
 // and reported to the fronts.
@@ -113,12 +111,10 @@ type Process struct {
 	fast    *fastPath
 	fitness *fitness.Tracker
 
-	unmapTail   func()        // of the store's journal
-	restarted   bool          // another process has written to the store
-	loaded      func()        // told whenever engines are as the state wants them
-	storeFailed chan struct{} // capacity 1
-	stalled     atomic.Bool   // the disk of the store makes nothing safe
-	space       atomic.Pointer[spaceReport]
+	unmapTail   func()      // of the store's journal
+	restarted   bool        // another process has written to the store
+	loaded      func()      // told whenever engines are as the state wants them
+	diskLow     atomic.Bool // it is nearly full, or the journal has left it
 	links       *links
 	members     *membership.Watcher
 	tables      *tables
@@ -193,9 +189,8 @@ const (
 	retrySlowest = 16 * time.Second
 )
 
-// Run serves until ctx ends. It returns an error when it cannot start, when the
-// cluster turns out to be another than the configuration is for, or with
-// ErrStore.
+// Run serves until ctx ends. It returns an error when it cannot start, or when the
+// cluster turns out to be another than the configuration is for.
 func Run(ctx context.Context, cfg *config.Config, o Options) error {
 	loaded := loading.Begin()
 	defer loaded()
@@ -237,7 +232,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		services:    map[string]nodeService{},
 		counts:      map[string]uint64{},
 
-		loaded: func() {}, clock: o.Machine.Clock(), linked: make(chan struct{}, 1), storeFailed: make(chan struct{}, 1),
+		loaded: func() {}, clock: o.Machine.Clock(), linked: make(chan struct{}, 1),
 	}
 	if p.now = o.Current; p.now == nil {
 		p.now = func() *config.Config { return cfg }
@@ -270,7 +265,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.unmapTail = unmap
 	journal, err := ha.OpenJournal(filepath.Join(cfg.Node.DataDir, "store"), ha.Options{
 		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(), Tail: tail, Watermark: watermarkPath(cfg),
-		Overflow: filepath.Join(cfg.Node.RunDir, "journal.overflow"), OnOverflow: p.leaveSoon, OnFail: func(error) { p.leaveSoon() },
+		Overflow: filepath.Join(cfg.Node.RunDir, "journal.overflow"),
 	}.On(disk))
 	if err != nil {
 		unmap()
@@ -300,9 +295,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	wg.Go(func() { p.writeCharges(ctx, p.replicator.Appended) })
 	wg.Go(func() { p.replicator.Run(ctx) })
 	wg.Go(func() { p.renew(ctx) })
-	wg.Go(func() { p.leave(ctx) })
-	wg.Go(func() { p.watchSpace(ctx) })
-	wg.Go(func() { watchStore(ctx, p.store, cancel) })
+	wg.Go(func() { p.watchDisk(ctx) })
 	for _, k := range p.kinds {
 		if k.Serve != nil {
 			wg.Go(func() { p.runServe(ctx, k) })
@@ -315,9 +308,6 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	for _, e := range *p.engines.Load() {
 		e.stop(p.log)
 	}
-	if cause := context.Cause(ctx); failed == nil && errors.Is(cause, ErrStore) {
-		failed = cause
-	}
 	cancel(nil)
 	wg.Wait()
 	p.direct.close()
@@ -327,38 +317,6 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	}
 	p.unmapTail()
 	return failed
-}
-
-// ErrStore means that the store had failed, its disk is in order again, and the
-// process has to begin anew to use it.
-var ErrStore = errors.New("store disk has recovered after a failure; restarting")
-
-// probeEvery is how often the disk of a store that failed is tried.
-const probeEvery = 2 * time.Second
-
-// failing is a store that may fail: Err says why it did, Probe why it would again.
-type failing interface {
-	Err() error
-	Probe() error
-}
-
-// watchStore ends the process once a store that failed could be opened again.
-// Until then groups whose standby cannot take them are served on from memory:
-// with a disk that stays broken a new process could not do even that.
-func watchStore(ctx context.Context, store failing, end context.CancelCauseFunc) {
-	tick := time.NewTicker(probeEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		if store.Err() != nil && store.Probe() == nil {
-			end(ErrStore)
-			return
-		}
-	}
 }
 
 // State returns the newest copy of the cluster state.
@@ -381,7 +339,11 @@ func (p *Process) introduce(ctx context.Context) {
 		err := p.present(ctx, missing)
 		if err != nil && err.Error() != said && ctx.Err() == nil {
 			said = err.Error()
-			p.log.Error("the cluster rejects this node's configuration", "err", strings.ReplaceAll(said, "\n", "; "))
+			if _, refused := errors.AsType[*state.Error](err); refused {
+				p.log.Error("the cluster rejects this node's configuration", "err", strings.ReplaceAll(said, "\n", "; "))
+			} else {
+				p.log.Warn("the controllers have not stored this node's configuration yet", "err", said)
+			}
 		}
 		select {
 		case <-ctx.Done():
@@ -404,6 +366,8 @@ func (p *Process) present(ctx context.Context, cmds []state.Command) error {
 		case err == nil:
 		case !errors.As(err, &refusal):
 			return fmt.Errorf("register the node: %w", err) // the others would fare alike
+		case refusal.Code == state.DiskFull: // no judgement of the configuration
+			return errors.New("register the node: " + refusal.Text)
 		default:
 			errs = append(errs, err)
 			switch {

@@ -64,10 +64,8 @@ func (p *Process) report(ctx context.Context) {
 				m.Diameter = m.Diameter.Merge(k.Diameter())
 			}
 		}
-		m.Memory, m.StoreError, m.Fitness = rpc.Memory(), p.storeTrouble(), p.fitness.Report()
-		if s := p.space.Load(); s != nil {
-			m.DiskLow, m.DiskFull = s.low, s.full
-		}
+		m.Memory, m.Fitness = rpc.Memory(), p.fitness.Report()
+		describeDisk(&m)
 		m.StoreLoss = storeLoss(p.store.Loss(), now)
 		m.CDRError, m.CDRLost = p.charges.trouble()
 		m.Pairs, m.Leased = p.pairLoads(), p.lease.Valid(p.clock())

@@ -2,34 +2,55 @@ package workerproc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/machine/diskspace"
+	"bellwether/ha"
 )
 
-// spaceReport is rpc.LoadMsg's DiskLow and DiskFull.
-type spaceReport struct{ low, full string }
-
-// watchSpace moves the journal off a full disk and back, until ctx ends.
-func (p *Process) watchSpace(ctx context.Context) {
-	dir, level := filepath.Join(p.cfg.Node.DataDir, "store"), diskspace.OK
-	for {
-		var report spaceReport
-		usage := diskspace.Of(p.machine, dir)
-		if level = usage.Level(level); level != diskspace.OK {
-			report.low = usage.String()
+// watchDisk moves the journal off a disk that is full, fails or stalls, and back, and tells
+// p.fitness, until ctx ends.
+func (p *Process) watchDisk(ctx context.Context) {
+	var usage atomic.Pointer[diskspace.Usage]
+	usage.Store(new(diskspace.Usage))
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { // this one may wait for the disk
+		for ctx.Err() == nil {
+			usage.Store(new(diskspace.Of(p.machine, filepath.Join(p.cfg.Node.DataDir, "store"))))
+			p.store.CheckSpace()
+			select {
+			case <-ctx.Done():
+			case <-cadence.After(reportEvery):
+			}
 		}
-		if j := p.store.Stats(); j.Overflowed {
-			report.full = fmt.Sprintf("%v, and the journal needs %d MB", usage, j.SpaceNeeded()>>20+1)
+	})
+	for level := diskspace.OK; ctx.Err() == nil; {
+		u, disk := usage.Load(), p.store.WatchDisk()
+		level = u.Level(level)
+		r := fitness.DiskReading{Low: level != diskspace.OK, Usage: u.String(), SyncTime: disk.SyncTime}
+		if disk.Left != nil {
+			r.Effects = fitness.InMemory
 		}
-		p.space.Store(&report)
-		p.store.CheckSpace()
+		switch {
+		case diskspace.Exhausted(disk.Left):
+			r.Full, r.Usage = true, fmt.Sprintf("%v, and the journal needs %d MB", u, p.store.Stats().SpaceNeeded()>>20+1)
+		case errors.Is(disk.Left, ha.ErrStalled):
+			r.Stalled = true
+		default:
+			r.Err = disk.Left
+		}
+		p.diskLow.Store(r.Low || disk.Left != nil)
+		p.fitness.Observe(p.machine.Now(), r)
 		select {
 		case <-ctx.Done():
-			return
-		case <-cadence.After(reportEvery):
+		case <-cadence.After(ha.WatchEvery):
 		}
 	}
 }
@@ -37,13 +58,3 @@ func (p *Process) watchSpace(ctx context.Context) {
 // DiskFull reports whether records are acknowledged without the disk. Voicemail finds it by a
 // type assertion.
 func (s fencedStore) DiskFull() bool { return s.e.p.store.Stats().Overflowed }
-
-// canLeaveFullDisk reports whether a group's standby has room, and the controllers can still
-// commit: a leader with a full disk grants leases, too.
-func (p *Process) canLeaveFullDisk(ctx context.Context, group uint32) bool {
-	if p.store.StandbyFull(group) {
-		return false
-	}
-	_, err := p.proposeBatch(ctx, nil)
-	return err == nil
-}

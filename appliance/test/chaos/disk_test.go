@@ -141,7 +141,7 @@ func (b *bed) stallDisk(i int, folder string) fault {
 
 // noticed waits until a node has seen that its log hangs.
 func (b *bed) noticed(ctx context.Context, n *localcluster.Node) error {
-	const line = "controller disk is stalled"
+	const line = "controller disk is slow"
 	ctx, cancel := context.WithTimeout(ctx, backWithin)
 	defer cancel()
 	before, err := os.ReadFile(n.LogFile())

@@ -93,7 +93,7 @@ func TestASingleNodeOutlastsAFullDisk(t *testing.T) {
 	must(errors.Join(os.Mkdir(junk, 0o700), os.WriteFile(filepath.Join(junk, "most"), make([]byte, 48<<20), 0o600)))
 	awaitStatus("the disk of node n1 is nearly full", true)
 	must(fill(filepath.Join(junk, "rest")))
-	awaitStatus("new users, subscriber changes and voice messages are refused", true)
+	awaitStatus("new users and subscriber changes are refused; it takes no voice messages", true)
 	bob.Close()
 	bob = open("bob", 24) // a contact that the disk does not know
 	must(bob.Register(ctx))

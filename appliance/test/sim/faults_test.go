@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"bellwether/controller/api"
@@ -26,7 +27,7 @@ const (
 	detour    = 1200 * ms // a relay by the third node, and an election
 	leaseEnd  = 1500 * ms // a lease of 800 ms, and an election
 	linkEnd   = 2500 * ms // the timeout of a link, 1.75 s
-	diskStall = 3500 * ms // 1.5 s until a disk counts as stalled, and a lease
+	diskStall = 3500 * ms // 1.25 s until a disk counts as stalled, twice, and an election
 	restart   = lastPause + leaseEnd
 )
 
@@ -342,25 +343,28 @@ func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
 		}
 		ctx, cancel := context.WithTimeout(s.t.Context(), 2*diskStall)
 		defer cancel()
-		broken := n.process(front).Context()
-		_, _ = n.admin.Set(ctx, state.TakeoversSetting, strconv.Itoa(500+s.random.IntN(500))) // the node may end before it answers
-		if sleep(broken, 2*diskStall); broken.Err() == nil {
-			s.t.Fatalf("the front process of %v goes on without its disk", n)
+		running := n.process(front).Context()
+		_, err := n.admin.Set(ctx, state.TakeoversSetting, strconv.Itoa(500+s.random.IntN(500)))
+		if s.must(err); running.Err() != nil {
+			s.t.Fatalf("the front process of %v has ended", n)
 		}
 		if s.net.StaleAnnouncements.Load() > stale {
 			s.t.Fatalf("%v has announced a service address that has moved", n)
 		}
 	})
-	if folder == raftLog {
-		s.wantHandedOver(n)
-	}
+	s.await("the node has handed its groups over", func() error { return s.handedOver(n) })
 	s.judge("repaired", leaseEnd, func() { n.setDisk(folder, virtual.DiskFault{}) })
 }
 
-func (s *scene) wantHandedOver(n *node) {
-	if s.story.logged("hand over from a node with an unhealthy disk") {
-		s.t.Fatalf("%v has not handed its groups and addresses over", n)
+// handedOver returns an error while a node serves a group that has records and a standby.
+func (c *cluster) handedOver(n *node) error {
+	st, err := n.status()
+	for _, w := range st.Workers {
+		if strings.Contains("ps", w.ID[:1]) && c.named(w.Serving) == n {
+			return fmt.Errorf("%s serves the group of %s", w.Serving, w.ID)
+		}
 	}
+	return err
 }
 
 // slowElection has a ballot take longer than Raft's election timeout.

@@ -19,6 +19,7 @@ type DiskFault struct {
 	Low      bool // 100 MB are free
 	Full     bool
 	Reserve  bool          // with Full: the Raft log still has preallocated space
+	Failing  bool          // writes and syncs fail with EIO
 	Stalled  bool          // writes and syncs wait
 	SyncTime time.Duration // 0: 1 ms
 }
@@ -79,6 +80,9 @@ func (p *Process) write(dir string, fn func(*disk) error) error {
 			if p.changed.Wait(); p.ended {
 				return errEnded
 			}
+		}
+		if d.faults[dir].Failing {
+			return syscall.EIO
 		}
 		return fn(d)
 	})

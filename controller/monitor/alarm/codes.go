@@ -166,8 +166,8 @@ var (
 		Means: "a node's journal was damaged, cut short or replaced by an older one, and its partners' copies are used; the alarm clears after an hour",
 		Do:    "start any node that is down, and check the disk of node NODE; what was replaced is set aside in the store directory of its node.data_dir"})
 	StoreFailed = define(Definition{Code: "store_failed", About: "node", Severity: Critical,
-		Means: "a node cannot write its journal: groups with a standby in sync fail over, and the other groups reject registrations",
-		Do:    "repair the disk; the worker process of node NODE then restarts automatically"})
+		Means: "a node's disk fails writes: groups fail over to a standby that is better off, the others serve registered phones and emergency calls from memory",
+		Do:    "repair the disk of node.data_dir on node NODE; the node then recovers by itself"})
 	TakenOver = define(Definition{Code: "taken_over", About: "worker", Severity: Warning,
 		Means: "a worker's group has failed over to another worker, after a failure or at an operator's request",
 		Do:    "once the worker is up and in sync, run 'bellwether worker giveback SUBJECT'"})
