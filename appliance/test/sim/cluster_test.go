@@ -63,6 +63,7 @@ type cluster struct {
 	suffered int // faults
 	running  sync.WaitGroup
 	pager    pager
+	killing  chan struct{} // is held around a kill on another goroutine: only one may be in synctest.Wait
 
 	twoNetworks bool
 	syncCalls   bool

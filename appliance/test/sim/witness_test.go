@@ -28,18 +28,22 @@ func (c *cluster) servers() []*node {
 func withWitness(t *testing.T, name string, run func(c *cluster, witness *node)) {
 	seed := number(t, "SIM_SEED", 1)
 	simulate(t, name, setup{seed, 1, methods[seed%2]}, func(c *cluster) {
-		for _, role := range []string{pki.Controller, joining.Witness} {
-			n := c.newMachine(c.freeName(), role)
-			if role == joining.Witness {
-				n.host.SetDistance(time.Duration(number(t, "SIM_WITNESS_MS", uint64(witnessDistance/ms))) * ms)
-			}
-			c.enlist(n)
-			c.await("the machine joins", func() error { return n.join(c.all[0]) })
-			c.await("the node is up", c.healthy)
-		}
-		c.reprovision(c.servers())
+		c.addPartnerAndWitness()
 		run(c, c.all[2])
 	})
+}
+
+func (c *cluster) addPartnerAndWitness() {
+	for _, role := range []string{pki.Controller, joining.Witness} {
+		n := c.newMachine(c.freeName(), role)
+		if role == joining.Witness {
+			n.host.SetDistance(time.Duration(number(c.t, "SIM_WITNESS_MS", uint64(witnessDistance/ms))) * ms)
+		}
+		c.enlist(n)
+		c.await("the machine joins", func() error { return n.join(c.all[0]) })
+		c.await("the node is up", c.healthy)
+	}
+	c.reprovision(c.servers())
 }
 
 // witnessFaults fails each machine and each link in turn, each time while the named node leads.
