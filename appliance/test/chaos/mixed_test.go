@@ -30,9 +30,14 @@ const (
 
 // TestMixedLoad runs phones, a trunk, web calls and voicemail for the time MIXED, with a fault
 // every MIXED_EVERY. The crowd registers and calls all the time. Calls of every kind last through
-// each fault, and short ones follow each other between the faults.
+// each fault, and short ones follow each other between the faults. With MIXED_EVERY=never there
+// is no fault, and no group or service address may move.
 func TestMixedLoad(t *testing.T) {
-	length, every := duration(t, "MIXED", 3*time.Minute), duration(t, "MIXED_EVERY", time.Minute)
+	length, faultless := duration(t, "MIXED", 3*time.Minute), os.Getenv("MIXED_EVERY") == "never"
+	every := length
+	if !faultless {
+		every = duration(t, "MIXED_EVERY", time.Minute)
+	}
 	t.Setenv("GODEBUG", "memprofilerate=16384") // of the nodes
 	sockets := e2e.Dir(t)
 	node := func(i int, n *localcluster.NodeSpec) { mixedNode(i, n); withOffloadSocket(n, sockets) }
@@ -50,16 +55,22 @@ func TestMixedLoad(t *testing.T) {
 	b.rest()
 	before := b.footprints(b.Nodes[:mortal])
 
-	faults := 0
+	faults, earlier := 0, b.moves()
 	b.underLoad(func() {
-		for began := time.Now(); time.Since(began) < length; faults++ {
+		for began := time.Now(); time.Since(began) < length; {
 			next := time.Now().Add(every)
-			c.outlast(b.mixedFault(faults))
+			if !faultless {
+				c.outlast(b.mixedFault(faults))
+				faults++
+			}
 			for time.Now().Before(next) {
 				c.during("no fault", gapAtRest, func() {})
 			}
 		}
 	})
+	if faultless {
+		b.wantNoMovesSince(earlier)
+	}
 	c.during("no fault", gapAtRest, func() {
 		eventually.True(t, callTimeout, "the kernel still forwards", func() bool { return b.offloaded() > 0 })
 	})
@@ -67,6 +78,31 @@ func TestMixedLoad(t *testing.T) {
 	b.rest()
 	b.returnTo(before)
 	eventually.True(t, callTimeout, "no stream outlives its call in the kernel", func() bool { return b.offloaded() == 0 })
+}
+
+// moves are how often a node has begun to serve a group, and a service address.
+type moves struct{ groups, addresses int }
+
+// moves reads the nodes' logs, since the audit log is bounded and has no addresses.
+func (b *bed) moves() (m moves) {
+	for _, n := range b.Nodes {
+		log, err := os.ReadFile(n.LogFile())
+		b.must(err)
+		m.groups += len(served.FindAllIndex(log, -1))
+		m.addresses += len(servedHere.FindAllIndex(log, -1))
+	}
+	if m.groups == 0 || m.addresses == 0 {
+		b.Fatalf("the logs do not tell who serves: %+v", m)
+	}
+	return m
+}
+
+func (b *bed) wantNoMovesSince(earlier moves) {
+	now := b.moves()
+	e2e.Progress("    without a fault: %d failovers and givebacks of groups, %d moves of addresses", now.groups-earlier.groups, now.addresses-earlier.addresses)
+	if now != earlier {
+		b.Error("a group or a service address has moved without a fault")
+	}
 }
 
 // fillAuditLog brings that log to its limit. Each message that is checked and deleted adds two

@@ -54,10 +54,16 @@ func (l LAN) Unplug(t testing.TB, host int) {
 	l.ns.Run(t, "ip link set port%d down", host)
 }
 
-// Plug undoes Unplug.
+// Silence drops every packet from and to a host, which keeps its carrier.
+func (l LAN) Silence(t testing.TB, host int) {
+	t.Helper()
+	l.ns.Run(t, "ip link set port%d nomaster", host)
+}
+
+// Plug undoes Unplug and Silence.
 func (l LAN) Plug(t testing.TB, host int) {
 	t.Helper()
-	l.ns.Run(t, "ip link set port%d up", host)
+	l.ns.Run(t, "ip link set port%d master br0 up", host)
 }
 
 // NewTap adds a tap device for a virtual machine, which must run in the returned namespace.
