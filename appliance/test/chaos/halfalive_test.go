@@ -137,13 +137,20 @@ func TestBaresipOutlastsAHalfAliveNode(t *testing.T) {
 			alice.talksWith(bob)
 
 			repair := c.inject(s)
-			for _, p := range callers {
-				p.Send(t, "dial", "112")
+			dial112 := func() {
+				for _, p := range callers {
+					p.Send(t, "dial", "112")
+				}
+				for _, p := range callers {
+					p.hears(emergencyHz)
+				}
 			}
-			for _, p := range callers {
-				p.hears(emergencyHz)
-			}
+			dial112()
 			s.wantRootAlarms(c.alarms...)
+			for _, p := range callers {
+				p.Send(t, "hangup", "")
+			}
+			dial112() // the first calls may have outrun the fault
 			alice.talksWith(bob)
 			bob.hangUp(alice)
 			bob.Send(t, "dial", alice.user)
