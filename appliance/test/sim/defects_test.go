@@ -48,7 +48,7 @@ var defects = []defect{
 
 	{diskPart, "full", badDiskGoal, 0, steady(badDisk(fullDisk))},
 	{diskPart, "stalled", badDiskGoal, 0, steady(badDisk(virtual.DiskFault{Stalled: true}))},
-	{diskPart, "failing", badDiskGoal, 0, steady(badDisk(noReserve))},
+	{diskPart, "failing", badDiskGoal, 0, steady(badDisk(virtual.DiskFault{Failing: true}))},
 	{diskPart, "slow", badDiskGoal, 0, steady(badDisk(virtual.DiskFault{SyncTime: slowness}))},
 	{diskPart, "flapping", badDiskGoal, slowness, periodic(badDisk(virtual.DiskFault{Stalled: true}), slowness, time.Second)},
 
