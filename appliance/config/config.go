@@ -76,6 +76,7 @@ type Config struct {
 	// Standalone: the file has the section webcall, and none of cluster, sip and workers.
 	Standalone bool
 	Located    netip.Addr // by ServeAt
+	OwnAddress netip.Addr // by FindOwnAddress
 }
 
 // sections returns the parts of the file that are each defined in one place. The

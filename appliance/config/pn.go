@@ -7,7 +7,7 @@ import (
 
 // PN is about the node's worker of the kind pn. docs/reference/configuration.md explains the keys.
 type PN struct {
-	Address, PublicAddress netip.Addr // zero: that of the cluster port; Address
+	Address, PublicAddress netip.Addr // zero: see Config.PNAddress; Address
 	SIPPort, RingPort      uint16
 	WSPort, WSSPort        uint16 // 0: none
 }

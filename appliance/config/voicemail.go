@@ -9,7 +9,7 @@ import (
 
 // Voicemail is about the media server of a node. docs/reference/configuration.md explains the keys.
 type Voicemail struct {
-	Address, PublicAddress netip.Addr // zero: that of the cluster port; Address
+	Address, PublicAddress netip.Addr // zero: see Config.VoicemailAddress; Address
 	RTPPorts               PortRange
 	MaxCalls               int
 	StorageMB              int

@@ -210,7 +210,7 @@ func (r *reader) checkWebCall(c *Config) {
 
 // WebCallAddress returns the address of the web-call ports.
 func (c *Config) WebCallAddress() netip.Addr {
-	return cmp.Or(c.WebCall.Address, c.Located, c.Cluster.Address.Addr())
+	return cmp.Or(c.WebCall.Address, c.Located, c.defaultAddress(c.WebCall.PublicAddress))
 }
 
 // ParseSIPServer reads HOST[:PORT][;transport=udp|tcp|tls], which may begin with

@@ -12,7 +12,7 @@ import (
 func pn(cfg *config.Config) role.Kind {
 	s := p2p.Settings{
 		Ring:    p2p.Ring{Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases},
-		Address: cmp.Or(cfg.PN.Address, cfg.Cluster.Address.Addr()), Public: cfg.PN.PublicAddress,
+		Address: cfg.PNAddress(), Former: cmp.Or(cfg.PN.Address, cfg.Cluster.Address.Addr()), Public: cfg.PN.PublicAddress,
 		SIPPort: cfg.PN.SIPPort, RingPort: cfg.PN.RingPort, PromoteAbove: p2p.DefaultPromoteAbove,
 		WSPort: cfg.PN.WSPort, WSSPort: cfg.PN.WSSPort,
 	}

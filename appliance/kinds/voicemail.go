@@ -1,7 +1,6 @@
 package kinds
 
 import (
-	"cmp"
 	"path/filepath"
 	"slices"
 
@@ -15,7 +14,7 @@ import (
 func voicemail(cfg *config.Config) role.Kind {
 	v := cfg.Voicemail
 	return voicemailworker.Kind(voicemailworker.Config{
-		Domain: cfg.SIP.Domain, Address: cmp.Or(v.Address, cfg.Cluster.Address.Addr()), PublicAddress: v.PublicAddress, SyncCalls: cfg.Node.SyncCalls,
+		Domain: cfg.SIP.Domain, Address: cfg.VoicemailAddress(), PublicAddress: v.PublicAddress, SyncCalls: cfg.Node.SyncCalls,
 		RTPLow: v.RTPPorts.Low, RTPHigh: v.RTPPorts.High, MaxCalls: v.MaxCalls, MaxBytes: int64(v.StorageMB) << 20,
 		Dir:        filepath.Join(cfg.Node.DataDir, filestore.Folder),
 		OutsideHSS: slices.ContainsFunc(cfg.Diameter.Peers, func(p diameter.Peer) bool { return p.Role == "hss" }),

@@ -32,6 +32,7 @@ import (
 	"bellwether/appliance/kinds"
 	"bellwether/appliance/node/frontproc"
 	"bellwether/appliance/node/workerproc"
+	"bellwether/appliance/sys/hostaddr"
 	"bellwether/appliance/sys/procs"
 	"bellwether/appliance/sys/supervisor"
 	"bellwether/appliance/trust/identity"
@@ -67,6 +68,7 @@ func (n *Node) load(process string) (*config.Config, *identity.Identity, error) 
 	if err != nil {
 		return nil, nil, err
 	}
+	cfg.FindOwnAddress(hostaddr.Own())
 	if process == "" {
 		joining.RenewHere(identity.Dir(cfg.Node.DataDir), identity.CADir(cfg.Node.DataDir), cfg.Node.Name, cfg.SIP.Domain, cfg.Cluster.Address.Addr())
 	}

@@ -92,6 +92,7 @@ func Machine(cfg *config.Config) []Finding {
 	if cfg.Standalone {
 		return standalone(*cfg)
 	}
+	cfg.FindOwnAddress(hostaddr.Own())
 	all := []Finding{addresses(cfg), ports(cfg), Clock(), disk(cfg.Node.DataDir)}
 	if cfg.Witness() {
 		return all
@@ -137,7 +138,11 @@ func addresses(cfg *config.Config) Finding {
 	if cfg.Witness() {
 		return Finding{What: "addresses", Result: OK, Text: fmt.Sprintf("%s for nodes; a witness has none for phones", cfg.Cluster.Address.Addr())}
 	}
-	return Finding{What: "addresses", Result: OK, Text: fmt.Sprintf("%s for nodes, %s for phones", cfg.Cluster.Address.Addr(), cfg.SIP.Address)}
+	text := fmt.Sprintf("%s for nodes, %s for phones", cfg.Cluster.Address.Addr(), cfg.SIP.Address)
+	if a := cfg.VoicemailAddress(); a != cfg.Cluster.Address.Addr() {
+		text += fmt.Sprintf(", %s for voicemail", a)
+	}
+	return Finding{What: "addresses", Result: OK, Text: text}
 }
 
 func listens(socket string) bool {

@@ -68,6 +68,8 @@ type Settings struct {
 	Bootstrap string     `json:"bootstrap,omitempty"`
 	NewRing   bool       `json:"new_ring,omitempty"` // found a ring if no bootstrap peer answers
 	Ordinary  bool       `json:"ordinary,omitempty"` // the PN joins as an ordinary node
+	// Former is the address that a worker had by default in version 0.2.0: see keepingAddress.
+	Former netip.Addr `json:"-"`
 	// CA says that the ring has a CA of its own, so that its secret admits no PN. For a new PN
 	// without a token, it makes one.
 	CA bool `json:"ca,omitempty"`

@@ -114,8 +114,21 @@ func workerNodes(st *state.State) (nodes []string) {
 	return nodes
 }
 
+// keepingAddress leaves a worker at its former address if the ring knows it there: the address
+// is its place in the ring, and the name in its certificate.
+func (s Settings) keepingAddress(published chord.Peer) Settings {
+	former := s
+	former.Address = s.Former
+	if s.Former.IsValid() && former.Peer() == published {
+		return former
+	}
+	return s
+}
+
 func (w *worker) serve(ctx context.Context, process role.Process) error {
-	s, st := w.settings, process.State()
+	st := process.State()
+	published, _ := st.Setting(peerSetting + w.node)
+	s := w.settings.keepingAddress(chord.Peer(published))
 	if nodes := workerNodes(st); slices.Index(nodes, w.node) >= maxWorkers {
 		return fmt.Errorf("%s have pn workers already, and a ring survives the loss of two PNs; remove this one", strings.Join(nodes[:maxWorkers], " and "))
 	}
@@ -123,7 +136,7 @@ func (w *worker) serve(ctx context.Context, process role.Process) error {
 		return err
 	}
 	// Of two nodes that start together, the later one finds the address of the other.
-	if published, _ := st.Setting(peerSetting + w.node); published != string(s.Peer()) {
+	if published != string(s.Peer()) {
 		_, err := process.Propose(ctx, state.Command{Set: &state.Set{Name: peerSetting + w.node, Value: string(s.Peer())}})
 		return err // the hook is called again
 	}
