@@ -10,6 +10,8 @@ import (
 
 // The only voter of two nodes is a quorum by itself, but the other node may have taken over
 // while it was down. So it starts no election, and thus grants no lease, before it has asked.
+// The survivor of a takeover asks too, but waits for no answer until the other node has rejoined:
+// the operator has taken that one out of service, and it cannot lead by itself.
 
 // activePeer returns the other node of two, if that one could take over.
 func (c *Controller) activePeer() (string, bool) {
@@ -23,7 +25,7 @@ func (c *Controller) askPeer() {
 	votes := c.Members()
 	_, listed := votes[peer]
 	// A recovery or a restore, which is an operator's word, leaves the peer unlisted.
-	if votes[c.cfg.Node] && !votes[peer] && (listed || c.Fenced(peer)) && !c.awaitPeer(peer) {
+	if votes[c.cfg.Node] && !votes[peer] && (listed || c.Fenced(peer)) && !c.awaitPeer(peer, listed) {
 		return
 	}
 	if err := c.endAsking(); err != nil {
@@ -32,7 +34,7 @@ func (c *Controller) askPeer() {
 }
 
 // awaitPeer reports whether this member may lead.
-func (c *Controller) awaitPeer(peer string) bool {
+func (c *Controller) awaitPeer(peer string, listed bool) bool {
 	waits := false
 	for pause := askAgain; c.elections.asking.Load(); pause = min(2*pause, askAtMost) {
 		own := c.says()
@@ -44,7 +46,7 @@ func (c *Controller) awaitPeer(peer string) bool {
 		case len(answers) > 0 && answers[0].History < own.History:
 			return true
 		case len(answers) == 0 && !waits:
-			if c.cfg.Restarted {
+			if c.cfg.Restarted || !listed {
 				return true
 			}
 			if st, err := c.LoggedState(); err == nil && !membership.Waits(st) {
@@ -54,7 +56,7 @@ func (c *Controller) awaitPeer(peer string) bool {
 		}
 		c.stand(Standing{Phase: PhaseWaiting,
 			Text:     fmt.Sprintf("node %s serves nobody until %s answers, because %[2]s may have taken over", c.cfg.Node, peer),
-			WhatToDo: fmt.Sprintf("start %s or restore connectivity; if it is off and stays off, run 'bellwether cluster takeover' on %s", peer, c.cfg.Node)})
+			WhatToDo: fmt.Sprintf("start %s or restore connectivity; if it is off and stays off, run 'bellwether recover' on %s", peer, c.cfg.Node)})
 		select {
 		case <-c.ctx.Done():
 			return false
