@@ -262,8 +262,8 @@ func (a *app) others(cfg *config.Config, controllers []string) {
 		}
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(a.out, "On %s: stop the node and move raft and store out of its data directory BEFORE it starts again.\n"+
-			"Two nodes with their old logs could continue as the old cluster. Without them they rejoin automatically.\n"+
+		fmt.Fprintf(a.out, "On %s: stop the node, and once this one runs, run 'bellwether recover' there BEFORE it starts again.\n"+
+			"Two nodes that start with their old logs could continue as the old cluster.\n"+
 			"A reinstalled node joins with a new token: 'bellwether cluster token NODE'.\n", clean(strings.Join(names, ", ")))
 	}
 }

@@ -116,18 +116,23 @@ func (a *app) printNodeOnlyLoss(st *state.State, node string) {
 
 // printRecoveryLoss says what a node that continues alone has of users' data.
 func (a *app) printRecoveryLoss(st *state.State, node string) {
-	var loses []string
+	keeps, loses := recoveryLoss(st, node)
+	a.printItem("Keeps", keeps...)
+	a.printItem("Loses", loses...)
+}
+
+func recoveryLoss(st *state.State, node string) (keeps, loses []string) {
 	switch active, standby := mailboxNodes(st); {
 	case active == "":
 	case active == node || standby == node:
-		a.printItem("Keeps", "this node's copy of the mailboxes, messages and attendants")
+		keeps = []string{"this node's copy of the mailboxes, messages and attendants"}
 		loses = []string{"messages that other nodes took after their last contact with this one"}
 		if len(service.MediaGroups(st)) > service.AudioCopies {
 			loses = append(loses, "audio whose three nodes do not return; 'backup restore' brings it back")
 		}
 	default:
-		loses = []string{"mailboxes, messages and attendants: " + node + " has no current copy;",
+		loses = []string{"mailboxes, messages and attendants: " + node + " has no current copy; " +
 			"recover on " + strings.TrimSuffix(active+" or "+standby, " or ") + " instead, or restore a backup"}
 	}
-	a.printItem("Loses", append(loses, "call records that are only on machines that do not return")...)
+	return keeps, append(loses, "call records that are only on machines that do not return")
 }

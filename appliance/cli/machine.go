@@ -170,7 +170,7 @@ func (a *app) giveBack(c *cobra.Command) error {
 	if dir := c.Flag("dir"); a.distant == nil && dir != nil && dir.Value.String() == setup.PNDir {
 		return identity.GiveBack(setup.PNDir) // a PN that root ran by hand
 	}
-	if a.distant != nil || !slices.Contains([]string{"", "setup", "cluster", "backup", "access", "console", "node"}, words[1]) {
+	if a.distant != nil || !slices.Contains([]string{"", "setup", "cluster", "recover", "backup", "access", "console", "node"}, words[1]) {
 		return nil
 	}
 	cfg, err := config.Load(a.config)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"bellwether/controller/api"
+	"bellwether/controller/failover/plan"
 	"bellwether/controller/state"
 	screens "bellwether/tui/cluster"
 )
@@ -24,6 +25,8 @@ type consent struct {
 	yes, dry bool
 	noWait   bool   // for a removal to complete
 	question string // in place of "Do it?"
+
+	off []string // nodes that the command line confirms to be off
 }
 
 func (f *consent) flags(c *cobra.Command) {
@@ -105,13 +108,14 @@ func (a *app) confirmAndRun(ctx context.Context, c *api.Client, r api.PlanReques
 	if r.Kind == api.ClusterTakeover {
 		f.question = "Is " + clean(p.Request.Target) + " switched off, and shall this node take over?"
 	}
-	if err := a.agree(ctx, f); err != nil {
+	off, err := a.agreeTo(ctx, p.Recovery, f)
+	if err != nil {
 		return err
 	}
 	done, cancel := context.WithTimeout(ctx, planIn)
 	defer cancel()
 	shown := map[int]api.Outcome{} // steps that are over
-	res, err := c.RunPlan(done, api.PlanRun{Request: r, Basis: p.Basis}, func(s api.PlanProgress) {
+	res, err := c.RunPlan(done, api.PlanRun{Request: r, Basis: p.Basis, Off: off}, func(s api.PlanProgress) {
 		if a.json || s.State == api.Requested || s.State == api.Draining || s.State == api.Switching {
 			return
 		}
@@ -198,7 +202,12 @@ func (a *app) printPlan(p api.Plan) {
 		fmt.Fprintln(a.out, "nothing to do: the cluster is already in that state")
 		return
 	}
-	fmt.Fprintf(a.out, "Plan: %s\n", clean(strings.TrimSpace(p.Request.Kind+" "+p.Request.Target)))
+	title := strings.TrimSpace(p.Request.Kind + " " + p.Request.Target)
+	if r := p.Recovery; r != nil {
+		title = r.Action
+		fmt.Fprintf(a.out, "Found: %s\n", clean(r.Reason))
+	}
+	fmt.Fprintf(a.out, "Plan: %s\n", clean(title))
 	for i, s := range p.Steps {
 		fmt.Fprintf(a.out, "  %d. %s\n", i+1, clean(s.Text))
 	}
@@ -232,6 +241,7 @@ func (a *app) printPlan(p api.Plan) {
 	for _, w := range p.Warnings {
 		fmt.Fprintf(a.out, "Note:     %s\n", clean(w))
 	}
+	a.printNext(p.Recovery)
 }
 
 func (a *app) printStep(number int, s api.StepResult) {
@@ -256,7 +266,7 @@ func (a *app) printResult(r api.PlanResult, shown map[int]api.Outcome) {
 	if removal := r.Plan.Removal; r.Result == api.Done && removal != nil && len(removal.Waiting) > 0 {
 		result = "the removal has begun"
 	}
-	if q := r.Plan.Request; r.Result == api.Done && q.Kind == api.WorkerServeAlone && !q.Off {
+	if q := r.Plan.Request; r.Result == api.Done && plan.RunsAs(api.PlanRun{Request: q, Basis: r.Plan.Basis}) == api.WorkerServeAlone && !q.Off {
 		result = "only the groups that were active on this node are served"
 	}
 	fmt.Fprintf(a.out, "Result: %s", result)
@@ -367,7 +377,7 @@ func (a *app) controllers() *cobra.Command {
 		Long: "Remove a permanently lost controller, so that it no longer counts for the quorum. It must be down.\n" +
 			"Its certificate stays valid; bellwether node remove and bellwether node replace revoke it.\n" +
 			"A replacement joins under the same name with a new token (see bellwether cluster token --help). The old\n" +
-			"machine can rejoin too, once raft and store are deleted from its data directory.",
+			"machine can rejoin too, by bellwether recover.",
 		SuggestFor: []string{"kick", "drop", "forget"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
 	return plural(ofCluster(group("controller", "List the controllers, and choose the leader", []string{"leader", "raft", "quorum"}, transfer, remove)), "controllers", a.controllerList())

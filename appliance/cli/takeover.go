@@ -3,16 +3,17 @@ package cli
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/ops/backup"
-	"bellwether/appliance/ops/setup"
+	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
+	"bellwether/controller/failover/membership"
+	"bellwether/controller/machine"
 )
 
 func (a *app) clusterTakeover() *cobra.Command {
@@ -31,7 +32,7 @@ func (a *app) clusterTakeover() *cobra.Command {
 // checkSuperseded explains a node that stays stopped after a takeover.
 func (a *app) checkSuperseded() error {
 	if cfg, err := config.Load(a.config); err == nil && consensus.Superseded(filepath.Join(cfg.Node.DataDir, "raft")) != nil {
-		return api.Errorf(api.Unreachable, "no node is running here, because the other node has taken over").Advise("run 'bellwether cluster rejoin' here")
+		return api.Errorf(api.Unreachable, "no node is running here, because the other node has taken over").Advise("run 'bellwether recover' here")
 	}
 	return nil
 }
@@ -46,10 +47,11 @@ type rejoined struct {
 func (a *app) clusterRejoin() *cobra.Command {
 	var f consent
 	c := &cobra.Command{
-		Use: "rejoin", Short: "Rejoin the cluster after the other node has taken over", Args: exactly(),
+		Use: "rejoin", Short: "Rejoin the cluster after a takeover, a restore or a recovery", Args: exactly(),
 		Annotations: runs(onNode),
-		Long: "Bring back a node that has stopped because the other one has taken over. Its log and its store are set\n" +
-			"aside, not deleted, and it copies everything from the other node. A packaged node is started at once.",
+		Long: "Bring back a stopped node after another one has taken over, or was restored or recovered and runs. Its log\n" +
+			"and its store are set aside, not deleted, and it copies everything from the cluster. A packaged node is\n" +
+			"started at once.",
 		Example: "  bellwether cluster rejoin\n  bellwether cluster rejoin --yes -c n1.yaml",
 		PreRunE: a.readsData,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -67,16 +69,35 @@ func (a *app) clusterRejoin() *cobra.Command {
 	return c
 }
 
+// checkOutdated refuses to set data aside unless the cluster has gone on without it.
+func checkOutdated(ctx context.Context, cfg *config.Config) error {
+	if consensus.Superseded(filepath.Join(cfg.Node.DataDir, "raft")) != nil {
+		return nil
+	}
+	id, err := identity.Load(cfg.Node.DataDir, cfg.Node.Name)
+	if err != nil {
+		return err
+	}
+	s, err := backup.PollOthers(ctx, machine.Machine{}, cfg, id)
+	if err != nil {
+		return err
+	}
+	if verdict, _ := s.Verdict(); verdict == membership.Outdated || verdict == membership.Overruled {
+		return nil
+	}
+	return api.Errorf(api.Conflict, "node %s has not heard of a takeover, a restore or a recovery, so its data may be the only current copy", cfg.Node.Name).
+		Advise("start the node that has the cluster's state, or see 'bellwether recover'")
+}
+
 func (a *app) rejoin(ctx context.Context, cfg *config.Config, f consent) error {
-	if consensus.Superseded(filepath.Join(cfg.Node.DataDir, "raft")) == nil {
-		return api.Errorf(api.Conflict, "node %s has not heard of a takeover, so its data may be the only current copy", cfg.Node.Name).
-			Advise("let it run and reach the other node; after a takeover it stops by itself")
+	if err := checkOutdated(ctx, cfg); err != nil {
+		return err
 	}
 	out := rejoined{Node: cfg.Node.Name, Aside: []string{}}
 	if !a.json {
-		_, _ = fmt.Fprintf(a.out, "Plan: node %s sets raft and store in %s aside, and copies everything from the other node\n", out.Node, clean(cfg.Node.DataDir))
+		_, _ = fmt.Fprintf(a.out, "Plan: node %s sets raft and store in %s aside, and copies everything from the cluster\n", out.Node, clean(cfg.Node.DataDir))
 		a.printItem("Keeps", "this node's call records")
-		a.printItem("Loses", "messages, mailboxes and other changes that the other node did not have", "when it took over")
+		a.printItem("Loses", "messages, mailboxes and other changes that only this node has")
 	}
 	if !f.dry {
 		held, err := stopped(cfg)
@@ -89,7 +110,7 @@ func (a *app) rejoin(ctx context.Context, cfg *config.Config, f consent) error {
 		if _ = held.Close(); err != nil { // it is only a lock
 			return err
 		}
-		out.Started = a.packaged() && exec.CommandContext(ctx, "systemctl", "start", setup.Unit).Run() == nil
+		out.Started = a.startPackaged(ctx)
 	}
 	if a.json {
 		return a.print(out)

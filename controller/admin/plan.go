@@ -28,7 +28,8 @@ func planRoutes(src PlanSource) []Route {
 		ID: "runPlan", Method: "POST", Path: api.PathRunPlan, Role: api.Operator, // at least, see planNeeds
 		Summary: "Run a plan",
 		Description: "Send the request and the basis of a plan. A stale basis is a conflict. The plan continues if the client disconnects. " +
-			"The last line has result or failed. Adding or removing a worker, removing a node or controller, a takeover and serve-alone need the role administrator.",
+			"The last line has result or failed. Adding or removing a worker, removing a node or controller, a takeover, serve-alone and recover need the role administrator. " +
+			"A recover plan is refused unless off has each node of its recovery.off, and while one of them answers.",
 		Request: api.PlanRun{}, Example: `{"request":` + failover + `,"basis":{}}`, Response: Lines{api.PlanLine{}},
 		stream: func(w http.ResponseWriter, r *http.Request) { runPlan(src, w, r) },
 	}}

@@ -125,15 +125,15 @@ func (a *alone) end(ctx context.Context, marks map[string]mark) {
 // runAlone carries out a plan that needs no leader. The audit log has it
 // when it is over.
 func (s *Backend) runAlone(ctx context.Context, who string, r api.PlanRun, tell func(api.PlanProgress)) (api.PlanResult, error) {
-	made, err := plan.Make(s.view(ctx, who), r.Request)
+	made, err := s.makePlan(ctx, who, r.Request)
 	if err == nil {
-		err = plan.Stale(r.Basis, made)
+		err = plan.Admit(r, made)
 	}
 	if err != nil {
 		return api.PlanResult{}, err
 	}
 	out := plan.Run(ctx, made, planner{s, who}, tell)
-	s.cfg.Log.Warn(made.Request.Kind, "who", who, "worker", made.Request.Target, "off", made.Request.Off, "result", out.Result)
+	s.cfg.Log.Warn(made.Request.Kind, "who", who, "worker", r.Request.Target, "off", made.Request.Off, "result", out.Result)
 	return out, nil
 }
 

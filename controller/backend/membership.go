@@ -40,6 +40,10 @@ func (s *Backend) members(st *state.State) state.Membership {
 }
 
 func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (*plan.Plan, error) {
+	var answers map[string]membership.Answer
+	if r.Kind == api.Recover { // first, since it may take a second
+		answers = s.cfg.Controller.Poll()
+	}
 	v := s.view(ctx, who)
 	s.noteWebhooks(ctx, &v, r)
 	countGuests(ctx, s.cfg.Hub.Query, &v, r)
@@ -49,7 +53,11 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 		v.Phones, v.Uncounted = s.countPhones(ctx, v.State)
 		s.countRemaining(ctx, &v, r.Target)
 	}
-	if r.Kind == api.ClusterTakeover && v.Leader == "" {
+	if r.Kind == api.Recover {
+		v.Answers, v.NoLog = answers, !s.cfg.Controller.HasLog()
+	}
+	_, two := membership.Peer(v.Membership, v.Self)
+	if (r.Kind == api.ClusterTakeover || r.Kind == api.Recover && two) && v.Leader == "" {
 		var err error
 		if v.State, err = s.cfg.Controller.LoggedState(); err != nil {
 			return nil, err

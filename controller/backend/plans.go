@@ -86,10 +86,10 @@ func (s *Backend) RunPlan(ctx context.Context, r api.PlanRun, tell func(api.Plan
 	// carried out all the same.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), errandWithin)
 	defer cancel()
-	if r.Request.Kind == api.WorkerServeAlone {
+	if plan.RunsAs(r) == api.WorkerServeAlone {
 		return s.runAlone(ctx, s.Caller(ctx), r, tell)
 	}
-	if leader, _ := s.cfg.Controller.Leader(); r.Request.Kind == api.ClusterTakeover && leader != s.cfg.Node {
+	if leader, _ := s.cfg.Controller.Leader(); plan.RunsAs(r) == api.ClusterTakeover && leader != s.cfg.Node {
 		return s.runTakeover(ctx, s.Caller(ctx), r, tell)
 	}
 	if r.Request.Kind == api.NodeReplace {
@@ -128,7 +128,7 @@ func (s *Backend) beginPlan(ctx context.Context, who string, r api.PlanRun) (mad
 	}
 	done = func() { s.planning.Store(nil) }
 	if made, err = s.makePlan(ctx, who, r.Request); err == nil {
-		err = plan.Stale(r.Basis, made)
+		err = plan.Admit(r, made)
 	}
 	if err == nil {
 		err = s.checkSteps(ctx, made)

@@ -489,7 +489,7 @@ func (c *Controller) compare() {
 		if own.Leader == "" && a.Leader != "" && c.known.Get().Admits(c.cfg.Node) && len(a.In) > 0 && !slices.Contains(a.In, c.cfg.Node) {
 			c.stand(Standing{Phase: PhaseRemoved,
 				Text:     fmt.Sprintf("controller %s was removed from the cluster while it was down, according to %s", c.cfg.Node, a.Node),
-				WhatToDo: "leave it stopped; to rejoin, move the directories raft and store out of its node.data_dir while it is stopped, then start it"})
+				WhatToDo: "stop the node; to rejoin, run 'bellwether recover' on that node"})
 			return
 		}
 	}

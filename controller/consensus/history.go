@@ -38,7 +38,7 @@ func (c *Controller) rival(other foundingMsg) bool {
 // with a leader goes before one without. Of two with leaders the older one stays: its
 // majority was never stopped. A takeover goes before both rules.
 func yields(own, rival foundingMsg) error {
-	const rejoin = "move the directories raft and store out of its node.data_dir, then start it"
+	const rejoin = "run 'bellwether recover' here"
 	switch {
 	case rival.supersedes(own):
 		return takenOver(rival.Node)
@@ -47,7 +47,7 @@ func yields(own, rival foundingMsg) error {
 	case own.History < rival.History:
 		return fmt.Errorf("%w: %s was restored or recovered, and this node has the earlier history; %s", ErrOtherHistory, rival.Node, rejoin)
 	}
-	return fmt.Errorf("%w: this node was restored or recovered, but %s still runs the earlier history; stop all other nodes and start this one first, or to abandon the restore %s", ErrOtherHistory, rival.Node, rejoin)
+	return fmt.Errorf("%w: this node was restored or recovered, but %s still runs the earlier history; stop all other nodes and start this one first, or to abandon the restore run 'bellwether cluster rejoin' here", ErrOtherHistory, rival.Node)
 }
 
 // Ousted has an ErrOtherHistory or ErrRemoved when this member has to end, with all that serves by its state.

@@ -23,6 +23,8 @@ type Recovery struct {
 	Term   uint64       // of that entry
 	Backup string       // the folder as it was; "" if nothing was changed
 	Out    int          // entries that are left out, since the disk altered them
+
+	OnlyVoter bool // before the recovery
 }
 
 // ErrNothingToRecover means that a data directory holds no log.
@@ -150,6 +152,7 @@ func alone(dir, node string) (r Recovery, err error) {
 	} else if !has {
 		return r, ErrNothingToRecover
 	}
+	only := onlyVoter(node, logs.summed, snapshots)
 	conf := raft.DefaultConfig()
 	conf.LocalID, conf.Logger = raft.ServerID(node), logger
 	address, transport := raft.NewInmemTransport(raft.ServerAddress(node))
@@ -165,7 +168,7 @@ func alone(dir, node string) (r Recovery, err error) {
 	if err != nil || len(list) == 0 {
 		return r, errors.Join(errors.New("no snapshot was written"), err)
 	}
-	return Recovery{State: local.current(), Index: list[0].Index, Term: list[0].Term, Out: logs.out}, nil
+	return Recovery{State: local.current(), Index: list[0].Index, Term: list[0].Term, Out: logs.out, OnlyVoter: only}, nil
 }
 
 // copyTree copies a folder with everything in it, and syncs it.

@@ -177,7 +177,7 @@ func Superseded(dir string) error {
 }
 
 func takenOver(by string) error {
-	return fmt.Errorf("%w: node %s has taken over, so this node's data is outdated; run 'bellwether cluster rejoin' here", ErrOtherHistory, by)
+	return fmt.Errorf("%w: node %s has taken over, so this node's data is outdated; run 'bellwether recover' here", ErrOtherHistory, by)
 }
 
 func (c *Controller) editOwner(edit func(*owner)) error {

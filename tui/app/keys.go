@@ -6,6 +6,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
 )
@@ -26,10 +27,23 @@ func (m *Model) global() []globalKey {
 		}},
 		{view.Key{On: []string{"q"}, Help: "quit"}, (*Model).quit},
 	}
+	if !m.c.NoCluster {
+		keys = append(keys, globalKey{recoverKey, func(m *Model) tea.Cmd {
+			return m.do(m.top().id, view.Plan{Request: api.PlanRequest{Kind: api.Recover}})
+		}})
+	}
 	for i, t := range m.tabs {
 		keys = append(keys, globalKey{view.Key{On: []string{t.key}, Help: t.name()}, func(m *Model) tea.Cmd { return m.turn(i) }})
 	}
 	return keys
+}
+
+var recoverKey = view.Key{On: []string{"O"}, Help: "recover"}
+
+// outage reports whether the status shows a cluster that needs recoverKey.
+func outage(s api.Status) bool {
+	unserved := func(w api.Worker) bool { return w.Serving == "" && w.Users > 0 }
+	return len(s.Nodes) > 0 && s.Ring == nil && (!s.Quorum || slices.ContainsFunc(s.Workers, unserved))
 }
 
 // help opens the help, and closes it again.

@@ -113,6 +113,10 @@ func (m Model) hints() string {
 	if len(m.layers) > 1 && !left {
 		importance["esc"] = quit
 	}
+	shadowed := slices.ContainsFunc(keys, func(k view.Key) bool { return slices.Equal(k.On, recoverKey.On) })
+	if outage(m.c.Status) && !shadowed {
+		importance[recoverKey.On[0]] = 0
+	}
 	for _, g := range m.global() {
 		if spare, ok := importance[g.On[0]]; ok {
 			add(spare, g.Key)

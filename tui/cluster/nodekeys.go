@@ -56,7 +56,7 @@ func NodeKeys(c *view.Context, s view.Screen, name string) []view.Key {
 	plan := func(on, help string, hint bool, kind string, offs ...string) view.Key {
 		k := key(on, help, hint, view.Plan{Request: api.PlanRequest{Kind: kind, Target: name}}, offs...)
 		k.Role = api.Operator
-		if kind == api.NodeRemove || kind == api.NodeReplace || kind == api.ClusterTakeover {
+		if kind == api.NodeRemove || kind == api.NodeReplace {
 			k.Role = api.Administrator
 		}
 		if n.Joining && kind != api.NodeRemove {
@@ -80,9 +80,6 @@ func NodeKeys(c *view.Context, s view.Screen, name string) []view.Key {
 			when(!n.Connected && !active(c, n), "is down, and its groups have already failed over"), isDrained,
 			when(n.FailedOver && !active(c, n), "is already failed over; B gives it back")),
 		plan("B", "give back", true, api.NodeGiveback, down, isDrained, when(!displaced(c, n), "is not failed over")),
-	}
-	if len(c.Status.Nodes) == 2 && !c.Status.Quorum {
-		keys = slices.Insert(keys, 0, plan("O", "take over", true, api.ClusterTakeover, when(n.Connected, "is up; select the node that is off")))
 	}
 	if c.Demo != nil {
 		known := c.Lost == "" // without a connection the status is stale, and the demo decides

@@ -8,6 +8,7 @@
 package plans
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -56,17 +57,31 @@ func (d Dialog) Title() string { return strings.TrimSpace(d.request.Kind + " " +
 
 // grave reports whether the name of the target has to be typed.
 func (d Dialog) grave() bool {
+	if d.plan.Recovery != nil {
+		return d.wanted() != ""
+	}
 	e := d.plan.Effects
 	removes := []string{api.WorkerRemove, api.NodeRemove, api.NodeReplace, api.ControllerRemove, api.WorkerServeAlone, api.ClusterTakeover}
 	return d.request.Target != "" && (e.Lost+e.Exposed+len(e.Data) > 0 || d.request.Force || slices.Contains(removes, d.request.Kind))
 }
+
+// off are the nodes that the plan assumes to be off.
+func (d Dialog) off() []string {
+	if d.plan.Recovery == nil {
+		return nil
+	}
+	return d.plan.Recovery.Off
+}
+
+// wanted is what has to be typed.
+func (d Dialog) wanted() string { return cmp.Or(strings.Join(d.off(), " "), d.request.Target) }
 
 // waits reports whether the plan is a removal that the leader completes later.
 func (d Dialog) waits() bool { return d.plan.Removal != nil && len(d.plan.Removal.Waiting) > 0 }
 
 // Typing reports whether the name is being typed.
 func (d Dialog) Typing() bool {
-	return d.phase == shown && d.at > 0 && d.grave() && d.name.Value() != d.request.Target
+	return d.phase == shown && d.at > 0 && d.grave() && d.name.Value() != d.wanted()
 }
 
 func (d Dialog) ask() view.Ask {
@@ -77,7 +92,7 @@ func (d Dialog) ask() view.Ask {
 
 func (d Dialog) run() view.Ask {
 	return view.Call{Name: "run", Within: within, Changes: api.Operator, Do: func(ctx context.Context, c *api.Client, tell func(any)) (any, error) {
-		return c.RunPlan(ctx, api.PlanRun{Request: d.request, Basis: d.plan.Basis}, func(p api.PlanProgress) { tell(p) })
+		return c.RunPlan(ctx, api.PlanRun{Request: d.request, Basis: d.plan.Basis, Off: d.off()}, func(p api.PlanProgress) { tell(p) })
 	}}
 }
 
@@ -176,7 +191,7 @@ func syncing(c *view.Context, r api.PlanRequest) string {
 
 // verb is what a kind of plan does, for a button.
 func verb(kind string) string {
-	_, v, _ := strings.Cut(kind, " ")
+	v := kind[strings.Index(kind, " ")+1:]
 	return strings.NewReplacer("failover", "fail over", "giveback", "give back", "takeover", "take over", "-", " ").Replace(v)
 }
 

@@ -21,3 +21,17 @@ func TestATakeoverWantsTheNameOfTheNodeThatIsOff(t *testing.T) {
 		t.Errorf("the name asks for %+v, want the takeover", asks)
 	}
 }
+
+func TestARecoveryWantsTheNameOfEachNodeThatIsOff(t *testing.T) {
+	c, p := viewtest.Small(), api.Plan{
+		Steps: []api.PlanStep{{Text: "let p1 serve alone"}}, Recovery: &api.Recovery{Action: api.RecoverAlone, Off: []string{"a", "b"}},
+	}
+	s, _ := viewtest.Fold(t, New(api.PlanRequest{Kind: api.Recover}), &c, view.Opened{}, planned(p))
+	s, asks := viewtest.Fold(t, s, &c, viewtest.Press("y"), viewtest.Press("a"), viewtest.Press("enter"))
+	if asked(asks) != "" {
+		t.Fatal("the recovery runs with one of two names")
+	}
+	if _, asks = viewtest.Fold(t, s, &c, viewtest.Press(" "), viewtest.Press("b"), viewtest.Press("enter")); asked(asks) != "run" {
+		t.Errorf("the names ask for %+v, want the recovery", asks)
+	}
+}

@@ -53,6 +53,9 @@ func (d Dialog) lines(c *view.Context, w int) []string {
 		d.failed(p)
 	case d.phase == over:
 		d.done(c, p)
+	case len(d.plan.Steps) == 0 && d.plan.Recovery != nil:
+		p.field("Found", draw.Strong, d.plan.Recovery.Reason)
+		drawNext(p, d.plan.Recovery)
 	case len(d.plan.Steps) == 0 && d.plan.Removal == nil:
 		p.text(draw.Normal, "Nothing to do: the cluster is already in that state.")
 	default:
@@ -63,6 +66,9 @@ func (d Dialog) lines(c *view.Context, w int) []string {
 		}
 		drawSteps(c, p, steps)
 		d.effects(p)
+		if r := d.plan.Recovery; r != nil { // last, where a small window shows it
+			p.field("Plan", draw.Strong, r.Action+": "+r.Reason)
+		}
 	}
 	return p.lines
 }
@@ -135,6 +141,14 @@ func (d Dialog) effects(p *page) {
 	drawWaits(p, d.plan.Removal)
 }
 
+func drawNext(p *page, r *api.Recovery) {
+	if r != nil {
+		for _, next := range r.Next {
+			p.field("Next", draw.Normal, next)
+		}
+	}
+}
+
 func drawWaits(p *page, r *api.Removal) {
 	if r != nil {
 		for _, w := range r.Waiting {
@@ -155,6 +169,9 @@ func (d Dialog) failed(p *page) {
 	} else if e.WhatToDo != "" {
 		p.text(draw.Normal, e.WhatToDo)
 	}
+	if d.request.Kind == api.Recover && d.since.IsZero() && !refused {
+		p.field("Next", draw.Normal, "in a shell on the node's machine, run 'sudo bellwether recover'")
+	}
 }
 
 func (d Dialog) done(c *view.Context, p *page) {
@@ -174,11 +191,14 @@ func (d Dialog) done(c *view.Context, p *page) {
 		p.field("Phones", goodIf(r.Back == r.Phones), r.String())
 	}
 	p.field("Result", goodIf(d.result.Result == api.Done), d.outcome())
+	if d.result.Result == api.Done {
+		drawNext(p, d.plan.Recovery)
+	}
 	if d.request.Kind == api.NodeFailover && d.result.Result == api.Done {
 		p.field("Next", draw.Normal, d.request.Target+" stays a standby until you give it back")
 	}
 	if d.request.Kind == api.ClusterTakeover && d.result.Result == api.Done && d.plan.Basis["the leader"] == "" {
-		p.field("Next", draw.Normal, "when "+d.request.Target+" is back, run 'bellwether cluster rejoin' on it")
+		p.field("Next", draw.Normal, "when "+d.request.Target+" is back, run 'sudo bellwether recover' on it")
 	}
 	if name := d.request.Target; d.request.Kind == api.NodeReplace && d.result.Result == api.Done {
 		p.field("Next", draw.Normal, "join the new machine with a token from 'bellwether cluster token "+name+"', then resume "+name)
@@ -208,6 +228,9 @@ func (d Dialog) outcome() string {
 	if d.request.Kind == api.WorkerServeAlone && !d.request.Off && d.result.Result == api.Done {
 		text = "only the groups that were active on " + d.request.Target + " are served"
 	}
+	if r := d.plan.Recovery; r != nil && r.Action == api.RecoverAlone && d.result.Result == api.Done {
+		text = "only the groups that were active on this node are served"
+	}
 	if d.result.OutageMS > 0 {
 		text += fmt.Sprintf(", longest outage %.1f ms", d.result.OutageMS)
 	}
@@ -221,12 +244,14 @@ func (d Dialog) foot(c *view.Context, w int) []string {
 	}
 	lines := []string{"", d.buttons(c).Line()}
 	if d.Typing() {
-		ask := "Type " + draw.Strong.In(draw.Clean(d.request.Target)) + " to confirm: "
-		if d.request.Kind == api.ClusterTakeover {
+		ask := "Type " + draw.Strong.In(draw.Clean(d.wanted())) + " to confirm: "
+		if len(d.off()) > 1 {
+			ask = strings.TrimSuffix(ask, ": ") + " that they are off: "
+		} else if d.request.Kind == api.ClusterTakeover || len(d.off()) == 1 {
 			ask = strings.TrimSuffix(ask, ": ") + " that it is off: "
 		}
 		if d.wrong != "" {
-			ask = draw.Bad.In("This is not "+draw.Clean(d.request.Target)) + ": "
+			ask = draw.Bad.In("This is not "+draw.Clean(d.wanted())) + ": "
 		}
 		lines = append(lines, ask+d.name.Draw(w-draw.Width(ask)))
 	}

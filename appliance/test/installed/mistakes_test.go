@@ -48,10 +48,10 @@ func (l *life) oldLog(t *testing.T) {
 	l.n1.do(t, "bellwether backup restore --yes /srv/last.tar; systemctl start bellwether")
 	eventually.Holds(t, time.Minute, "it leads", func() error { return has(l.n1.do(t, "ip address"), "192.0.2.11") })
 	for _, m := range l.all[1:] {
-		m.staysDown(t, "move the directories raft and store out")
+		m.staysDown(t, "run 'bellwether recover' here")
 	}
 	for _, m := range l.all[1:] {
-		m.do(t, "cd /var/lib/bellwether; mv raft store /srv; systemctl start bellwether")
+		m.do(t, "bellwether recover --yes")
 	}
 	well(t, l.all)
 	l.n3.do(t, "! bellwether ban list | grep 198.51.100.7")

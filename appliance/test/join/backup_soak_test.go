@@ -67,8 +67,8 @@ func TestANodeWithoutVoicemailRestoresWhatItsHookCopied(t *testing.T) {
 	})
 	o.call(n3)
 
-	emptyLog(t, n1)
-	emptyLog(t, n2)
+	says(t, does(t, n1, "recover", "--yes"), "Plan: rejoin")
+	does(t, n2, "cluster", "rejoin", "--yes")
 	must(t, errors.Join(n1.Start(), n2.Start()))
 	whenLed(t, n1, "node", "failover", "n3", "--yes")
 	n3.Kill()

@@ -80,7 +80,7 @@ func (s *scene) servesAll(n *node) {
 
 func (s *scene) stopsWithin(n *node, d time.Duration) {
 	s.t.Helper()
-	if time.Sleep(d); n.process(supervisor).Context().Err() == nil || !s.story.logged("bellwether cluster rejoin") {
+	if time.Sleep(d); n.process(supervisor).Context().Err() == nil || !s.story.logged("has taken over, so this node") {
 		s.t.Fatalf("%v has not stopped for the takeover within %v", n, d)
 	}
 	n.powerOff()
@@ -209,7 +209,7 @@ func TestTheVoterOfTwoMachinesAsksBeforeItServes(t *testing.T) {
 			s.await("both serve", s.healthy)
 		}
 		startsAlone(s.a, false)
-		s.wantAlarm(s.a, "controllers_waiting", "cluster takeover")
+		s.wantAlarm(s.a, "controllers_waiting", "bellwether recover")
 		otherStarts()
 
 		s.b.powerOff()

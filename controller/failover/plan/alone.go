@@ -40,7 +40,7 @@ func (m *maker) alone(w state.Worker, on bool) error {
 	for _, g := range groups {
 		m.depends(g)
 		m.unsafe = append(m.unsafe, g.ID)
-		m.warn("registrations and calls of the group of %s are not replicated until the other nodes are up", g.Home)
+		m.warn("registrations and calls of %s are not replicated until the other nodes are up", m.groupName(g))
 	}
 	m.warnOfTheRest()
 	m.warn("make sure that the other nodes are down: if they still have a quorum, two workers serve the same users (split brain)")

@@ -232,7 +232,7 @@ func (m *maker) removeController(name string) error {
 	if left.Up-left.Needed < 1 {
 		m.warn("with %s up and a quorum of %d, none may fail until another one joins", Plural(left.Up, "controller"), left.Needed)
 	}
-	m.warn("never start %s again with its old data; it can rejoin as a controller once raft and store are deleted from its data directory", name)
+	m.warn("never start %s again with its old data; it can rejoin as a controller by 'bellwether recover'", name)
 	m.step(Step{Remove: &Remove{Controller: name}}, "remove controller %s: it no longer counts for the quorum", name)
 	return nil
 }

@@ -37,6 +37,10 @@ type View struct {
 	// NeverLed says that this node has had no leader since its start.
 	NeverLed bool
 
+	// Only for a recovery.
+	Answers map[string]membership.Answer // of the other members that answer a poll
+	NoLog   bool                         // this node lacks the cluster state
+
 	State       *state.State
 	Leader      string
 	Controllers map[string]bool   // the members of the Raft group, and whether each has a vote
@@ -109,6 +113,8 @@ type Remove struct{ Controller string }
 type Plan struct {
 	api.Plan
 	Actions []Step
+
+	situation Situation // of a recovery
 }
 
 // The setting worker.ID says what an operator decided about a worker, whatever
@@ -184,6 +190,8 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 		err = m.node(r.Target, func(n state.Node) error { return m.replaceNode(n, r) })
 	case api.ClusterTakeover:
 		err = m.takeover(r.Target)
+	case api.Recover:
+		err = m.recovery()
 	case api.ControllerRemove:
 		err = m.removeController(r.Target)
 	case api.ControllerTransfer:

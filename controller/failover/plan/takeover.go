@@ -56,7 +56,13 @@ func (m *maker) takeover(target string) error {
 		}
 		m.warn("%s has not reached %s since its start: if %[2]s ran while %[1]s was off, ALL CHANGES OF THAT TIME ARE LOST, also subscribers and voice messages; if you can, start %[2]s instead", self, peer)
 	}
-	m.warn("what %s did since its last contact with %s is lost; when it is back, run 'bellwether cluster rejoin' on it", peer, self)
+	if m.v.NeverLed {
+		m.warn("if %s has taken over before, keep it off until it can reach %s: it serves again when it starts", peer, self)
+	}
+	m.warn("what %s did since its last contact with %s is lost", peer, self)
+	if m.p.Recovery == nil {
+		m.warn("when %s is back, run 'bellwether recover' on it", peer)
+	}
 	m.warn("%s MUST BE OFF: if it is only cut off, both serve the same users (split brain)", peer)
 	return nil
 }

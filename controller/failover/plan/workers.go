@@ -38,7 +38,7 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 	if !safe {
 		m.unsafe = append(m.unsafe, g.ID)
 		m.exposed = append(m.exposed, g.ID)
-		m.warn("worker %s is not in sync with the group of %s: records that were not replicated are lost", to, g.Home)
+		m.warnOutOfSync(g, to)
 	}
 	move := &api.Move{What: g.Home, Kind: string(g.Kind), From: g.Serving, To: to, Users: g.Users, Calls: count}
 	m.step(Step{Switch: &Switch{Group: g.ID, From: g.Serving, To: to, Epoch: g.Epoch, Forced: force}, move: move},

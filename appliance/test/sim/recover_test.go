@@ -1,0 +1,155 @@
+//go:build !race || soak
+
+package sim
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/appliance/ops/backup"
+	"bellwether/controller/api"
+	"bellwether/controller/consensus"
+	"bellwether/controller/failover/plan"
+	"bellwether/controller/machine"
+)
+
+// awaitRecovery returns the plan of bellwether recover at a running node, once it has this action.
+func (c *cluster) awaitRecovery(n *node, action, off string) (p api.Plan) {
+	c.t.Helper()
+	c.await("recover picks "+action, func() (err error) {
+		p, err = n.admin.Plan(c.t.Context(), api.PlanRequest{Kind: api.Recover})
+		if err == nil && (p.Recovery.Action != action || strings.Join(p.Recovery.Off, " ") != off) {
+			err = fmt.Errorf("it picks %+v", *p.Recovery)
+		}
+		return err
+	})
+	return p
+}
+
+// recoverBy runs that plan, which the node refuses without the names.
+func (c *cluster) recoverBy(n *node, action, off string) {
+	c.t.Helper()
+	p := c.awaitRecovery(n, action, off)
+	run := api.PlanRun{Request: p.Request, Basis: p.Basis}
+	if _, err := n.admin.RunPlan(c.t.Context(), run, nil); !strings.Contains(fmt.Sprint(err), "not confirmed") {
+		c.t.Fatalf("got %v, want a refusal without the names", err)
+	}
+	run.Off = p.Recovery.Off
+	if r, err := n.admin.RunPlan(c.t.Context(), run, nil); err != nil || r.Result != api.Done {
+		c.t.Fatalf("%s: %+v, %v", action, r, err)
+	}
+}
+
+// recoverStopped is bellwether recover on the machine of a node that is off.
+func (c *cluster) recoverStopped(n *node, action, off string) {
+	c.t.Helper()
+	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
+	shell := n.host.Start("shell")
+	s, _, err := backup.Examine(shell.Context(), machine.Machine{Virtual: shell}, n.cfg, n.id)
+	shell.Exit(0)
+	if r := plan.Choose(s); err != nil || r.Action != action || strings.Join(r.Off, " ") != off {
+		c.t.Fatalf("at %v recover picks %+v, %v; want %s with %q off", n, r, err, action, off)
+	}
+	switch action {
+	case api.RecoverByRejoin:
+		_, err = backup.Rejoin(n.cfg)
+		n.host.SetImage(nil) // the simulated disk has the store
+	case api.RecoverFromLog:
+		_, err = consensus.Recover(filepath.Join(n.cfg.Node.DataDir, raftLog), n.name, n.id.ClusterID)
+	}
+	c.must(err)
+}
+
+func (c *cluster) awaitRegistrations() {
+	c.t.Helper()
+	c.await("the phones are back", func() error { return c.crowd.Refresh(c.t.Context()) })
+}
+
+//test:long
+func TestTheSurvivorOfATakeoverServesAfterItsRestart(t *testing.T) {
+	simulateTwo(t, "two, survivor restarts", 1, func(s *scene) {
+		s.awaitRecovery(s.b, api.RecoverNothing, "")
+		s.a.powerOff()
+		s.recoverBy(s.b, api.RecoverByTakeover, s.a.name)
+		s.voters = 1
+		s.servesAll(s.b)
+		s.awaitRegistrations()
+
+		s.b.powerOff()
+		s.cut(s.a.host, s.b.host)
+		s.a.boot() // it has heard nothing
+		s.b.boot()
+		if time.Sleep(8 * time.Second); s.a.answersSIP() || !s.b.answersSIP() {
+			s.t.Fatalf("the old voter serves: %v, the survivor: %v; want only the survivor", s.a.answersSIP(), s.b.answersSIP())
+		}
+		s.a.powerOff()
+		s.net.Restore()
+		s.awaitRegistrations()
+
+		s.recoverStopped(s.a, api.RecoverByRejoin, "")
+		s.a.boot()
+		s.await("the node is back", s.healthy)
+		s.giveBack()
+
+		s.a.powerOff() // it could take over now
+		s.b.powerOff()
+		s.b.boot()
+		if time.Sleep(8 * time.Second); s.b.answersSIP() {
+			s.t.Fatal("after the rejoin the voter serves without an answer")
+		}
+		s.a.boot()
+		s.await("both serve", s.healthy)
+	})
+}
+
+//test:long
+func TestRecoverLeadsFromALostQuorumBackToThreeNodes(t *testing.T) {
+	simulate(t, "quorum lost", setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
+		n1, n2, n3 := c.all[0], c.all[1], c.all[2]
+		n2.powerOff()
+		n3.powerOff()
+		time.Sleep(5 * time.Second)
+		c.recoverBy(n1, api.RecoverAlone, "n2 n3")
+		if time.Sleep(time.Second); !n1.answersSIP() {
+			c.t.Fatal("n1 does not serve alone")
+		}
+		c.awaitRecovery(n1, api.RecoverByStart, "")
+
+		n1.powerOff()
+		c.recoverStopped(n1, api.RecoverFromLog, "n2 n3")
+		c.recoverStopped(n1, api.RecoverByStart, "")
+		n1.boot()
+		c.recoverBy(n1, api.RecoverByFailover, "n3")
+		c.awaitRegistrations()
+
+		for _, n := range []*node{n2, n3} {
+			c.recoverStopped(n, api.RecoverByRejoin, "")
+			n.boot()
+		}
+		c.await("all nodes are back", c.healthy)
+		c.awaitRecovery(n2, api.RecoverNothing, "")
+
+		n3.powerOff()
+		c.recoverStopped(n3, api.RecoverByStart, "")
+		c.await("n3 is replaced", func() error { return n1.carryOut(api.NodeReplace, "n3") })
+		c.recoverStopped(n3, api.RecoverByJoin, "")
+	})
+}
+
+//test:long
+func TestRecoverForcesAllGroupsOfALostNodeBesideAWitness(t *testing.T) {
+	withWitness(t, "recover", func(c *cluster, witness *node) {
+		for _, n := range c.all {
+			n.powerOff()
+		}
+		c.all[1].boot()
+		c.awaitRecovery(c.all[1], api.RecoverByStart, "")
+		witness.boot()
+		c.recoverBy(witness, api.RecoverByFailover, "n1")
+		c.awaitRecovery(c.all[1], api.RecoverNothing, "")
+		c.awaitRegistrations()
+	})
+}

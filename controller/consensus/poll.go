@@ -1,0 +1,124 @@
+package consensus
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/fxamacker/cbor/v2"
+	"github.com/hashicorp/raft"
+
+	"bellwether/controller/failover/membership"
+	"bellwether/controller/mesh"
+	"bellwether/controller/state"
+)
+
+// Poll asks the other members, and returns the answers that arrive within a second, by node.
+func (c *Controller) Poll() map[string]membership.Answer {
+	answers := map[string]membership.Answer{}
+	for _, a := range c.round(c.says()) {
+		answers[a.Node] = membership.Answer{Leader: a.Leader, HasLog: a.Begun}
+	}
+	return answers
+}
+
+// HasLog reports whether this member has received the whole cluster state.
+func (c *Controller) HasLog() bool {
+	own, err := readOwner(c.cfg.DataDir)
+	return err == nil && !own.CatchingUp && c.founding.took.Load()
+}
+
+// Poll is Controller.Poll for a stopped node with the data directory dir. Its answers have verdicts.
+func Poll(ctx context.Context, m *mesh.Mesh, dir, node string, members state.Membership) map[string]membership.Answer {
+	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	defer cancel()
+	have, err := readOwner(dir)
+	own := foundingMsg{Node: node, Begun: err == nil && !have.Waiting, History: have.History, Fenced: have.Fenced}
+	// The question names no history, so it makes nobody yield.
+	question := foundingMsg{Node: node, Members: MembersOf(members), Reconfigured: members.Revision > 0}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	answers := map[string]membership.Answer{}
+	for _, other := range question.Members {
+		if other.Name == node {
+			continue
+		}
+		wg.Go(func() {
+			a, err := query(ctx, m, other, question)
+			mu.Lock()
+			defer mu.Unlock()
+			if errors.Is(err, mesh.ErrRevoked) {
+				answers[other.Name] = membership.Answer{Verdict: membership.Revoked}
+			} else if err == nil {
+				answers[other.Name] = membership.Answer{Leader: a.Leader, HasLog: a.Begun, Verdict: verdict(own, a)}
+			}
+		})
+	}
+	wg.Wait()
+	return answers
+}
+
+func query(ctx context.Context, m *mesh.Mesh, to Member, question foundingMsg) (a foundingMsg, err error) {
+	body, err := cbor.Marshal(question)
+	if err != nil {
+		return a, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+to.Name+foundingPath, bytes.NewReader(body))
+	if err != nil {
+		return a, err
+	}
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return m.Dial(ctx, to.Addr, to.Name, APIProtocol)
+	}}
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return a, err
+	}
+	defer resp.Body.Close()
+	reply, err := io.ReadAll(io.LimitReader(resp.Body, maxReply))
+	if err == nil && resp.StatusCode == http.StatusOK { // a refusal shows that the node is up, too
+		err = replyMode.Unmarshal(reply, &a)
+	}
+	a.Node = to.Name
+	return a, err
+}
+
+// verdict is what would become of a stopped member that started and got this answer.
+func verdict(own, other foundingMsg) membership.Verdict {
+	_, member := other.Membership.Member(own.Node)
+	rival := other.Begun && other.History != own.History
+	switch {
+	case other.Leader != "" && other.Membership.Revision > 0 && !member:
+		return membership.Revoked
+	case !own.Begun, rival && yields(own, other) == nil:
+		return membership.Accepted
+	case rival && own.History > other.History:
+		return membership.Overruled
+	case rival, other.Leader != "" && len(other.In) > 0 && !slices.Contains(other.In, own.Node):
+		return membership.Outdated
+	}
+	return membership.Accepted
+}
+
+// onlyVoter reports whether the newest configuration of a log gives a node the only vote.
+func onlyVoter(node string, logs raft.LogStore, snapshots raft.SnapshotStore) bool {
+	var newest raft.SnapshotMeta
+	if list, _ := snapshots.List(); len(list) > 0 { // the recovery reports what cannot be read
+		newest = *list[0]
+	}
+	last, _ := logs.LastIndex()
+	for i := last; i > newest.Index; i-- {
+		var entry raft.Log
+		if err := logs.GetLog(i, &entry); err == nil && entry.Type == raft.LogConfiguration {
+			newest.Configuration = raft.DecodeConfiguration(entry.Data)
+			break
+		}
+	}
+	voters := slices.DeleteFunc(newest.Configuration.Servers, func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+	return len(voters) == 1 && voters[0].ID == raft.ServerID(node)
+}
