@@ -23,7 +23,7 @@ func (a *app) clusterTakeover() *cobra.Command {
 		Long: "Make this running node the only voter of a cluster of two, and give it all groups and both service\n" +
 			"addresses, with the registrations, calls and mailboxes of its copies. The other node, NAME, must be\n" +
 			"switched off, which --yes confirms: if it is only cut off, both serve the same users. A takeover is\n" +
-			"refused while that node answers. When it is back, run bellwether cluster rejoin on it.",
+			"refused while that node answers. When it is back, run bellwether recover on it.",
 		Args: between(0, "the NAME of the node that is off"), ValidArgsFunction: a.completed(nodeNames),
 		Example: "  bellwether cluster takeover --dry-run\n  bellwether cluster takeover n1 --yes --json",
 	}, "", nil)

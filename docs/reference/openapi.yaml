@@ -1276,7 +1276,7 @@ paths:
     post:
       operationId: runPlan
       summary: Run a plan
-      description: Send the request and the basis of a plan. A stale basis is a conflict. The plan continues if the client disconnects. The last line has result or failed. Adding or removing a worker, removing a node or controller, a takeover and serve-alone need the role administrator.
+      description: Send the request and the basis of a plan. A stale basis is a conflict. The plan continues if the client disconnects. The last line has result or failed. Adding or removing a worker, removing a node or controller, a takeover, serve-alone and recover need the role administrator. A recover plan is refused unless off has each node of its recovery.off, and while one of them answers.
       tags: [plans]
       x-role: operator
       requestBody:
@@ -4054,6 +4054,21 @@ components:
       required:
         - failures
       type: object
+    Fault:
+      properties:
+        alarm:
+          type: string
+        level:
+          type: string
+        part:
+          type: string
+        text:
+          type: string
+      required:
+        - part
+        - level
+        - text
+      type: object
     Finger:
       properties:
         exponent:
@@ -4067,6 +4082,25 @@ components:
         - exponent
         - id
         - pn
+      type: object
+    Fitness:
+      properties:
+        clock_offset_ms:
+          format: int64
+          type: integer
+        faults:
+          items:
+            $ref: '#/components/schemas/Fault'
+          type: array
+        level:
+          type: string
+        sync_ms:
+          format: int64
+          type: integer
+      required:
+        - level
+        - sync_ms
+        - clock_offset_ms
       type: object
     FormAnswer:
       properties:
@@ -5138,6 +5172,8 @@ components:
         failed_over:
           description: An operator has failed the node over and not given it back.
           type: boolean
+        fitness:
+          $ref: '#/components/schemas/Fitness'
         holder:
           description: The node that holds this node's service addresses, if they have moved.
           type: string
@@ -5310,6 +5346,8 @@ components:
           type: object
         effects:
           $ref: '#/components/schemas/Effects'
+        recovery:
+          $ref: '#/components/schemas/Recovery'
         removal:
           $ref: '#/components/schemas/Removal'
         request:
@@ -5372,7 +5410,7 @@ components:
           description: Proceed even if users or calls may be lost.
           type: boolean
         kind:
-          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer, cluster takeover.'
+          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer, cluster takeover, recover.'
           type: string
         node:
           description: The node of the worker to add.
@@ -5400,7 +5438,7 @@ components:
           description: Proceed even if users or calls may be lost.
           type: boolean
         kind:
-          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer, cluster takeover.'
+          description: 'One of: worker failover, worker giveback, worker drain, worker resume, worker pause, worker add, worker remove, worker serve-alone, node failover, node giveback, node drain, node resume, node remove, node replace, controller remove, controller transfer, cluster takeover, recover.'
           type: string
         node:
           description: The node of the worker to add.
@@ -5454,6 +5492,10 @@ components:
             type: string
           nullable: true
           type: object
+        "off":
+          items:
+            type: string
+          type: array
         request:
           $ref: '#/components/schemas/PlanRequestInput'
       type: object
@@ -5533,6 +5575,24 @@ components:
         - phones
         - reconnected
         - after_ms
+      type: object
+    Recovery:
+      properties:
+        action:
+          type: string
+        next:
+          items:
+            type: string
+          type: array
+        "off":
+          items:
+            type: string
+          type: array
+        reason:
+          type: string
+      required:
+        - action
+        - reason
       type: object
     Refusal:
       properties:

@@ -166,7 +166,7 @@ func (s Situation) withoutLeader() api.Recovery {
 	down, logs := s.down(), s.withLog()
 	votes := len(slices.DeleteFunc(slices.Clone(s.Voters), func(v string) bool { return !slices.Contains(logs, v) }))
 	noQuorum := "there is no quorum, because " + are(down, "is", "are") + " down"
-	fromLog := "if they are lost for good, stop all nodes and run 'sudo bellwether recover' on one that has its disk"
+	fromLog := "if they are permanently lost, stop all nodes and run 'sudo bellwether recover' on one that has its disk"
 	switch {
 	case s.leader() != "":
 		return advise(api.RecoverByWaiting, fmt.Sprintf("node %s leads the cluster, and node %s does not follow it yet", s.leader(), s.Self),

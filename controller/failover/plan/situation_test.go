@@ -35,7 +35,7 @@ func TestEachSituationHasItsWayBack(t *testing.T) {
 		{"the voter of two answers", Situation{Others: one, Voters: one, Answers: answers{"n2": up}}, api.RecoverByWaiting, "", "elect"},
 		{"the voter of two has lost its disk", Situation{Others: one, Voters: one, Answers: answers{"n2": {}}}, api.RecoverByWaiting, "", "only n1 has"},
 		{"the other of two is down before the first copy", Situation{Others: one, Log: LogEmpty}, api.RecoverByStart, "", "start n2"},
-		{"two of three are down", Situation{Others: two, Voters: all, Active: true}, api.RecoverAlone, "n2 n3", "lost for good"},
+		{"two of three are down", Situation{Others: two, Voters: all, Active: true}, api.RecoverAlone, "n2 n3", "permanently lost"},
 		{"three of five are down", Situation{Others: four, Voters: append(all, "n4", "n5"), Answers: answers{"n2": up}, Active: true}, api.RecoverAlone, "n3 n4 n5", ""},
 		{"the node serves alone already", Situation{Others: two, Voters: all, Active: true, Alone: true}, api.RecoverByStart, "", "stop all nodes"},
 		{"one of three starts alone", Situation{Others: two, Voters: all, Active: true, NeverLed: true}, api.RecoverByStart, "", "start n2 and n3"},
