@@ -50,7 +50,7 @@ func (a *app) recoverStopped(cmd *cobra.Command, f consent) error {
 	if err != nil {
 		return fmt.Errorf("check that node %s is stopped: %w", cfg.Node.Name, err)
 	}
-	defer held.Close()
+	defer func() { _ = held.Close() }() // it is only a lock
 	ctx := cmd.Context()
 	p, err := a.planStopped(ctx, cfg, id)
 	switch {

@@ -79,7 +79,7 @@ func query(ctx context.Context, m *mesh.Mesh, to Member, question foundingMsg) (
 	if err != nil {
 		return a, err
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }()
 	reply, err := io.ReadAll(io.LimitReader(resp.Body, maxReply))
 	if err == nil && resp.StatusCode == http.StatusOK { // a refusal shows that the node is up, too
 		err = replyMode.Unmarshal(reply, &a)
