@@ -139,7 +139,7 @@ func (s *Backend) workers(seen hub.Picture) []api.Worker {
 			Mode: string(w.Mode), Services: w.Services.Names(), Traffic: hub.Done(l),
 		}
 		_, aw.Alone = alone[w.ID]
-		aw.Sync, aw.Lag = hub.Synced(st, g, seen.Processes, seen.Pairs[w.Group])
+		aw.Sync, aw.Lag = seen.Synced(st, g)
 		aw.Synced = aw.Sync == hub.InSync
 		if w.Kind.Is(state.ReportsCalls) || w.Kind == state.Voicemail {
 			aw.Calls = &l.Calls

@@ -69,6 +69,17 @@ func (w *Hub) Picture() Picture {
 // InSync is what Synced says of a standby that holds every acknowledged record.
 const InSync = "synced"
 
+// Synced is the function of that name, but a standby that lacks an audio file is still syncing.
+// No failover waits for that.
+func (p Picture) Synced(st *state.State, g state.Group) (string, uint64) {
+	sync, lag := Synced(st, g, p.Processes, p.Pairs[g.ID])
+	standby, _ := st.Worker(g.Standby())
+	if u := p.Loads[g.ID].Storage; sync == InSync && u != nil && u.Bytes > 0 && lacksAudio(api.VoicemailStorage(*u), standby.Node) {
+		return "resync", lag
+	}
+	return sync, lag
+}
+
 // Synced says how a group is backed up, and how many records its standby lacks.
 // processes are the worker processes that are linked here, by node: one that is not
 // there takes nothing over, whatever the state says.
@@ -86,4 +97,10 @@ func Synced(st *state.State, g state.Group, processes map[string]uint64, l rpc.P
 		return "out", 0
 	}
 	return l.State, l.Seq - min(l.Seq, l.Acked)
+}
+
+// lacksAudio reports whether a node may lack a file that it should have. A file that has two
+// copies, and whose third is refused, does not count.
+func lacksAudio(u api.VoicemailStorage, node string) bool {
+	return !slices.Contains(u.Nodes, node) || u.Uncopied > 0 && (u.Copies < 2 || u.Error == "")
 }

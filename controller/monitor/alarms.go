@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/failover"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor/alarm"
+	"bellwether/controller/monitor/cause"
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
 )
@@ -225,7 +226,9 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	for _, node := range mon.cfg.Hub.Doubled(now) {
 		say(alarm.NodeTwice, node, node, "two machines claim to be node %s", node)
 	}
-	out = append(out, pairAlarms(mon.cfg.Controller.State(), seen.Processes, now)...)
+	facts := mon.timeline.facts(mon.cfg.Controller.State(), now)
+	facts.Processes = seen.Processes
+	out = append(out, pairAlarms(facts)...)
 	out = append(out, membershipAlarms(mon.cfg.Controller.State(), mon.cfg.Controller.Members(), own)...)
 	out = append(out, singlePointAlarms(mon.cfg.Controller.Voters(), len(mon.cfg.Controller.Membership().Get().Members), led)...)
 	out = append(out, familyAlarms(mon.cfg.Controller.State())...)
@@ -264,8 +267,8 @@ func silentAlarms(st *state.State, reports map[string]rpc.LoadMsg) []api.Alarm {
 }
 
 // pairAlarms tell of groups that nobody, or not who should, serves or backs up.
-// processes are the worker processes that are linked here, by node.
-func pairAlarms(st *state.State, processes map[string]uint64, now time.Time) []api.Alarm {
+func pairAlarms(f cause.Facts) []api.Alarm {
+	st, now := f.State, f.Now
 	var out []api.Alarm
 	say := func(d alarm.Definition, w state.Worker, format string, args ...any) {
 		out = append(out, d.Alarm(w.ID, w.Node, fmt.Sprintf(format, args...)))
@@ -296,8 +299,8 @@ func pairAlarms(st *state.State, processes map[string]uint64, now time.Time) []a
 		switch {
 		case g.Serving == "":
 			say(alarm.Unserved, w, "the group of %s has no service (%s)", w.ID, users(g.Users))
-			if do := unservable(st, g, processes); do != "" {
-				out[len(out)-1].WhatToDo = do
+			if cause.Empty(st, g.ID) {
+				out[len(out)-1].Severity = alarm.Warning
 			}
 		case g.Standby() != "" && !g.Synced:
 			say(alarm.OutOfSync, w, "standby %s of the group of %s is out of sync", g.Standby(), w.ID)
@@ -307,54 +310,10 @@ func pairAlarms(st *state.State, processes map[string]uint64, now time.Time) []a
 			say(alarm.NoStandby, w, "no other node has a %s worker as standby for %s", w.Kind, w.ID)
 		}
 		if g.Serving != "" && g.Serving != w.ID && !leaving {
-			say(alarm.TakenOver, w, "%s is failed over to %s: %s", w.ID, g.Serving, stays(st, g, w, processes, spent[g.ID] >= limit))
-			if w.Mode == "" && failover.Manual(st, w.Node) {
-				out[len(out)-1].WhatToDo = "run 'bellwether node giveback " + w.Node + "'"
-			}
+			say(alarm.TakenOver, w, "%s is failed over to %s: %s", w.ID, g.Serving, f.Stays(w))
 		}
 	}
 	return out
-}
-
-// unservable says what to do about a group that nobody serves, where the other one of
-// its pair is not there either, so that it cannot be given the group.
-func unservable(st *state.State, g state.Group, processes map[string]uint64) string {
-	last, _ := st.Worker(g.Last)
-	g.Serving = g.Last
-	other, ok := st.Worker(g.Standby())
-	if _, there := processes[other.Node]; there {
-		return ""
-	}
-	nodes := "node " + last.Node
-	if ok {
-		nodes += ", or node " + other.Node
-	}
-	return "start " + nodes + "; if it is permanently lost, its users are reassigned to other workers when their phones re-register"
-}
-
-// stays says why a group stays away from its home, as package failover
-// decides it.
-func stays(st *state.State, g state.Group, home state.Worker, processes map[string]uint64, often bool) string {
-	server, _ := st.Worker(g.Serving)
-	process, there := processes[home.Node]
-	giveback, _ := st.Setting(state.GivebackSetting)
-	switch {
-	case home.Mode != "":
-		return fmt.Sprintf("%s is %s", home.ID, home.Mode)
-	case server.Mode == state.Paused:
-		return fmt.Sprintf("%s is paused", server.ID)
-	case failover.Manual(st, home.Node):
-		return "an operator failed " + home.Node + " over"
-	case giveback == "manual":
-		return "ha.giveback is manual"
-	case !there:
-		return fmt.Sprintf("%s is down", home.ID)
-	case often:
-		return "too many failovers, so automatic giveback waits an hour"
-	case g.Standby() != home.ID || !g.InSync(process):
-		return fmt.Sprintf("%s is not in sync yet", home.ID)
-	}
-	return fmt.Sprintf("giveback once %s has been up for a minute", home.ID)
 }
 
 func users(n int) string {

@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/monitor/cause"
 	"bellwether/controller/state"
 )
 
@@ -97,7 +98,7 @@ func TestWorkersThatServeNobodyForWantOfAMajorityAreTold(t *testing.T) {
 	}
 	said := map[string]rpc.LoadMsg{"n1": {Groups: []rpc.GroupLoad{{Group: 1, Silent: true}, {Group: 2, Silent: true}}}}
 	got := silentAlarms(st, said)
-	if len(got) != 1 || got[0].Code != "silenced:n1" || !strings.HasPrefix(got[0].Text, "p1, s1 on node n1 stopped serving") || !strings.Contains(got[0].WhatToDo, "'bellwether worker serve-alone'") {
+	if len(got) != 1 || got[0].Code != "silenced:n1" || !strings.HasPrefix(got[0].Text, "p1, s1 on node n1 stopped serving") || !strings.Contains(got[0].WhatToDo, "'bellwether recover'") {
 		t.Errorf("alarms %+v", got)
 	}
 	said["n1"] = rpc.LoadMsg{Groups: []rpc.GroupLoad{{Group: 1}, {Group: 2}}}
@@ -132,8 +133,8 @@ func TestWhatAGroupWaitsForIsTold(t *testing.T) {
 		{"its home is paused", []state.Command{away, back, pause}, map[string]uint64{"n1": 11, "n2": 22}, "s1 is paused"},
 		{"by hand only", []state.Command{away, back, manual}, map[string]uint64{"n1": 11, "n2": 22}, "ha.giveback is manual"},
 		{"it was taken over too often", []state.Command{away, back, once}, map[string]uint64{"n1": 11, "n2": 22}, "too many failovers"},
-		{"nobody serves it, and its standby is there", []state.Command{unserved}, map[string]uint64{"n2": 22}, "'bellwether worker failover s1 --force'"},
-		{"nobody serves it, and both are gone", []state.Command{unserved}, nil, "start node n1, or node n2; if it is permanently lost, " + nobody},
+		{"nobody serves it, and its standby is there", []state.Command{unserved}, map[string]uint64{"n2": 22}, "run 'bellwether recover'"},
+		{"nobody serves it, and both are gone", []state.Command{unserved}, nil, "start node n1 or restore connectivity; if it is permanently lost, " + nobody},
 	} {
 		st := state.New()
 		for _, c := range append([]state.Command{
@@ -143,14 +144,15 @@ func TestWhatAGroupWaitsForIsTold(t *testing.T) {
 			{PutWorker: &state.Worker{ID: "s2", Kind: state.SCSCF, Node: "n2"}},
 			{SetPartner: &state.SetPartner{Worker: "s1", Partner: "s2"}},
 			{SetSynced: &state.SetSynced{Group: 1, Epoch: 1, Standby: "s2", Synced: true}},
+			{Assign: &state.Assign{Kind: state.SCSCF, User: "user", Hint: 1}},
 		}, tt.state...) {
 			var res []state.Result
 			if st, res = st.Apply(st.Index()+1, []state.Command{c}); res[0].Check() != nil {
 				t.Fatalf("%s: %v", tt.name, res[0].Check())
 			}
 		}
-		said := ""
-		for _, a := range pairAlarms(st, tt.there, time.Now()) {
+		said, facts := "", cause.Facts{Now: time.Now(), State: st, Processes: tt.there}
+		for _, a := range cause.Correlate(pairAlarms(facts), facts) {
 			if a.Code == "taken_over:s1" || a.Code == "unserved:s1" {
 				said = a.Text + "; " + a.WhatToDo
 			}

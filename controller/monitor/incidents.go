@@ -60,6 +60,7 @@ func (mon *Monitor) record(ctx context.Context) {
 	}
 	changes := make(chan []state.Incident)
 	wg.Go(func() { mon.history.keep(ctx) })
+	wg.Go(func() { mon.watchFront(ctx) })
 	wg.Go(func() { mon.commitIncidents(ctx, changes) })
 	wg.Go(func() {
 		ctl.WhileLeading(ctx, func(ctx context.Context, l consensus.Leadership) {
@@ -73,6 +74,7 @@ func (mon *Monitor) record(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case sample := <-mon.samples:
+			mon.readFront() // after a stall, before anything is judged
 			st, now := ctl.State(), time.Now()
 			mon.observe(st, now)
 			leader, led := ctl.Leader()

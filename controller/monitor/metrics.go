@@ -101,7 +101,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		g, _ := st.Group(w.Group)
 		l := seen.Pairs[w.Group]
 		labels := []string{w.ID, string(w.Kind)}
-		sync, lag := hub.Synced(st, g, seen.Processes, l)
+		sync, lag := seen.Synced(st, g)
 		gauge(descSynced, number(sync == hub.InSync), labels...)
 		gauge(descEpoch, float64(g.Epoch), labels...)
 		gauge(descHome, number(g.Serving == w.ID), labels...)

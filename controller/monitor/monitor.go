@@ -170,7 +170,8 @@ func (mon *Monitor) publish(now time.Time) {
 	mon.addressAlarms.set(mon.cfg.Node, own, now)
 	mon.observe(mon.cfg.Controller.State(), now)
 	mon.Evaluate(now)
-	mon.cfg.Hub.TellFronts(rpc.Alarms, rpc.Encode(rpc.AlarmsMsg{Alarms: mon.alarms.known(), Addresses: own, Fitness: mon.ownFitness()}))
+	m := rpc.AlarmsMsg{Alarms: mon.alarms.known(), Addresses: own, Fitness: mon.ownFitness(), Spans: mon.timeline.spans(time.Now())}
+	mon.cfg.Hub.TellFronts(rpc.Alarms, rpc.Encode(m))
 	leader, _ := mon.cfg.Controller.Leader()
 	mon.cfg.Notify.See(mon.cfg.Controller.State().ClusterID(), mon.Alarms(now), leader, mon.cfg.Hub.Fronts(), now)
 }

@@ -2,9 +2,12 @@ package monitor
 
 import (
 	"maps"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/hub"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor/cause"
@@ -20,12 +23,22 @@ type timeline struct {
 	mu       sync.Mutex
 	nodes    map[string]*nodeEvents
 	switched map[state.GroupID]time.Time
+	past     incident.Past
+	front    incident.Front
+	blocked  time.Time         // when Raft may last have been unable to commit
+	workers  map[string]uint64 // the worker processes that are linked, by node
 }
 
 type nodeEvents struct {
 	incident.Node
 	down    time.Time
 	planned bool // the node was down for maintenance
+	crashed time.Time
+
+	fitness           fitness.Report
+	unfitSince, unfit time.Time // its last time with a finding that counts as an incident
+	finding           uint64    // the span of that finding, while it lasts
+	outdated          bool
 }
 
 func (n *nodeEvents) stopping() bool { return n.Stop != "" && !n.Back }
@@ -49,6 +62,7 @@ func (t *timeline) noteSwitch(g state.GroupID) {
 func (mon *Monitor) followEvents() {
 	t, h := &mon.timeline, mon.cfg.Hub
 	t.nodes, t.switched = map[string]*nodeEvents{}, map[state.GroupID]time.Time{}
+	t.front = incident.Front{Node: mon.cfg.Node, NewID: rand.Uint64}
 	tell := func(m rpc.PlannedMsg) {
 		h.TellFronts(rpc.Planned, rpc.Encode(m))
 	}
@@ -72,15 +86,11 @@ func (mon *Monitor) followEvents() {
 	hub.Subscribe(h, hub.FrontProcess, rpc.Hello, func(from hub.Peer, _ rpc.HelloMsg) {
 		t.note(from.Node, func(n *nodeEvents) { n.Back = true })
 	})
-	hub.Subscribe(h, hub.Supervisor, rpc.ChildExit, func(from hub.Peer, m rpc.ChildExitMsg) {
-		t.note(from.Node, func(n *nodeEvents) {
-			switch m.Child {
-			case "worker":
-				n.WorkerExit = time.Now()
-			case "front": // only its successor can report that
-				n.FrontExit, n.FrontBack = m.At, time.Now()
-			}
-		})
+	hub.Subscribe(h, hub.Supervisor, rpc.ChildExit, t.noteExit)
+	hub.Subscribe(h, hub.FrontProcess, rpc.Alarms, func(from hub.Peer, m rpc.AlarmsMsg) {
+		if m.Spans != nil {
+			t.learn(from.Node, *m.Spans, time.Now())
+		}
 	})
 }
 
@@ -101,11 +111,16 @@ func (mon *Monitor) observe(st *state.State, now time.Time) {
 	if led {
 		t.recall(st, seen.Nodes, now)
 	}
+	reports, voting, fronts := mon.Fitness(seen), mon.cfg.Controller.Members(), mon.cfg.Hub.Fronts()
 	for node := range st.Nodes() {
+		_, replicates := voting[node.Name]
 		t.note(node.Name, func(n *nodeEvents) {
 			r := seen.Reports[node.Name]
-			n.DiskFull = r.DiskFull != ""
-			n.Up, n.StoreFailed, n.Started = seen.Nodes[node.Name], r.StoreError != "", time.Time{}
+			n.Up, n.Started, n.fitness = seen.Nodes[node.Name], time.Time{}, reports[node.Name]
+			// A takeover, a recovery and a restore leave only one node in the Raft configuration.
+			n.outdated = led && !n.Up && !replicates && node.Controller
+			n.Reports = n.Reports || node.Name == mon.cfg.Node
+			t.noteFinding(node.Name, n, findingOf(n.fitness), n.Up && node.Name != mon.cfg.Node && !slices.Contains(fronts, node.Name), now)
 			if r.Uptime > 0 {
 				n.Started = now.Add(-r.Uptime)
 			}
@@ -119,6 +134,8 @@ func (mon *Monitor) observe(st *state.State, now time.Time) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.workers = seen.Processes
+	t.forget(st, led, now)
 	maps.DeleteFunc(t.switched, func(_ state.GroupID, at time.Time) bool { return now.Sub(at) > time.Minute })
 	maps.DeleteFunc(t.nodes, func(name string, _ *nodeEvents) bool { _, ok := st.Node(name); return led && !ok && !seen.Nodes[name] })
 }
@@ -144,11 +161,11 @@ func (t *timeline) recall(st *state.State, up map[string]bool, now time.Time) {
 func (t *timeline) facts(st *state.State, now time.Time) cause.Facts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := cause.Facts{Now: now, State: st, Nodes: make(map[string]cause.Node, len(t.nodes))}
+	f := cause.Facts{Now: now, State: st, Processes: t.workers, Nodes: make(map[string]cause.Node, len(t.nodes))}
 	for name, n := range t.nodes {
-		node := cause.Node{Down: n.down, Planned: n.planned, Crashed: n.WorkerExit}
-		if n.FrontBack.After(node.Crashed) {
-			node.Crashed = n.FrontBack
+		node := cause.Node{
+			Down: n.down, Planned: n.planned, Crashed: n.crashed, Outdated: n.outdated,
+			Fitness: n.fitness, UnfitSince: n.unfitSince, Unfit: n.unfit,
 		}
 		if n.stopping() {
 			node.Stopped, node.Upgrade = n.Stopped, n.Stop == incident.Upgrade
@@ -162,6 +179,7 @@ func (t *timeline) view(st *state.State, now time.Time) incident.View {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	v := incident.View{Now: now, State: st, Nodes: make(map[string]incident.Node, len(t.nodes)), Switched: maps.Clone(t.switched)}
+	v.Self, v.Held, v.Faults = t.front.Node, slices.Clone(t.past.Held), slices.Clone(t.past.Faults)
 	for name, n := range t.nodes {
 		v.Nodes[name] = n.Node
 	}

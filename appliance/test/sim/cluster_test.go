@@ -64,6 +64,7 @@ type cluster struct {
 	running  sync.WaitGroup
 	pager    pager
 	killing  chan struct{} // is held around a kill on another goroutine: only one may be in synctest.Wait
+	outages  []suffered
 
 	twoNetworks bool
 	syncCalls   bool

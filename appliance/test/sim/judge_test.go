@@ -75,6 +75,7 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 	}
 	term := s.story.raftTerm()
 	var inFlight func() error
+	var began time.Time
 	v, err := s.crowd.Rehearse(ctx, name, func(context.Context) error {
 		if s.nodes > mesh.SmallCluster {
 			time.Sleep(time.Second) // the bounds are for paths that are no longer idle
@@ -84,6 +85,7 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 		inFlight = s.inFlight.begin(!s.everyCopy && !s.refuses)
 		s.story.tell("  %s", step)
 		office.hangUpSoon()
+		began = time.Now()
 		do()
 		return nil
 	})
@@ -97,6 +99,7 @@ func (s *scene) judge(step string, bound time.Duration, do func()) {
 	if err != nil {
 		v.Failures = append(v.Failures, err.Error())
 	}
+	s.outages = append(s.outages, suffered{name, began, v.Outage})
 	outages.add(fmt.Sprintf("%s (%d)", name, s.nodes), v, speech)
 	if bound += s.allowance(s.story.raftTerm() - term); v.Outage > bound {
 		v.Failures = append(v.Failures, fmt.Sprintf("the outage is %v, want at most %v", v.Outage, bound))

@@ -141,8 +141,8 @@ func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual
 		n.mu.Lock()
 		held := time.Until(n.heldUntil)
 		n.mu.Unlock()
-		sleep(ctx, held)
 		exit := rpc.ChildExitMsg{Child: name, Reason: "killed", Restarts: restarts, At: time.Now(), PID: p.PID()}
+		sleep(ctx, held)
 		n.c.running.Go(func() {
 			for ctx.Err() == nil && n.askFront(ctx, rpc.ChildExit, rpc.Encode(exit)) != nil {
 				sleep(ctx, firstPause)

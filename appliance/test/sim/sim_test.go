@@ -49,6 +49,7 @@ func TestEachFault(t *testing.T) {
 			simulate(t, f.name, setup{seed, nodes, methods[(seed+i)%2]}, func(c *cluster) {
 				c.random = rand.New(rand.NewPCG(seed, i))
 				c.sufferWith(habitsFor(f), f)
+				c.wantRecorded()
 			}, options...)
 		}
 	}

@@ -60,6 +60,9 @@ func TestEveryDiskIsSlowOrFails(t *testing.T) {
 			setDisks(virtual.DiskFault{}, c.all...)
 			time.Sleep(10 * time.Second)
 			c.wantDiskAlarms(c.all, "")
+			if all, err := c.all[0].admin.Incidents(ctx); row.refusal != "" && (len(all) != 1 || all[0].Cause != row.alarm || all[0].End.IsZero()) {
+				c.t.Fatalf("the incidents are %+v, %v; want one of %s, which has ended", all, err, row.alarm)
+			}
 			for _, line := range []string{"process exits", "no lease", "a group was switched", "lost leadership"} {
 				if c.story.logged(line) {
 					c.t.Fatalf("a node has logged %q", line)

@@ -498,6 +498,7 @@ type AlarmsMsg struct {
 	// Addresses are the alarms of the sender's own address probes, address hook and disk.
 	Addresses []KnownAlarm `cbor:"2,keyasint,omitempty"`
 	Fitness   *FitnessMsg  `cbor:"3,keyasint,omitempty"` // nil from 0.2.0
+	Spans     *SpansMsg    `cbor:"4,keyasint,omitempty"` // nil from 0.2.0
 }
 
 // KnownAlarm is an alarm that a front shows.

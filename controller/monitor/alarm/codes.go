@@ -121,7 +121,7 @@ var (
 		Do:    "wait for the election; if the alarm persists, check for an overloaded machine or a slow network"})
 	NoQuorum = define(Definition{Code: "no_quorum", Severity: Critical,
 		Means: "a majority of the controllers is down or unreachable: new assignments and failovers are suspended",
-		Do:    "start the controllers that are down or restore connectivity; if one of two nodes is off, run 'bellwether cluster takeover'; if more are permanently lost, see 'bellwether cluster recover --help'"})
+		Do:    "start the controllers that are down or restore connectivity; if they stay down, run 'bellwether recover' on node NODE"})
 	NoStandby = define(Definition{Code: "no_standby", About: "worker", Severity: Warning, After: 30 * time.Second,
 		Means: "no other node has a worker of this kind, so the worker's group cannot fail over; not raised in a single-node cluster",
 		Do:    "add a worker of that kind on another node with 'bellwether worker add'"})
@@ -157,11 +157,10 @@ var (
 		Do:    "restore the other nodes, which ends this mode; to end it now, run 'bellwether worker serve-alone SUBJECT --off'"})
 	Silenced = define(Definition{Code: "silenced", About: "node", Severity: Critical, After: 3 * time.Second,
 		Means: "a node's workers have stopped serving their users to avoid split brain: they reach neither a quorum nor their standbys",
-		Do: "start the other nodes or restore connectivity; only if they are down and will stay down, run on node NODE 'bellwether cluster takeover' " +
-			"(two nodes: serves all users) or 'bellwether worker serve-alone' (more nodes: serves only its own); if another node is still running, both serve the same users (split brain)"})
+		Do:    "start the other nodes or restore connectivity; only if they are off and will stay off, run 'bellwether recover' on node NODE"})
 	SinglePointOfFailure = define(Definition{Code: "single_point_of_failure", About: "node", Severity: Warning, After: 5 * time.Second, Moves: true,
 		Means: "a cluster of several nodes has fewer than three voters, so all service stops if this node fails, until an operator acts",
-		Do:    "add a witness or a third controller (see 'bellwether cluster token --help'); until then, if NODE fails, the other node of two needs 'bellwether cluster takeover'"})
+		Do:    "add a witness or a third controller (see 'bellwether cluster token --help'); until then, if NODE fails, the other node of two needs 'bellwether recover'"})
 	StoreDamaged = define(Definition{Code: "store_damaged", About: "node", Severity: Warning,
 		Means: "a node's journal was damaged, cut short or replaced by an older one, and its partners' copies are used; the alarm clears after an hour",
 		Do:    "start any node that is down, and check the disk of node NODE; what was replaced is set aside in the store directory of its node.data_dir"})
@@ -170,7 +169,7 @@ var (
 		Do:    "repair the disk of node.data_dir on node NODE; the node then recovers by itself"})
 	TakenOver = define(Definition{Code: "taken_over", About: "worker", Severity: Warning,
 		Means: "a worker's group has failed over to another worker, after a failure or at an operator's request",
-		Do:    "once the worker is up and in sync, run 'bellwether worker giveback SUBJECT'"})
+		Do:    "bring node NODE back into order; the group returns a minute later, or at once with 'bellwether worker giveback SUBJECT'"})
 	TooFewVoters = define(Definition{Code: "too_few_voters", Severity: Warning, After: time.Minute,
 		Means: "the cluster has fewer voters than it should, and no non-voter can be promoted, so it survives fewer failures",
 		Do:    "start the nodes that are down, or add a node with 'bellwether cluster token NAME' on a voter"})
@@ -187,8 +186,8 @@ var (
 		Means: "a worker's group has no standby, although another node has a worker of this kind",
 		Do:    "check with 'bellwether worker list' that the other workers of this kind are up and in service"})
 	Unserved = define(Definition{Code: "unserved", About: "worker", Severity: Critical,
-		Means: "a worker's group has no service: the worker and its standby are down. Its users are reassigned when they re-register",
-		Do:    "start the node of the last active worker; if that node is permanently lost, 'bellwether worker failover SUBJECT --force' activates the other worker of the pair, if it is up, with the data that it has"})
+		Means: "a worker's group has no service: the worker and its standby are down. Its users are reassigned when they re-register. Only a warning for a group without users and data",
+		Do:    "start the node of the last active worker; if it stays down, run 'bellwether recover'"})
 	UnstableLeader = define(Definition{Code: "unstable_leader", Severity: Warning,
 		Means: "more than three leader elections took place within a minute",
 		Do:    "check the controllers for overload, and the network between them for packet loss and latency"})

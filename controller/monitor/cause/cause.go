@@ -1,6 +1,7 @@
 // Package cause puts alarms under their root cause, and decides which of them page.
 //
-// It is pure. It neither adds nor removes an alarm, and changes no code or severity.
+// It is pure. It neither adds nor removes an alarm, and changes no code or severity. Where the
+// next step depends on the state of the cluster, it replaces an alarm's advice.
 //
 // A loss of service is suppressed only under another loss of service, which pages. A cause
 // has no cause itself. An alarm of which nothing is known here is its own cause.
@@ -14,6 +15,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
+	"bellwether/controller/fitness"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
@@ -36,6 +38,11 @@ type Node struct {
 	Down    time.Time // when it was last seen down
 	Planned bool      // it was down for maintenance
 	Crashed time.Time // when its worker or front process last exited
+	// Outdated says that a takeover, a recovery or a restore has gone on without it, so it would not start.
+	Outdated bool
+
+	Fitness           fitness.Report
+	UnfitSince, Unfit time.Time // the beginning and the end of its last time as degraded or failed
 }
 
 // Facts are what alarms are explained by, beside each other.
@@ -43,6 +50,8 @@ type Facts struct {
 	Now   time.Time
 	State *state.State
 	Nodes map[string]Node
+	// Processes are the instances of the worker processes that are up, by node.
+	Processes map[string]uint64
 }
 
 // Drained reports whether an operator has taken a whole node out of service.
@@ -104,7 +113,8 @@ type correlation struct {
 
 // Correlate returns the alarms with their causes.
 func Correlate(alarms []api.Alarm, f Facts) []api.Alarm {
-	c, out := correlation{f, alarms}, slices.Clone(alarms)
+	c := correlation{f, advise(alarms, f)}
+	out := slices.Clone(c.alarms)
 	first := map[[2]string]root{} // by code and node
 	for i := range out {
 		a := &out[i]
@@ -131,6 +141,7 @@ func Correlate(alarms []api.Alarm, f Facts) []api.Alarm {
 		}
 	}
 	c.underPair(out)
+	c.followAdvice(out)
 	return out
 }
 
@@ -165,27 +176,37 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 	case alarm.OutOfSync.Code, alarm.Unpaired.Code:
 		return c.standby(w), true
 	case alarm.WorkerDown.Code, alarm.Unserved.Code:
-		if !c.replicated(a) { // another I-CSCF or PN stands in
+		if !c.replicated(a) || code == alarm.Unserved.Code && Empty(c.State, w.Group) { // another worker stands in
 			r = cmp.Or(c.fault(c.State.ActiveNode(w.Group)), c.absence(w.Node))
 		}
-		return cmp.Or(r, c.find(alarm.NoQuorum.Code, "")), true
+		return cmp.Or(r, c.unfit(cmp.Or(c.State.ActiveNode(w.Group), w.Node)), c.find(alarm.NoQuorum.Code, "")), true
+	case alarm.ChildCrashed.Code:
+		return c.crash(a.Node), false
+	case alarm.TrunkDown.Code:
+		g, _ := c.State.TrunkGroup()
+		return c.unfit(c.State.ActiveNode(g.ID), fitness.Link), false
 	case alarm.Silenced.Code:
-		return cmp.Or(c.find(alarm.NoQuorum.Code, ""), c.find(alarm.NoLeader.Code, "")), false
-	case alarm.NoLeader.Code, alarm.NoQuorum.Code: // also raised during an election
+		return cmp.Or(c.find(alarm.NoQuorum.Code, ""), c.anyUnfit(fitness.Disk), c.find(alarm.NoLeader.Code, "")), false
+	case alarm.NoLeader.Code: // also raised during an election
+		return c.anyUnfit(fitness.Disk), true
+	case alarm.NoQuorum.Code:
 		return root{}, true
 	case alarm.WayCut.Code:
 		one, other, _ := strings.Cut(subject, "/")
 		return cmp.Or(c.down(one), c.down(other), c.recovery(one), c.recovery(other)), false
 	case alarm.AddressUnreachable.Code:
-		return cmp.Or(c.find(alarm.AddressFailed.Code, a.Node), c.find(alarm.AddressHookFailed.Code, a.Node)), false
+		return cmp.Or(c.find(alarm.AddressFailed.Code, a.Node), c.find(alarm.AddressHookFailed.Code, a.Node), c.unfit(a.Node, fitness.Link)), false
 	case alarm.TooFewVoters.Code:
 		for n := range c.State.Nodes() {
 			r = cmp.Or(r, c.down(n.Name), c.drained(n.Name))
 		}
 	case alarm.UnstableLeader.Code: // each restart of a leader is an election
-		return c.restarts(time.Minute), false
+		return cmp.Or(c.restarts(time.Minute), c.anyUnfit(fitness.Disk)), false
 	case alarm.StoreFailed.Code, alarm.CallRecordsFailed.Code, alarm.BackupFailed.Code, alarm.DiskLow.Code:
-		return c.find(alarm.DiskFull.Code, a.Node), code == alarm.StoreFailed.Code || code == alarm.CallRecordsFailed.Code
+		if r = cmp.Or(c.find(alarm.DiskFull.Code, a.Node), c.unfit(a.Node, fitness.Disk)); r.key == alarm.Key(a) {
+			r = root{}
+		}
+		return r, code == alarm.StoreFailed.Code || code == alarm.CallRecordsFailed.Code
 	case alarm.CallRecordsOneCopy.Code:
 		for _, node := range append(c.State.CallRecordPeers(a.Node), a.Node) {
 			r = cmp.Or(r, c.fault(node), c.find(alarm.DiskLow.Code, node), c.recovery(node))
@@ -233,8 +254,8 @@ func (c correlation) fault(node string) root {
 	if node == "" {
 		return root{}
 	}
-	r := cmp.Or(c.down(node), c.find(alarm.DiskFull.Code, node), c.find(alarm.StoreFailed.Code, node))
-	if r.key == "" && c.recent(c.Nodes[node].Crashed, Recovery) {
+	r := cmp.Or(c.down(node), c.find(alarm.DiskFull.Code, node), c.unfit(node), c.find(alarm.StoreFailed.Code, node))
+	if r.key == "" && c.recent(c.Nodes[node].Crashed, Recovery) && c.crash(node).key == "" {
 		return cmp.Or(c.find(alarm.ChildCrashed.Code+":worker", node), c.find(alarm.ChildCrashed.Code+":front", node))
 	}
 	return r
@@ -267,6 +288,8 @@ func (c correlation) drained(node string) root {
 
 func (c correlation) recovery(node string) root {
 	switch n := c.Nodes[node]; {
+	case !c.recent(n.Down, Recovery) && c.recent(n.Unfit, Recovery):
+		return fitAgain(node)
 	case !c.recent(n.Down, Recovery):
 		return root{}
 	case n.Planned:
@@ -304,11 +327,14 @@ func (c correlation) maintenance(node string) root {
 	case Drained(c.State, node):
 		r.text, r.do = "node "+node+" is drained", "after maintenance, run 'bellwether node resume "+node+"'"
 	case failover.Manual(c.State, node):
-		r.text, r.do = "an operator failed node "+node+" over", "after maintenance, run 'bellwether node giveback "+node+"'"
+		r.text, r.do = "an operator failed node "+node+" over", c.afterFailover(node)
 	case !n.Stopped.IsZero() && n.Upgrade:
 		r.text, r.do = "node "+node+" restarts for an upgrade", "wait for it"
 	case !n.Stopped.IsZero():
 		r.text, r.do = "node "+node+" was stopped", "start it; after 10 minutes it counts as failed"
+	}
+	if c.cannotStart(node) {
+		r.do = c.bringBack(node)
 	}
 	return r
 }

@@ -70,7 +70,7 @@ func TestWhatPages(t *testing.T) {
 				alarms = append(alarms, a)
 			}
 			var pages []string
-			for _, a := range Correlate(alarms, Facts{now, st, map[string]Node{"n1": tt.n1}}) {
+			for _, a := range Correlate(alarms, Facts{Now: now, State: st, Nodes: map[string]Node{"n1": tt.n1}}) {
 				if !a.Suppressed {
 					pages = append(pages, a.Code)
 				}

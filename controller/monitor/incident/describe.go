@@ -10,12 +10,13 @@ import (
 	"bellwether/controller/state"
 )
 
-// The causes of an incident. They are stable.
+// The causes of an incident, beside the codes of fitness findings. They are stable.
 const (
 	NodeDown      = "node_down"
 	WorkerCrashed = "worker_crashed"
 	FrontCrashed  = "front_crashed"
 	LeaseExpired  = "lease_expired"
+	Stalled       = "stalled"
 	StoreFailed   = "store_failed"
 	DiskFull      = "disk_full"
 	HandedOver    = "handed_over"
@@ -33,6 +34,7 @@ var texts = map[string]string{
 	WorkerCrashed: "worker process of NODE crashed",
 	FrontCrashed:  "front process of NODE crashed",
 	LeaseExpired:  "NODE lost its lease",
+	Stalled:       "NODE stalled",
 	StoreFailed:   "journal of NODE failed",
 	DiskFull:      "disk of NODE was full",
 	HandedOver:    "NODE handed its groups over",
@@ -42,6 +44,11 @@ var texts = map[string]string{
 	Drain:         "drain of NODE",
 	Stop:          "stop of NODE",
 	Upgrade:       "upgrade of NODE",
+
+	"link_down":      "link of NODE was down",
+	"link_silent":    "link of NODE was silent",
+	"address_failed": "service address of NODE failed",
+	"disk_slow":      "disk of NODE was slow",
 }
 
 func planned(cause string) bool {
@@ -88,7 +95,7 @@ func describeIn(st *state.State, in state.Incident) api.Incident {
 func describe(in state.Incident) api.Incident {
 	out := api.Incident{
 		ID: in.ID, Start: time.UnixMilli(in.Start).UTC(), Node: in.Node, Cause: in.Cause, Planned: in.Planned,
-		Text: strings.ReplaceAll(cmp.Or(texts[in.Cause], in.Cause), "NODE", cmp.Or(in.Node, "all nodes")),
+		Text: strings.ReplaceAll(cmp.Or(texts[in.Cause], in.Cause+" at NODE"), "NODE", cmp.Or(in.Node, "all nodes")),
 	}
 	if in.End != 0 {
 		out.End = time.UnixMilli(in.End).UTC()

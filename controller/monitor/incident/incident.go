@@ -4,8 +4,10 @@
 // It is pure, and takes no part in a failover. Every front measures, so that a new leader
 // can record the death of the old one; only the leader's changes enter the cluster state.
 //
-// An outage runs from the last sign of life to the announcement of the next active worker, so
-// it errs on the long side. What no leader could measure stays unknown.
+// An outage is a time in which a group or a service address was not served. It runs from the
+// last sign of life to the announcement of the next active worker or holder, so it errs on the
+// long side. Its cause is the fitness finding, the exit, the stall or else the silence with which
+// it began. What no leader could measure stays unknown.
 package incident
 
 import (
@@ -17,6 +19,8 @@ import (
 
 // View is what a front sees at one moment.
 type View struct {
+	Past
+	Self     string
 	Now      time.Time
 	State    *state.State
 	Nodes    map[string]Node
@@ -36,10 +40,8 @@ type Node struct {
 	Stopped time.Time
 	Back    bool // its front has started since
 
-	WorkerExit           time.Time
-	FrontExit, FrontBack time.Time
-	DiskFull             bool
-	StoreFailed          bool
+	WorkerExit time.Time
+	Reports    bool // its front tells its Past
 }
 
 // Lead is how this front came to lead.

@@ -30,7 +30,9 @@ type interruption struct {
 	node       string // that served the group before
 	start, end time.Time
 	reason     state.Reason // "": the epoch is the same
-	resumed    bool         // the same process went on
+	resumed    bool         // the same process went on, in the same epoch
+	address    bool         // of a service address, not of a group
+	heldSince  time.Time    // that address, by node
 	ordered    bool         // by an operator
 	noted      time.Time
 }
@@ -70,7 +72,7 @@ func (t *Tracker) measure(v View) {
 func interrupted(v View, was service, now hub.Service, g state.Group) interruption {
 	p := interruption{node: was.Node, start: was.Reported, end: now.Since, noted: v.Now}
 	if now.Process == was.Process {
-		p.end, p.resumed = now.Reported, true
+		p.end, p.resumed = now.Reported, g.Epoch == was.group.Epoch
 		p.Outage = state.Outage{Epoch: g.Epoch, Process: now.Process, InSync: true, Micros: p.end.Sub(p.start).Microseconds()}
 		return p
 	}

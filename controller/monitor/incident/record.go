@@ -8,6 +8,7 @@ import (
 	"bellwether/controller/failover"
 	"bellwether/controller/monitor/cause"
 	"bellwether/controller/state"
+	"bellwether/ha/lease"
 )
 
 const (
@@ -23,29 +24,33 @@ const (
 type ledger struct {
 	*Tracker
 	View
-	all []state.Incident
+	all     []state.Incident
+	outages []interruption // of groups and of addresses
 }
 
 func (t *Tracker) record(v View) (changed []state.Incident) {
 	vacancy := !v.Lead.Vacant.IsZero() && v.Lead.Elected.Sub(v.Lead.Vacant) > election
-	if (vacancy || v.Lead.Previous == "") && v.Now.Sub(v.Lead.Elected) < gather {
+	if (vacancy || v.Lead.Previous == "") && v.Now.Sub(v.Lead.Elected) < gather || v.waking() {
 		return nil
 	}
 	before := v.State.Incidents()
-	l := &ledger{t, v, slices.Clone(before)}
+	l := &ledger{Tracker: t, View: v, all: slices.Clone(before)}
+	l.outages = slices.Concat(t.pending, l.gaps())
+	l.openFaults(true)
 	l.openCluster(vacancy)
-	if in := l.ongoing(""); in != nil {
+	l.openFaults(false)
+	if in := l.find("", l.Now, l.Now, leaderless); in != nil && in.End == 0 {
 		l.followCluster(in)
 	}
 	for n := range v.State.Nodes() {
 		l.openNode(n.Name)
 	}
-	for _, p := range t.pending {
+	for _, p := range l.outages {
 		l.attach(p)
 	}
 	for i := range l.all {
-		if in := &l.all[i]; in.End == 0 && in.Node != "" {
-			l.followNode(in)
+		if in := &l.all[i]; !leaderless(in) && (in.End == 0 || i >= len(before) || !same(*in, before[i])) {
+			l.follow(in)
 		}
 		if i >= len(before) || !same(l.all[i], before[i]) {
 			changed = append(changed, l.all[i])
@@ -56,43 +61,42 @@ func (t *Tracker) record(v View) (changed []state.Incident) {
 
 // same compares what a step can change.
 func same(a, b state.Incident) bool {
-	return a.Cause == b.Cause && a.End == b.End && a.Measured == b.Measured && len(a.Outages) == len(b.Outages)
+	return a.Cause == b.Cause && a.End == b.End && a.Measured == b.Measured && slices.Equal(a.Outages, b.Outages)
 }
 
-// since returns the newest incident of a node, if it had not ended before a time.
-func (l *ledger) since(node string, at time.Time) *state.Incident {
+// leaderless reports whether an incident is a time in which the cluster had no leader.
+func leaderless(in *state.Incident) bool { return in.Node == "" && rank(in.Cause) == 0 }
+
+func failure(in *state.Incident) bool { return !in.Planned }
+
+// find returns the newest incident of a node that overlaps a time, and fits.
+func (l *ledger) find(node string, start, end time.Time, fits func(*state.Incident) bool) *state.Incident {
 	for i := len(l.all) - 1; i >= 0; i-- {
-		if in := &l.all[i]; in.Node == node {
-			// An end in the future is from before the clock was set back.
-			if in.End == 0 || in.End >= at.UnixMilli() && in.End <= l.Now.Add(keepFor).UnixMilli() {
-				return in
-			}
-			break
+		in := &l.all[i]
+		// A time in the future is from before the clock was set back.
+		began := in.Start <= end.UnixMilli() || in.End == 0 && in.Start > l.Now.UnixMilli()
+		lasted := in.End == 0 || in.End >= start.UnixMilli() && in.End <= l.Now.Add(keepFor).UnixMilli()
+		if in.Node == node && began && lasted && fits(in) {
+			return in
 		}
-	}
-	return nil
-}
-
-func (l *ledger) ongoing(node string) *state.Incident {
-	if in := l.since(node, l.Now); in != nil && in.End == 0 {
-		return in
 	}
 	return nil
 }
 
 // open returns the incident to which an event belongs. A failure ends a maintenance.
-func (l *ledger) open(node, why string, at time.Time) *state.Incident {
-	if in := l.since(node, at); in != nil {
-		if !in.Planned || planned(why) || at.UnixMilli() < in.Start {
+func (l *ledger) open(node, why string, start, end time.Time) *state.Incident {
+	fits := func(in *state.Incident) bool { return joins(in, why, start) }
+	if in := l.find(node, start, end, fits); in != nil {
+		if !in.Planned || planned(why) {
 			return in
 		}
-		in.End = cmp.Or(in.End, at.UnixMilli())
+		in.End = cmp.Or(in.End, max(in.Start, start.UnixMilli()))
 	}
 	id := uint64(1)
 	if n := len(l.all); n > 0 {
 		id = l.all[n-1].ID + 1
 	}
-	l.all = append(l.all, state.Incident{ID: id, Node: node, Cause: why, Planned: planned(why), Start: at.UnixMilli()})
+	l.all = append(l.all, state.Incident{ID: id, Node: node, Cause: why, Planned: planned(why), Start: start.UnixMilli()})
 	return &l.all[len(l.all)-1]
 }
 
@@ -110,9 +114,10 @@ func (l *ledger) openCluster(vacancy bool) {
 	}
 	switch {
 	case restarted:
-		l.open("", cmp.Or(lead.Stop, ClusterDown), lead.Vacant)
+		l.open("", cmp.Or(lead.Stop, ClusterDown), lead.Vacant, l.Now)
+	case len(l.Nodes) == 1 && slices.ContainsFunc(l.Faults, func(f Span) bool { return f.overlaps(lead.Vacant, lead.Elected) }):
 	case vacancy:
-		l.open("", NoQuorum, lead.Vacant)
+		l.open("", NoQuorum, lead.Vacant, l.Now)
 	}
 }
 
@@ -161,34 +166,13 @@ func (l *ledger) openNode(name string) {
 	n, why := l.Nodes[name], intent(l.View, name)
 	switch {
 	case !n.Up && (why == "" || why == Failover):
-		if l.ongoing("") == nil {
+		if in := l.find("", l.Now, l.Now, leaderless); in == nil || in.End != 0 {
 			l.openDown(name, n)
 		}
 	case why == Drain || why == Failover:
-		l.open(name, why, l.Now)
+		l.open(name, why, l.Now, l.Now)
 	case why != "" || n.Stop != "" && l.recent(n.Stopped):
-		l.open(name, n.Stop, n.Stopped)
-	}
-	if n.DiskFull {
-		if in := l.since(name, l.Now.Add(-cause.Settle)); in != nil && in.Cause == StoreFailed { // its failover was known first
-			in.Cause, in.End = DiskFull, 0
-		}
-		l.open(name, DiskFull, l.Now)
-	}
-	if l.recent(n.WorkerExit) {
-		l.open(name, WorkerCrashed, n.WorkerExit)
-	}
-	if l.recent(n.FrontBack) {
-		back := n.FrontBack
-		if l.Lead.Previous == "" {
-			back = latest(back, l.Lead.Elected)
-		}
-		// The exit is timed by the clock of its own node, which may be ahead.
-		if o := (state.Outage{Process: uint64(n.FrontExit.UnixMilli()), InSync: true, Micros: back.Sub(n.FrontExit).Microseconds()}); o.Micros <= 0 {
-			l.open(name, FrontCrashed, n.FrontBack)
-		} else if !l.has(o) {
-			add(l.open(name, FrontCrashed, n.FrontExit), o)
-		}
+		l.open(name, n.Stop, n.Stopped, l.Now)
 	}
 }
 
@@ -202,78 +186,140 @@ func (l *ledger) openDown(name string, n Node) {
 			start = p.start
 		}
 	}
-	if in := l.ongoing(name); in != nil && in.Planned {
+	if in := l.find(name, l.Now, l.Now, func(in *state.Incident) bool { return in.Planned && in.End == 0 }); in != nil {
 		start = latest(start, time.UnixMilli(in.Start))
 	}
-	if in := l.open(name, NodeDown, start); !in.Planned {
-		if in.End = 0; in.Cause == LeaseExpired {
-			in.Cause = NodeDown
+	in := l.open(name, NodeDown, start, l.Now)
+	if in.End = 0; in.Cause == LeaseExpired {
+		in.Cause = NodeDown
+	}
+}
+
+// attach adds an outage to its incident, unless a leader has done so.
+func (l *ledger) attach(p interruption) {
+	if l.has(p.Outage) {
+		l.shorten(p)
+	} else if in := l.incidentOf(p); in != nil {
+		add(in, p.Outage)
+	}
+}
+
+// incidentOf returns the incident of an outage; nil: its cause may yet show, or it was none.
+func (l *ledger) incidentOf(p interruption) *state.Incident {
+	if p.address && l.Now.Sub(p.end) < missedReports { // the last holder's report may be under way
+		return nil
+	}
+	during := func(node string, fits func(*state.Incident) bool) *state.Incident {
+		return l.find(node, p.start, p.end, fits)
+	}
+	if p.resumed { // unless the node says so itself, only the link to it may have been down
+		unfit := func(in *state.Incident) bool { return finding(in.Cause) }
+		return cmp.Or(during(p.node, unfit), during("", unfit))
+	}
+	n, why := l.Nodes[p.node], intent(l.View, p.node)
+	switch in := during("", leaderless); {
+	case in != nil:
+		return in
+	case why == Stop || why == Upgrade:
+		return l.open(p.node, why, p.start, l.Now)
+	case p.reason == state.Operator || p.reason == state.Planned && (why != "" || p.ordered):
+		return l.open(p.node, cmp.Or(why, Failover), p.start, l.Now)
+	case p.reason == state.Planned && l.recent(n.Stopped):
+		return l.open(p.node, n.Stop, p.start, l.Now)
+	}
+	explains := func(in *state.Incident) bool { // an exit does not explain the end of a later front
+		return failure(in) && (in.Cause != FrontCrashed || p.heldSince.UnixMilli() <= in.Start)
+	}
+	if in := cmp.Or(during(p.node, explains), during("", explains)); in != nil || l.Now.Sub(p.end) < linkTimeout {
+		return in
+	}
+	switch {
+	case p.reason == state.Planned || p.reason == state.Yield:
+		why = HandedOver
+	case !n.Up || n.Started.After(p.start):
+		why = NodeDown
+	default:
+		why = LeaseExpired
+		began := func(in *state.Incident) bool { return explains(in) && beganNear(in, p.start, missedReports) }
+		if in := during(l.Lead.Previous, began); in != nil { // a slow election costs every node its lease
+			return in
+		}
+	}
+	return l.open(p.node, why, p.start, p.end.Add(linkTimeout))
+}
+
+// shorten corrects the outage of an address whose holder has told since when it ended.
+func (l *ledger) shorten(p interruption) {
+	for i := range l.all {
+		in := &l.all[i]
+		if j := index(*in, p.Outage); p.address && j >= 0 && in.Outages[j].Micros-p.Micros > lease.RenewEvery.Microseconds()/2 {
+			in.Outages = slices.Clone(in.Outages)
+			in.Outages[j] = p.Outage
 		}
 	}
 }
 
-// attach adds an interruption to its incident, unless a leader has done so.
-func (l *ledger) attach(p interruption) {
-	if p.resumed || l.has(p.Outage) { // for a process that went on, only the link may have been down
+// follow says whether the outages of an incident are known, and ends it when all is in order.
+func (l *ledger) follow(in *state.Incident) {
+	start, unfit := time.UnixMilli(in.Start), finding(in.Cause)
+	concerns := func(node string) bool { return in.Node == "" || node == in.Node }
+	end, lasts, waits := start, false, l.waits(l.View, in.Node) && in.Node != "" || l.stranded(in.Node)
+	for _, f := range l.Faults {
+		if concerns(f.Node) && f.End.After(start) && (unfit || f.Subject == in.Cause && joins(in, f.Subject, f.Start)) {
+			end, lasts = latest(end, f.End), lasts || finding(f.Subject) && f.lasts(l.Now)
+		}
+	}
+	for _, p := range l.outages {
+		if index(*in, p.Outage) >= 0 {
+			end = latest(end, p.end)
+		}
+		waits = waits || concerns(p.node) && !p.resumed && !l.has(p.Outage) && len(in.Outages) < state.MaxOutages
+	}
+	known := !waits && (in.Measured || len(in.Outages) > 0 || l.idle(in)) && len(in.Outages) < state.MaxOutages
+	if in.End != 0 {
+		in.Measured = in.Measured || known
 		return
 	}
-	n := l.Nodes[p.node]
-	if in := l.since("", p.start); in != nil && p.end.UnixMilli() >= in.Start {
-		add(in, p.Outage)
-		return
-	}
-	why := intent(l.View, p.node)
-	switch {
-	case why == Stop || why == Upgrade:
-	case n.DiskFull:
-		why = DiskFull
-	case n.StoreFailed || p.reason == state.Yield:
-		why = StoreFailed
-	case p.reason == state.Operator || p.reason == state.Planned && (why != "" || p.ordered):
-		why = cmp.Or(why, Failover)
-	case p.reason == state.Planned && l.recent(n.Stopped):
-		why = n.Stop
-	case p.reason == state.Planned:
-		why = HandedOver
-	case n.WorkerExit.Sub(p.start).Abs() < missedReports:
-		why = WorkerCrashed
-	case !n.Up || n.Started.After(p.start):
-		why = NodeDown
-	case l.Now.Sub(p.end) < linkTimeout:
-		return
-	default:
-		why = LeaseExpired
-	}
-	add(l.open(p.node, why, p.start), p.Outage)
-}
-
-func (l *ledger) followNode(in *state.Incident) {
-	n := l.Nodes[in.Node]
-	waits := l.waits(l.View, in.Node) || slices.ContainsFunc(l.pending, func(p interruption) bool {
-		return p.node == in.Node && !p.resumed && !l.has(p.Outage)
-	})
-	// Only a front that watched from the start can say that there was no outage.
-	idle := !l.watched.IsZero() && l.watched.UnixMilli() < in.Start && in.Cause != FrontCrashed
-	for _, was := range l.groups {
-		idle = idle && was.Node != in.Node
-	}
-	in.Measured = !waits && (in.Measured || idle || len(in.Outages) > 0) && len(in.Outages) < state.MaxOutages
+	in.Measured = known
 	_, member := l.State.Node(in.Node)
-	if !member || n.Up && !waits && !n.StoreFailed && !n.DiskFull && (!in.Planned || intent(l.View, in.Node) == "") {
+	switch {
+	case in.Node != "" && !member:
 		in.End = max(in.Start, l.Now.UnixMilli())
+	case waits || lasts || in.Node != "" && !l.Nodes[in.Node].Up || in.Planned && intent(l.View, in.Node) != "":
+	case rank(in.Cause) == 0:
+		in.End = max(in.Start, l.Now.UnixMilli())
+	default:
+		in.End = end.UnixMilli()
 	}
 }
 
-func has(in state.Incident, o state.Outage) bool {
-	return slices.ContainsFunc(in.Outages, func(x state.Outage) bool { return x.Group == o.Group && x.Epoch == o.Epoch && x.Process == o.Process })
+// idle reports whether an incident without an outage had none. Only a front that watched from
+// the start can say so.
+func (l *ledger) idle(in *state.Incident) bool {
+	if l.watched.IsZero() || l.watched.UnixMilli() >= in.Start {
+		return false
+	}
+	if finding(in.Cause) || in.Cause == FrontCrashed { // the workers go on
+		return in.Node == "" || l.Nodes[in.Node].Reports
+	}
+	for _, was := range l.groups {
+		if was.Node == in.Node {
+			return false
+		}
+	}
+	return true
+}
+
+func index(in state.Incident, o state.Outage) int {
+	return slices.IndexFunc(in.Outages, func(x state.Outage) bool { return x.Group == o.Group && x.Epoch == o.Epoch && x.Process == o.Process })
 }
 
 func (l *ledger) has(o state.Outage) bool {
-	return slices.ContainsFunc(l.all, func(in state.Incident) bool { return has(in, o) })
+	return slices.ContainsFunc(l.all, func(in state.Incident) bool { return index(in, o) >= 0 })
 }
 
 func add(in *state.Incident, o state.Outage) {
-	if !has(*in, o) && len(in.Outages) < state.MaxOutages {
+	if index(*in, o) < 0 && len(in.Outages) < state.MaxOutages {
 		in.Outages = append(slices.Clip(in.Outages), o)
 	}
 }

@@ -1,0 +1,162 @@
+package cause
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/controller/failover"
+	"bellwether/controller/fitness"
+	"bellwether/controller/monitor/alarm"
+	"bellwether/controller/state"
+)
+
+const orRecover = "; if it stays down, run 'bellwether recover'"
+
+// Empty reports whether a group has neither users nor data, so nobody misses its service.
+func Empty(st *state.State, id state.GroupID) bool {
+	g, _ := st.Group(id)
+	trunks, _ := st.TrunkGroup()
+	switch {
+	case g.Users > 0 || trunks.ID == id && len(st.Trunks()) > 0:
+		return false
+	case g.Kind == state.Voicemail:
+		return !st.HasMailboxes(id)
+	}
+	return g.Kind.Is(state.Default)
+}
+
+// advise returns the alarms, each with the next step in the present state.
+func advise(alarms []api.Alarm, f Facts) []api.Alarm {
+	out := slices.Clone(alarms)
+	for i := range out {
+		a := &out[i]
+		code, subject, _ := strings.Cut(a.Code, ":")
+		w, _ := f.State.Worker(subject)
+		switch code {
+		case alarm.NodeDown.Code:
+			a.WhatToDo = f.nodeDown(*a)
+		case alarm.Unserved.Code:
+			a.WhatToDo = f.unserved(w)
+		case alarm.TakenOver.Code:
+			_, a.WhatToDo = f.stays(w)
+		case alarm.Frozen.Code:
+			_, do := f.obstacle(w)
+			a.WhatToDo = cmp.Or(do, a.WhatToDo)
+		}
+	}
+	return out
+}
+
+// followAdvice gives the consequences of a node that would not start the advice of their cause.
+// Their own is to start the nodes that are down.
+func (c correlation) followAdvice(out []api.Alarm) {
+	for i := range out {
+		for node := range c.Nodes {
+			if a := &out[i]; a.Cause != "" && c.cannotStart(node) && a.Cause == c.down(node).key {
+				a.WhatToDo = a.CauseWhatToDo
+			}
+		}
+	}
+}
+
+func (f Facts) replaced(node string) bool {
+	m, _ := f.State.Membership().Member(node)
+	_, up := f.Processes[node]
+	return m.Replaced && !up
+}
+
+func (f Facts) cannotStart(node string) bool { return f.replaced(node) || f.Nodes[node].Outdated }
+
+// bringBack is what makes a node that is down a working member again.
+func (f Facts) bringBack(node string) string {
+	switch {
+	case f.replaced(node):
+		return "join a new machine as " + node + ", with the token of 'bellwether cluster token " + node + "' on a voter; the old one cannot return"
+	case f.Nodes[node].Outdated:
+		return "node " + node + " has to rejoin, since the cluster has gone on without it: run 'bellwether recover' on that node"
+	}
+	return "start node " + node + " or restore connectivity"
+}
+
+func (f Facts) nodeDown(a api.Alarm) string {
+	if f.cannotStart(a.Node) {
+		return f.bringBack(a.Node)
+	}
+	return a.WhatToDo
+}
+
+func (f Facts) unserved(home state.Worker) string {
+	g, _ := f.State.Group(home.Group)
+	last, _ := f.State.Worker(cmp.Or(g.Last, g.Home))
+	g.Serving = last.ID
+	other, _ := f.State.Worker(g.Standby())
+	_, otherUp := f.Processes[other.Node]
+	switch {
+	case Empty(f.State, g.ID):
+		return f.bringBack(last.Node)
+	case otherUp && f.cannotStart(last.Node):
+		return "run 'bellwether recover'"
+	case otherUp:
+		return f.bringBack(last.Node) + orRecover
+	}
+	return f.bringBack(last.Node) + "; if it is permanently lost, its users are reassigned to other workers when their phones re-register"
+}
+
+// obstacle returns why a worker's node can be given no group now, and what to do about it.
+func (f Facts) obstacle(w state.Worker) (why, do string) {
+	n := f.Nodes[w.Node]
+	_, up := f.Processes[w.Node]
+	worst := n.Fitness.Worst()
+	d, named := alarm.Find(worst.Code)
+	switch {
+	case worst.Level >= fitness.Degraded && named:
+		return worst.Text, d.Alarm(w.Node, w.Node, "").WhatToDo
+	case !up && n.Fitness.Level(fitness.Worker) == fitness.OK:
+		return w.ID + " is down", f.bringBack(w.Node)
+	case worst.Level >= fitness.Degraded:
+		return worst.Text, "check the log of node " + w.Node
+	}
+	return "", ""
+}
+
+func (f Facts) afterFailover(node string) string {
+	_, do := f.obstacle(state.Worker{Node: node})
+	return cmp.Or(do, "after maintenance, run 'bellwether node giveback "+node+"'")
+}
+
+// Stays says why a group stays away from its home, as package failover decides it.
+func (f Facts) Stays(home state.Worker) string {
+	why, _ := f.stays(home)
+	return why
+}
+
+func (f Facts) stays(home state.Worker) (why, do string) {
+	st := f.State
+	g, _ := st.Group(home.Group)
+	server, _ := st.Worker(g.Serving)
+	giveback, _ := st.Setting(state.GivebackSetting)
+	now := "run 'bellwether worker giveback " + home.ID + "'"
+	blocked, first := f.obstacle(home)
+	synced := g.Standby() == home.ID && g.InSync(f.Processes[home.Node])
+	switch {
+	case home.Mode != "":
+		return home.ID + " is " + string(home.Mode), cmp.Or(first, "after maintenance, run 'bellwether worker resume "+home.ID+"'")
+	case server.Mode == state.Paused:
+		return server.ID + " is paused", "when finished, run 'bellwether worker resume " + server.ID + "'"
+	case failover.Manual(st, home.Node):
+		return "an operator failed " + home.Node + " over", cmp.Or(first, "run 'bellwether node giveback "+home.Node+"'")
+	case blocked != "":
+		return blocked, first
+	case !synced:
+		return home.ID + " is not in sync yet", "wait until 'bellwether worker list' shows it in sync"
+	case giveback == "manual":
+		return "ha.giveback is manual", now
+	case failover.Takeovers(st, f.Now)[g.ID] >= st.Number(state.TakeoversSetting, state.DefaultTakeovers):
+		return "too many failovers, so automatic giveback waits an hour", "when node " + home.Node + " is stable, " + now
+	case f.Now.Sub(f.Nodes[home.Node].Unfit).Abs() < failover.HoldDown:
+		return "giveback once node " + home.Node + " has been fit for a minute", "wait, or " + now
+	}
+	return "giveback once " + home.ID + " has been up for a minute", "wait, or " + now
+}

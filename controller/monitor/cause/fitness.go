@@ -1,0 +1,41 @@
+package cause
+
+import (
+	"cmp"
+
+	"bellwether/controller/fitness"
+	"bellwether/controller/monitor/alarm"
+)
+
+// unfit returns the alarm of what makes a node degraded or failed, in the given parts or else in any.
+func (c correlation) unfit(node string, parts ...fitness.Part) (r root) {
+	if len(parts) == 0 {
+		parts = fitness.Parts
+	}
+	for _, part := range parts {
+		if f := c.Nodes[node].Fitness.Worst(part); f.Level >= fitness.Degraded && f.Code != "" {
+			r = cmp.Or(r, c.find(f.Code, node))
+		}
+	}
+	return r
+}
+
+func (c correlation) anyUnfit(part fitness.Part) (r root) {
+	for n := range c.State.Nodes() {
+		r = cmp.Or(r, c.unfit(n.Name, part))
+	}
+	return r
+}
+
+// crash is the cause of the last exit of a node's process, if the node was unfit then.
+func (c correlation) crash(node string) root {
+	n := c.Nodes[node]
+	if n.Unfit.IsZero() || n.Crashed.Before(n.UnfitSince.Add(-Settle)) || n.Crashed.After(n.Unfit.Add(Settle)) {
+		return root{}
+	}
+	return cmp.Or(c.find(alarm.DiskFull.Code, node), c.unfit(node), fitAgain(node))
+}
+
+func fitAgain(node string) root {
+	return root{key: "recovery:" + node, text: "node " + node + " is fit again and recovering", do: "wait for its workers to sync and get their groups back"}
+}

@@ -1,0 +1,62 @@
+package incident
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"bellwether/controller/state"
+)
+
+// The leader learns of each fault, and can commit, only 45 s after the first.
+func TestFaultsBecomeIncidentsAfterwards(t *testing.T) {
+	zero := time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
+	at := func(s int) time.Time { return zero.Add(time.Duration(s) * time.Second) }
+	fault := func(node, why string, from, to int) Span { return Span{1, node, why, at(from), at(to)} }
+	for _, tt := range []struct {
+		name   string
+		faults Spans
+		vacant int // from when there was no leader, until 20
+		want   string
+	}{
+		{"a stall of all storage, with the exits and the election that follow", Spans{
+			fault("n1", "disk_slow", 2, 25), fault("n2", "disk_slow", 3, 24), fault("n2", WorkerCrashed, 9, 9),
+		}, 4, "disk of all nodes was slow (23s)"},
+		{"one node's fault, during which its front exits twice", Spans{
+			fault("n1", "disk_slow", 2, 25), fault("n1", FrontCrashed, 4, 5), fault("n1", FrontCrashed, 14, 15),
+		}, 20, "disk of n1 was slow (23s)"},
+		{"two faults of a node", Spans{fault("n1", "link_down", 2, 10), fault("n1", "link_down", 30, 40)},
+			20, "link of n1 was down (10s), link of n1 was down (8s)"},
+		{"a full disk that first shows as a failed journal", Spans{fault("n1", StoreFailed, 2, 3), fault("n1", DiskFull, 4, 60)},
+			20, "disk of n1 was full (ongoing)"},
+		{"a finding of a later release", Spans{fault("n2", "fan_failed", 2, 10)}, 20, "fan_failed at n2 (8s)"},
+		{"a stall without an outage", Spans{fault("n2", Stalled, 2, 4)}, 20, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			st, _ := state.New().Apply(1, []state.Command{
+				{RaiseSchema: &state.RaiseSchema{To: state.IncidentVersion}},
+				{PutNode: &state.Node{Name: "n1", Service: netip.MustParseAddr("192.0.2.1")}},
+				{PutNode: &state.Node{Name: "n2", Service: netip.MustParseAddr("192.0.2.2")}},
+			})
+			v := View{
+				Past: Past{Faults: tt.faults}, Now: at(45), State: st, Nodes: map[string]Node{"n1": {Up: true}, "n2": {Up: true}},
+				Lead: &Lead{Previous: "n2", Vacant: at(tt.vacant), Elected: at(20)},
+			}
+			var tracker Tracker
+			for range 3 {
+				for _, in := range tracker.Step(v) {
+					v.State, _ = v.State.Apply(v.State.Index()+1, []state.Command{{PutIncident: &in}})
+				}
+				v.Now = v.Now.Add(time.Second)
+			}
+			var got []string
+			for _, in := range List(v.State) {
+				got = append(got, in.Title()+" ("+in.Lasted()+")")
+			}
+			if strings.Join(got, ", ") != tt.want {
+				t.Errorf("got %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
