@@ -70,7 +70,7 @@ func (m *Mesh) verify(chain []*x509.Certificate, role, name string, usage x509.E
 		intermediates.AddCert(c)
 	}
 	if _, err := chain[0].Verify(x509.VerifyOptions{
-		Roots: m.cfg.CA, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{usage},
+		Roots: m.cfg.CA, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: m.verifyTime(chain[0], id),
 	}); err != nil {
 		return fmt.Errorf("%s %s: %w", id.role, id.name, err)
 	}

@@ -147,7 +147,6 @@ func TestWrongPeersAreRefusedOnBothSidesWithOneLine(t *testing.T) {
 		{"an operator", ca.Issue(t, role, now), `\"operator\", not \"node\"`},
 		{"a certificate without our name", ca.Issue(t, host, now), "0 bellwether:// names"},
 		{"an expired certificate", ca.Issue(t, mesh.NodeURI("c1", "b"), now.Add(-2*time.Hour)), "expired"},
-		{"one that is not valid yet", ca.Issue(t, mesh.NodeURI("c1", "b"), now.Add(30*time.Minute)), "not yet valid"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			// Twice: a peer that tries again is not logged again.

@@ -53,9 +53,7 @@ func verifyByFingerprint(chain []*x509.Certificate, clusterID string, fingerprin
 		if !c.IsCA || subtle.ConstantTimeCompare(sum[:], fingerprint[:]) != 1 {
 			continue
 		}
-		pool := x509.NewCertPool()
-		pool.AddCert(c)
-		m := Mesh{cfg: Config{CA: pool, ClusterID: clusterID}}
+		m := Mesh{cfg: Config{CA: TrustAnchor(c), ClusterID: clusterID}}
 		return m.verifyPeer(chain[:1], nodeRole, "", x509.ExtKeyUsageServerAuth)
 	}
 	return ErrFingerprint

@@ -143,7 +143,7 @@ func parse(text []byte) (*Pass, error) {
 		if p.Cluster, err = pki.ClusterOf(c); err != nil {
 			return nil, err
 		}
-		p.ca.AddCert(c)
+		p.ca = mesh.TrustAnchor(c)
 	}
 	if p.Cluster.ID == "" {
 		return nil, errors.New("the certificate of the cluster is missing")

@@ -70,17 +70,11 @@ func Load(dataDir, node string) (*Identity, error) {
 		return nil, fmt.Errorf("the certificate of node %s expired on %s; run 'bellwether cluster token %s' on a voter and here 'bellwether cluster join' with what it prints (is the clock right? it is %s)",
 			node, cert.NotAfter.UTC().Format(time.DateTime), node, now.UTC().Format(time.DateTime))
 	}
-	if now := time.Now(); cert.Early(now) {
-		return nil, fmt.Errorf("the certificate of node %s is valid only from %s, and this machine's clock says %s; set the clock, or, if it is right, run 'bellwether cluster renew' on a voter, or on another node 'bellwether cluster join' with a token from 'bellwether cluster token %s' on a voter",
-			node, cert.NotBefore.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime), node)
-	}
 	root, err := pki.LoadCACert(dir)
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster's certificate: %w", err)
 	}
-	pool := x509.NewCertPool()
-	pool.AddCert(root)
-	return &Identity{ClusterID: c.ID, ClusterName: c.Name, Node: node, dir: dir, ca: pool, caCert: root.Raw}, nil
+	return &Identity{ClusterID: c.ID, ClusterName: c.Name, Node: node, dir: dir, ca: mesh.TrustAnchor(root), caCert: root.Raw}, nil
 }
 
 // Dir is where the certificate is read from.

@@ -2,6 +2,7 @@ package joining
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -98,7 +99,12 @@ func (r *Renewer) renew(ctx context.Context) error {
 	for _, m := range Others(members, r.Node) {
 		rep, err := askMember(ctx, r.Dial, m, request{Ask: askRenew, CSR: csr.DER})
 		if err == nil {
-			return replace(csr, rep.CA, rep.Cert, r.Dir)
+			err = replace(csr, rep.CA, rep.Cert, r.Dir)
+			if _, invalid := errors.AsType[x509.CertificateInvalidError](err); !invalid {
+				return err
+			}
+			why = append(why, m.Name+" issues an expired certificate, so its clock or this one is wrong")
+			continue
 		}
 		if errors.Is(err, mesh.ErrRevoked) {
 			return consensus.ErrRemoved
@@ -145,6 +151,14 @@ func replace(csr *pki.Request, ca, cert []byte, dir string) error {
 	return b.Replace(dir)
 }
 
+// due is Due, but not by a clock that is behind the creation of the CA: a certificate of that
+// date could have expired for the other nodes.
+func due(c pki.Certificate, dir string) bool {
+	now := time.Now()
+	root, err := pki.LoadCACert(dir)
+	return c.Due(now) && (err != nil || !c.Early(now) || now.After(root.NotBefore))
+}
+
 // Run renews the certificate each time that two thirds of its lifetime are
 // over, until ctx ends.
 func (r *Renewer) Run(ctx context.Context) {
@@ -154,12 +168,13 @@ func (r *Renewer) Run(ctx context.Context) {
 		pause := renewAtLeast
 		if err == nil {
 			pause = min(max(time.Until(c.RenewAt()), lookAtLeast), lookAtMost)
-			if c.Due(time.Now()) {
+			if due(c, r.Dir) {
 				next, renewErr := r.Renew(ctx)
 				if err = renewErr; err == nil {
 					r.Log.Info("the certificate is renewed", "until", next.NotAfter.UTC())
-					said = ""
-					continue
+					if said = ""; !next.Due(time.Now()) { // else the issuer's clock differs from this one
+						continue
+					}
 				}
 				pause = min(max(c.NotAfter.Sub(c.NotBefore)/renewPart, renewAtLeast), renewAtMost)
 			}
@@ -196,7 +211,7 @@ const statusCachedFor = 10 * time.Second
 func RenewHere(dir, caDir, node, domain string, addr netip.Addr) {
 	c, err := pki.ReadNode(dir)
 	// A certificate that lasts through the start is left to Run, which learns of a revocation first.
-	unusable := c.Early(time.Now()) || c.Due(time.Now()) && c.Expired(time.Now().Add(time.Minute))
+	unusable := due(c, dir) && (c.Early(time.Now()) || c.Expired(time.Now().Add(time.Minute)))
 	if err != nil || c.Node != node || !unusable || !Founder(caDir) {
 		return
 	}

@@ -172,12 +172,9 @@ func TestACertificateFromTheFutureIsRenewed(t *testing.T) {
 		}
 	})
 	virtualtime.Test(t, func(t *testing.T) { // begins with the same time again
-		if _, err := identity.Load(data, "n1"); err == nil || !strings.Contains(err.Error(), "set the clock") {
-			t.Errorf("a certificate that is not good yet: %v", err)
-		}
 		RenewHere(dir, caDir, "n1", "example.test", netip.MustParseAddr("127.0.0.1"))
-		if _, err := identity.Load(data, "n1"); err != nil {
-			t.Error(err)
+		if c, err := pki.ReadNode(dir); err != nil || c.Early(time.Now()) {
+			t.Errorf("the certificate is %+v, %v", c, err)
 		}
 	})
 }

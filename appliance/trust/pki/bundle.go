@@ -211,9 +211,7 @@ func (b *Bundle) check() error {
 	if err != nil {
 		return fmt.Errorf("%s and %s: %w", NodeFile, NodeKeyFile, err)
 	}
-	pool := x509.NewCertPool()
-	pool.AddCert(root)
-	if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: pool}); err != nil {
+	if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: mesh.TrustAnchor(root), CurrentTime: mesh.VerifyTime(pair.Leaf)}); err != nil {
 		return fmt.Errorf("%s is not a valid certificate of this CA: %w", NodeFile, err)
 	}
 	b.Node = mesh.NodeOf(&tls.ConnectionState{PeerCertificates: []*x509.Certificate{pair.Leaf}})

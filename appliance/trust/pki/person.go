@@ -12,7 +12,7 @@ import (
 )
 
 // IssuePerson signs a certificate for somebody who works with the cluster from
-// another machine, valid for a time but not beyond the CA's own, and gives it and
+// another machine, valid for a time, and gives it and
 // its new key in PEM. No node takes it for a node's.
 func IssuePerson(ca *CA, name string, validity time.Duration) (cert *x509.Certificate, certPEM, keyPEM []byte, err error) {
 	if err := checkName("name", name); err != nil {
@@ -31,9 +31,6 @@ func IssuePerson(ca *CA, name string, validity time.Duration) (cert *x509.Certif
 	}
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
-	if template.NotAfter.After(ca.cert.NotAfter) {
-		template.NotAfter = ca.cert.NotAfter
-	}
 	der, err := x509.CreateCertificate(rand.Reader, template, ca.cert, key.Public(), ca.key)
 	if err != nil {
 		return fail(err)

@@ -49,10 +49,7 @@ const (
 
 // How long certificates are valid. They begin an hour early, for machines
 // whose clocks are behind.
-const (
-	caValidity   = 10 * 365 * 24 * time.Hour
-	nodeValidity = 365 * 24 * time.Hour
-)
+const nodeValidity = 365 * 24 * time.Hour
 
 // The roles of a node. The membership, not the certificate, decides which nodes vote.
 const (
@@ -92,7 +89,7 @@ func checkName(what, s string) error {
 	return nil
 }
 
-// CreateCA makes a CA for a new cluster, valid for ten years. The id must be
+// CreateCA makes a CA for a new cluster, which never ends. The id must be
 // unique in the world, the name is for people.
 func CreateCA(clusterID, name string) (*CA, error) {
 	cluster := Cluster{ID: clusterID, Name: name}
@@ -103,10 +100,11 @@ func CreateCA(clusterID, name string) (*CA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create CA: %w", err)
 	}
-	template, err := template("Bellwether CA "+name, caURI(clusterID), caValidity)
+	template, err := template("Bellwether CA "+name, caURI(clusterID), nodeValidity)
 	if err != nil {
 		return nil, fmt.Errorf("create CA: %w", err)
 	}
+	template.NotAfter = mesh.NoExpiry
 	template.IsCA, template.BasicConstraintsValid, template.MaxPathLenZero = true, true, true
 	template.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	template.Subject.Organization = []string{name}

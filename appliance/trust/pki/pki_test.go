@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"math"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -167,7 +168,7 @@ func TestCertificatesSayWhoAndHowLong(t *testing.T) {
 	for name, tt := range map[string]struct {
 		cert *x509.Certificate
 		want time.Duration
-	}{"CA": {root, 10 * year}, "node": {node, year}} {
+	}{"CA": {root, math.MaxInt64}, "node": {node, year}} {
 		if left := time.Until(tt.cert.NotAfter); left > tt.want || left < tt.want-time.Minute || time.Since(tt.cert.NotBefore) < 59*time.Minute {
 			t.Errorf("%s is valid from %v to %v", name, tt.cert.NotBefore, tt.cert.NotAfter)
 		}

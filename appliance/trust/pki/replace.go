@@ -124,7 +124,7 @@ func (c Certificate) Stale(now time.Time) bool {
 // Expired reports whether the certificate has run out.
 func (c Certificate) Expired(now time.Time) bool { return now.After(c.NotAfter) }
 
-// Early reports whether the certificate is not good yet: the clock was ahead
+// Early reports whether the certificate begins in the future: the clock was ahead
 // when it was made, or is behind now.
 func (c Certificate) Early(now time.Time) bool { return now.Before(c.NotBefore) }
 

@@ -80,8 +80,8 @@ func (r *Request) Bundle(caPEM, certPEM []byte) (*Bundle, error) {
 	return b, nil
 }
 
-// Certify signs a certificate for the key of a request, valid for a year but
-// not beyond the CA's own. What the request says beside its key does not
+// Certify signs a certificate for the key of a request, valid for a year.
+// What the request says beside its key does not
 // count: the caller knows whose it is.
 func (ca *CA) Certify(request []byte, node, role string, ips []netip.Addr) (certPEM []byte, err error) {
 	if err := checkName("node name", node); err != nil {
@@ -111,9 +111,6 @@ func (ca *CA) Certify(request []byte, node, role string, ips []netip.Addr) (cert
 			return nil, fmt.Errorf("issue certificate for node %s: %q is not an IP address", node, ip)
 		}
 		template.IPAddresses = append(template.IPAddresses, net.IP(ip.AsSlice()))
-	}
-	if template.NotAfter.After(ca.cert.NotAfter) {
-		template.NotAfter = ca.cert.NotAfter
 	}
 	template.NotBefore, template.NotAfter = template.NotBefore.Truncate(time.Second), template.NotAfter.Truncate(time.Second) // as encoded
 	if early := ca.Revoked[node] + 1 - mesh.IssuedAt(template).Unix(); early > 0 {
