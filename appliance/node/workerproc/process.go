@@ -296,6 +296,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	wg.Go(func() { p.replicator.Run(ctx) })
 	wg.Go(func() { p.renew(ctx) })
 	wg.Go(func() { p.watchDisk(ctx) })
+	wg.Go(func() { p.watchGap(ctx) })
 	for _, k := range p.kinds {
 		if k.Serve != nil {
 			wg.Go(func() { p.runServe(ctx, k) })
