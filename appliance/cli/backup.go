@@ -184,6 +184,9 @@ func (a *app) backupVerify() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if b.Damaged != nil {
+				return fmt.Errorf("verify %s: %s; use another backup, or see with 'bellwether backup restore --dry-run' what this one still has", args[0], clean(b.Damaged.Error()))
+			}
 			if b.Unresolved != nil {
 				return fmt.Errorf("verify %s: %w", args[0], b.Unresolved)
 			}
@@ -324,6 +327,9 @@ func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Conf
 		fmt.Fprintf(a.out, "Plan: node %s gets its missing configuration and certificates; the rest is replicated from the other nodes\n", cfg.Node.Name)
 		a.printNodeOnlyLoss(b.State, cfg.Node.Name)
 	}
+	if !a.json {
+		a.printItem("Lacks", b.Manifest.Contents.Lacks...)
+	}
 	if !f.dry {
 		if err := a.agree(ctx, f); err != nil {
 			return err
@@ -350,8 +356,9 @@ func (a *app) backupRestore() *cobra.Command {
 		Long: "Restore the cluster from a backup, on a stopped node. The whole file is verified before anything\n" +
 			"is changed. The node then starts alone with that state; its old log and store are moved aside, and\n" +
 			"their new names are printed. The other controllers rejoin with empty logs; follow the printed steps.\n" +
-			"Voicemail returns to the time of the backup; its call records are added to those on the disks.\n" +
-			"Phones re-register. A machine without a configuration becomes the node that made the backup.\n" +
+			"The node keeps its own voicemail, registrations and call records, and the backup adds what is missing.\n" +
+			"Damaged parts of the file are left out, and named. It may be compressed with gzip.\n" +
+			"A machine without a configuration becomes the node that made the backup.\n" +
 			"In another subnet, the node takes its addresses from the configuration or from the flags.\n\n" + aboutRingRestores,
 		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml\n  bellwether backup restore monday.tar --key backup.key \\\n    --cluster-address 10.1.0.1 --service-address 10.1.0.11",
 		SuggestFor: []string{"load", "import"},
@@ -366,6 +373,9 @@ func (a *app) backupRestore() *cobra.Command {
 			defer b.Close()
 			if err != nil {
 				return err
+			}
+			if b.Damaged != nil {
+				fmt.Fprintln(a.err, "warning: the backup is damaged; what cannot be read of it is named under Lacks")
 			}
 			if b.Ring != nil || a.pnHome() != "" {
 				return a.restoreRing(cmd.Context(), b, nodeOnly, to, f)
@@ -398,9 +408,13 @@ func (a *app) backupRestore() *cobra.Command {
 			if f.dry && a.json {
 				return a.print(m)
 			}
+			target := backup.Target{
+				DataDir: cfg.Node.DataDir, RunDir: cfg.Node.RunDir, Node: cfg.Node.Name, ClusterID: m.ClusterID, Controllers: controllers,
+				NewAddresses: len(move.Dropped) > 0, Progress: a.backupProgress(),
+			}
 			if !a.json {
 				a.printManifest(b)
-				a.printRestorePlan(b, cfg)
+				a.printRestorePlan(b, b.Kept(target), cfg)
 				a.printMove(cfg, move)
 			}
 			if f.dry {
@@ -409,9 +423,7 @@ func (a *app) backupRestore() *cobra.Command {
 			if err := a.agree(cmd.Context(), f); err != nil {
 				return err
 			}
-			r, err := b.Restore(cmd.Context(), backup.Target{
-				DataDir: cfg.Node.DataDir, Node: cfg.Node.Name, ClusterID: m.ClusterID, Controllers: controllers, Progress: a.backupProgress(),
-			})
+			r, err := b.Restore(cmd.Context(), target)
 			if diskspace.Exhausted(err) {
 				return fmt.Errorf("%w; free space there, and restore again", err)
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"bellwether/appliance/config"
@@ -48,7 +49,7 @@ func (a *app) printRecordCounts(c api.BackupContents) {
 }
 
 // printRestorePlan says what a restore does with users' data.
-func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
+func (a *app) printRestorePlan(b backup.Backup, kept backup.Kept, cfg *config.Config) {
 	m, node := b.Manifest, cfg.Node.Name
 	plan := "node " + node + " starts alone with this state"
 	if cfg.Standalone {
@@ -63,7 +64,7 @@ func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
 		a.printItem("Loses", "changes of groups and settings made after "+stamp(m.Made), "records and messages older than "+counted(cfg.CDR.KeepDays, "day")+" (cdr.keep_days)")
 		return
 	}
-	if id := backup.NewVoicemailWorker(b.State, node); id != "" {
+	for _, id := range kept.AddedWorkers(b.State) {
 		a.printItem("Adds", "the voicemail worker "+id+" on "+node+", so that voicemail needs no other node")
 	}
 	if b.HasVoicemail() {
@@ -73,12 +74,13 @@ func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
 		}
 		a.printItem("Loads", "mailboxes and attendants "+when+";", "'bellwether status' shows the progress")
 	}
-	a.printItem("Keeps", "the call records of any machine that still has its disk")
-	loses := []string{"messages left, and all changes made, after " + stamp(m.Made)}
-	if m.Format < backup.Format {
-		loses = append(loses, "all mailboxes, messages and attendants, also on intact machines")
-	} else if len(m.Contents.Lacks) > 0 {
-		loses = append(loses, "any voicemail that the backup lacks, also on intact machines")
+	keeps, loses := keptVoicemail(b, kept, node)
+	if kept.Phones > 0 {
+		keeps = append(keeps, counted(kept.Phones, "registration"))
+	}
+	a.printItem("Keeps", append(keeps, "the call records and visitors' messages of any machine that still has its disk")...)
+	if kept.Unread != "" {
+		loses = append(loses, "what cannot be read of the journal of "+node+":", kept.Unread)
 	}
 	if b.Expired > 0 {
 		loses = append(loses, counted(b.Expired, "message")+" of the backup whose retention has ended")
@@ -90,7 +92,50 @@ func (a *app) printRestorePlan(b backup.Backup, cfg *config.Config) {
 			loses = append(loses, "call records older than "+counted(cfg.CDR.KeepDays, "day")+" (cdr.keep_days)")
 		}
 	}
-	a.printItem("Loses", append(loses, "all registrations: restart the phones, or they can make only", "emergency calls until they register again (with IPsec, none)")...)
+	which := "all registrations"
+	if kept.Phones > 0 {
+		which = "any other registration"
+	}
+	a.printItem("Loses", append(loses, "calls in progress, and the phones' subscriptions to lamps",
+		which+": restart those phones, or they can make only", "emergency calls until they register again (with IPsec, none)")...)
+}
+
+// keptVoicemail returns the lines of a plan about what is later than the backup.
+func keptVoicemail(b backup.Backup, kept backup.Kept, node string) (keeps, loses []string) {
+	m, v := b.Manifest, kept.Voicemail
+	if len(v.Records) == 0 {
+		loses = []string{"messages left, and all changes made, after " + stamp(m.Made)}
+		if m.Format < backup.Format || len(m.Contents.Lacks) > 0 {
+			loses = append(loses, "any voicemail that the backup lacks")
+		}
+		active, standby := mailboxNodes(b.State)
+		if others := slices.DeleteFunc([]string{active, standby}, func(n string) bool { return n == "" || n == node }); len(others) > 0 {
+			loses = append(loses, "(to keep the later voicemail, restore on "+strings.Join(others, " or ")+", if its disk is intact)")
+		}
+		return nil, loses
+	}
+	keeps = []string{"the mailboxes and attendants on " + node + ", with " + counted(v.Messages, "message") + " that the backup lacks;",
+		"what was deleted from them after the backup returns"}
+	loses = []string{"changes of subscribers, routes and settings made after " + stamp(m.Made)}
+	if !kept.Later {
+		loses = append(loses, "later changes of mailboxes and attendants: the copy on "+node+" may be outdated")
+	}
+	if len(v.SetAside) > 0 {
+		keeps = append(keeps, "set aside, as their holders are not in the backup: the mailboxes of "+firstOf(v.SetAside))
+	}
+	if len(v.Dropped) > 0 {
+		loses = append(loses, "the later attendants of "+firstOf(v.Dropped)+": the backup has other holders")
+	}
+	return keeps, loses
+}
+
+// firstOf lists a few names, and counts the others.
+func firstOf(names []string) string {
+	const listed = 3
+	if len(names) <= listed {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:listed], ", "), len(names)-listed)
 }
 
 // mailboxNodes returns the nodes that have all mailboxes: the active one, and a standby in sync.

@@ -100,6 +100,7 @@ func (a *app) planPNRestore(_ context.Context, b backup.Backup) (run func() erro
 	}
 	if !a.json {
 		a.printItem("Plan", fmt.Sprintf("%s gets the settings and certificates of PN %s;", dir, b.Manifest.Node), "users and voicemail come from the other PNs")
+		a.printItem("Lacks", b.Manifest.Contents.Lacks...)
 	}
 	return func() error {
 		if err := b.SettlePN(dir); err != nil {

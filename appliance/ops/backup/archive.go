@@ -28,40 +28,50 @@ var entryName = regexp.MustCompile(`^(manifest\.json|sha256|(state|ring|node|voi
 // entries are the files of a tar by name, still encrypted.
 type entries map[string]*io.SectionReader
 
-// scan reads the headers of a backup. After an error it returns the entries before the damage.
-func scan(f io.ReaderAt, size int64) (entries, error) {
-	all, in := entries{}, io.NewSectionReader(f, 0, size)
-	for t := tar.NewReader(in); ; {
-		h, err := t.Next()
-		if errors.Is(err, io.EOF) {
-			return all, nil
+// scan reads the headers of a backup. With an error it still returns the entries that it finds.
+func scan(f io.ReaderAt, size int64) (all entries, damage error) {
+	all = entries{}
+	for at := int64(0); at < size; {
+		in := io.NewSectionReader(f, at, size-at)
+		h, err := tar.NewReader(in).Next()
+		if err != nil { // the next header is at the start of a block
+			if at += tarBlock; damage == nil && !errors.Is(err, io.EOF) {
+				damage = damaged("%w", err)
+			}
+			continue
 		}
-		if err != nil {
-			return all, damaged("%w", err)
-		}
-		at, _ := in.Seek(0, io.SeekCurrent) // cannot fail
-		if h.Typeflag != tar.TypeReg || !entryName.MatchString(h.Name) || all[h.Name] != nil || h.Size > size-at || len(all) > maxEntries {
+		header, _ := in.Seek(0, io.SeekCurrent) // cannot fail
+		at += header
+		if h.Typeflag != tar.TypeReg || !entryName.MatchString(h.Name) || all[h.Name] != nil || len(all) > maxEntries {
 			return all, damaged("it has the unexpected entry %.60q of %d bytes", h.Name, h.Size)
 		}
-		all[h.Name] = io.NewSectionReader(f, at, h.Size)
+		if all[h.Name] = io.NewSectionReader(f, at, min(h.Size, size-at)); h.Size > size-at {
+			return all, damaged("it ends in %s", h.Name)
+		}
+		at += h.Size + -h.Size&(tarBlock-1)
 	}
+	return all, damage
+}
+
+// inOrder returns the names in the order in which the entries lie in their files.
+func (all entries) inOrder() []string {
+	offset := func(name string) int64 {
+		_, at, _ := all[name].Outer()
+		return at
+	}
+	return slices.SortedFunc(maps.Keys(all), func(a, b string) int { return cmp.Compare(offset(a), offset(b)) })
 }
 
 // openFiles are the backups in which entries lie.
 type openFiles []*os.File
 
 // scan opens a backup until close, and verifies nothing.
-func (o *openFiles) scan(path string) (entries, error) {
-	f, err := os.Open(path)
+func (o *openFiles) scan(ctx context.Context, path string) (entries, error) {
+	f, err := o.open(ctx, path, nil)
 	if err != nil {
 		return nil, err
 	}
-	*o = append(*o, f)
-	info, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	return scan(f, info.Size())
+	return scan(f, f.Size())
 }
 
 func (o *openFiles) close() {
@@ -135,11 +145,7 @@ func (w *archiveWriter) copy(name string, from io.Reader) error {
 
 // copyAll copies the entries of other backups, in the order in which they lie there.
 func (w *archiveWriter) copyAll(all entries, progress *meter) error {
-	offset := func(name string) int64 {
-		_, at, _ := all[name].Outer()
-		return at
-	}
-	for _, name := range slices.SortedFunc(maps.Keys(all), func(a, b string) int { return cmp.Compare(offset(a), offset(b)) }) {
+	for _, name := range all.inOrder() {
 		if name == manifestName || name == sumName {
 			continue
 		}

@@ -15,10 +15,12 @@
 // A PN's backup has the subscribers and the shared records of its ring in the place of the cluster
 // state. It is restored into a running ring, and overwrites nothing there.
 //
-// A file is verified whole before anything is touched, and what a restore
-// replaces is set aside, not removed. Failure modes: a file that is cut short,
-// altered, of a later version or of another cluster is refused with a sentence
-// that says so.
+// A file is verified whole before anything is touched, and what a restore replaces is set aside,
+// not removed. The node keeps the voicemail and the registrations of its own journal: see Kept.
+//
+// Failure modes: damage costs the recordings, call records or mailboxes that it touches, and they
+// are named. A file with a damaged manifest, state or node part, of a later version or of another
+// cluster is refused with a sentence that says so.
 package backup
 
 import (
@@ -171,24 +173,22 @@ type Backup struct {
 
 	Expired    int   // messages whose retention has ended
 	Unresolved error // says what an incremental backup has not found in its folder
+	Damaged    error // says what is wrong with a file that can be restored all the same
 
 	contents contents
 	files    openFiles
 }
 
-// Verify reads all of a backup, and returns what it holds. ErrKey is the last thing to be
-// wrong: the sums are right then. The caller closes the Backup, also after an error.
+// Verify reads all of a backup, and returns what it holds. With ErrKey, the sum of the
+// first part is right. The caller closes the Backup, also after an error.
 func Verify(ctx context.Context, path string, key Key, progress Progress) (b Backup, err error) {
-	f, err := os.Open(path)
+	var open openFiles
+	defer func() { b.files = append(b.files, open...) }()
+	f, err := open.open(ctx, path, progress)
 	if err != nil {
 		return b, fmt.Errorf("verify a backup: %w", err)
 	}
-	defer func() { b.files = append(b.files, f) }()
-	info, err := f.Stat()
-	if err != nil {
-		return b, fmt.Errorf("verify a backup: %w", err)
-	}
-	if b, err = read(f, info.Size(), key, progress.begin(ctx, "checked", info.Size())); err == nil && b.Manifest.Format > 2 {
+	if b, err = read(f, f.Size(), key, progress.begin(ctx, "checked", f.Size())); err == nil && b.Manifest.Format > 2 {
 		err = b.verifyContents(ctx, path, progress)
 	}
 	if err = cmp.Or(ctx.Err(), err); err != nil {
@@ -223,28 +223,38 @@ func read(f io.ReaderAt, size int64, key Key, progress io.Writer) (b Backup, err
 	if b.Manifest, err = manifest(t); err != nil {
 		return b, err
 	}
-	if err := whole(f, size, progress); err != nil {
-		return b, damaged("%w", err)
+	if err := whole(f, size, progress); errors.Is(err, context.Canceled) {
+		return b, err
+	} else if err != nil {
+		b.Damaged = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	b.contents.key = key
-	if b.contents.entries, err = scan(f, size); err != nil {
+	if b.contents.entries, err = scan(f, size); err != nil && b.Damaged == nil {
 		return b, err
 	}
-	readFirst := b.readState
 	if b.Manifest.Ring {
-		readFirst = b.readRing
+		err = b.essential(ringName, "the part with the subscribers", b.readRing())
+	} else {
+		err = b.essential(stateName, "the cluster state", b.readState())
 	}
-	if err := readFirst(); err != nil {
-		return b, err
+	if err == nil {
+		err = b.essential(nodeName, "the part with the configuration and certificates", b.readNode())
 	}
+	if err == nil {
+		err = b.checkManifest()
+	}
+	return b, err
+}
+
+func (b *Backup) readNode() error {
 	r, err := b.contents.open(nodeName)
 	if err != nil {
-		return b, err
+		return err
 	}
 	if err := json.NewDecoder(io.LimitReader(r, maxNode)).Decode(&b.Node); err != nil {
-		return b, damaged("%w", err)
+		return damaged("%w", err)
 	}
-	return b, nil
+	return nil
 }
 
 func (b *Backup) readState() error {
@@ -254,9 +264,6 @@ func (b *Backup) readState() error {
 	}
 	if b.State, err = state.DecodeSnapshot(r); err != nil {
 		return damaged("%w", err)
-	}
-	if id := b.State.ClusterID(); id == "" || id != b.Manifest.ClusterID {
-		return damaged("its cluster was not bootstrapped, or does not match its manifest")
 	}
 	return nil
 }
@@ -289,7 +296,7 @@ type Restored struct {
 }
 
 // unassigned is a state in which nobody is registered and no standby has records to be
-// waited for, as the stores of registrations do not come back with it.
+// waited for, as a backup has no registrations.
 func unassigned(st *state.State, node string) *state.State {
 	all := []state.Command{failover.Restored(node, time.Now())}
 	for _, k := range state.Kinds {
@@ -308,14 +315,16 @@ func unassigned(st *state.State, node string) *state.State {
 // Target is the node on which a backup is restored.
 type Target struct {
 	DataDir, Node, ClusterID string
+	RunDir                   string // may be ""
+	NewAddresses             bool   // the service addresses change, so no registration is of use
 	Controllers              []string
 	Disk                     Disk
 	Progress                 Progress
 }
 
 // Restore puts a backup back on a node that is stopped: the node begins alone
-// with its state, but nobody registered, and the other controllers come back without their logs. The
-// node's log and its store of registrations are set aside.
+// with its state and with what is Kept, and the other controllers come back without their logs. The
+// node's log and its store are set aside.
 func (b Backup) Restore(ctx context.Context, to Target) (Restored, error) {
 	dataDir, node, clusterID := to.DataDir, to.Node, to.ClusterID
 	m, st := b.Manifest, b.State
@@ -327,10 +336,14 @@ func (b Backup) Restore(ctx context.Context, to Target) (Restored, error) {
 	if b.HasVoicemail() {
 		staged.Value = node + " " + b.stagedName()
 	}
-	var aside string
+	var aside, next string
+	kept := b.Kept(to)
 	undo, err := b.stage(ctx, to)
 	if err == nil {
-		aside, err = consensus.Restore(filepath.Join(dataDir, "raft"), node, to.Controllers, apply(unassigned(st, node), state.Command{Set: &staged}))
+		next, err = kept.write(to)
+	}
+	if err == nil {
+		aside, err = consensus.Restore(filepath.Join(dataDir, "raft"), node, to.Controllers, apply(kept.State, state.Command{Set: &staged}))
 	}
 	if err != nil {
 		undo()
@@ -347,7 +360,7 @@ func (b Backup) Restore(ctx context.Context, to Target) (Restored, error) {
 	case err != nil:
 		return out, fmt.Errorf("restore a backup: the cluster state is restored, but %s still exists; move it away: %w", store, err)
 	}
-	if err := cmp.Or(unstage(dataDir, b.stagedName()), identity.SaveMembers(dataDir, st.Membership())); err != nil {
+	if err := cmp.Or(os.Rename(next, store), unstage(dataDir, b.stagedName()), identity.SaveMembers(dataDir, st.Membership())); err != nil {
 		return out, fmt.Errorf("restore a backup: %w", err)
 	}
 	if err := os.RemoveAll(identity.SchemaFile(dataDir)); err != nil { // what a later version wrote is set aside

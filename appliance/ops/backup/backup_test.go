@@ -143,7 +143,7 @@ func TestARestoreSetsAsideWhatWasThere(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "store"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []int{1, 1} { // first the store, then the log that the first one made
+	for i, want := range []int{1, 2} { // first the store, then also the log that the first one made
 		r, err := opened(t, path).Restore(t.Context(), Target{DataDir: dir, Node: "n1", ClusterID: "c1", Controllers: []string{"n1"}})
 		if err != nil || len(r.Aside) != want {
 			t.Fatalf("restore %d: %+v, %v", i, r, err)

@@ -70,7 +70,7 @@ func collect(ctx context.Context, w *archiveWriter, key Key, src Source) (err er
 	c := &collector{Source: src, contents: contents{key: key, entries: w.written}, archive: w, progress: src.Progress.begin(ctx, "written", 0)}
 	var open openFiles
 	defer open.close()
-	earlier, _ := open.scan(src.Previous) // what cannot be read there is fetched
+	earlier, _ := open.scan(ctx, src.Previous) // what cannot be read there is fetched
 	c.previous, _ = readContents(earlier, key)
 
 	if err := w.addPart(voicemailName, key, func(to io.Writer) error { return c.saveKeys(ctx, json.NewEncoder(to)) }); err != nil {
@@ -229,19 +229,16 @@ func (c *collector) saveCallRecords(ctx context.Context) error {
 // save lists an object, and writes its content unless another object has the same.
 func (c *collector) save(o object, data []byte) error {
 	o.Name, o.Size = c.key.objectName(data), len(data)
-	c.list(o)
+	o = c.list(o)
 	if err := c.progress.add(o.Size); err != nil || c.entries[o.Name] != nil {
 		return err
 	}
 	return c.archive.add(o.Name, func(to io.Writer) error {
-		return c.key.seal(to, func(w io.Writer) error {
-			_, err := w.Write(data)
-			return err
-		})
+		return c.key.seal(to, func(w io.Writer) error { return writeObject(w, o, data) })
 	})
 }
 
-func (c *collector) saveIndex(w io.Writer) error {
+func (c *contents) saveIndex(w io.Writer) error {
 	to := json.NewEncoder(w)
 	for _, o := range c.objects {
 		if err := to.Encode(o); err != nil {

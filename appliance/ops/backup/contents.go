@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -39,6 +40,7 @@ type object struct {
 	Audio   string `json:"audio,omitempty"` // the id of a kv.Blob
 	File    string `json:"file,omitempty"`  // the name of a replica.File
 	Records int    `json:"records,omitempty"`
+	Offset  int64  `json:"offset,omitempty"` // in the file; an index of a release up to 0.2.0 has none
 }
 
 func isObject(name string) bool { return strings.HasPrefix(name, objectPrefix) }
@@ -50,6 +52,8 @@ func (k Key) objectName(data []byte) string {
 }
 
 func (o object) blob() kv.Blob { return kv.Blob{ID: o.Audio, Size: o.Size} }
+
+func (o object) end() int64 { return o.Offset + int64(o.Size) }
 
 func (o object) check() error {
 	switch {
@@ -92,6 +96,14 @@ func saveKey(key string, records []kv.Record, now time.Time) savedKey {
 	return s
 }
 
+// all returns the records, with a TTL for those that expire or have expired.
+func (s savedKey) all() (records []kv.Record) {
+	for _, r := range s.Records {
+		records = append(records, kv.Record{Name: r.Name, Value: r.Value, TTL: r.Expires.Sub(time.Time{})})
+	}
+	return records
+}
+
 func (s savedKey) check() error {
 	bad := func(name string) bool { return len(name) > maxKeyName || strings.ContainsRune(name, 0) }
 	if s.Key == "" || bad(s.Key) || strings.HasPrefix(s.Key, kv.BlobPrefix) {
@@ -112,6 +124,8 @@ type contents struct {
 	entries entries
 	objects []object
 	audio   map[kv.Blob]int // places in objects
+
+	truncated bool // only the first keys can be read, and Lacks says so
 }
 
 func readContents(all entries, key Key) (contents, error) {
@@ -125,14 +139,17 @@ func readContents(all entries, key Key) (contents, error) {
 	return c, err
 }
 
-func (c *contents) list(o object) {
+func (c *contents) list(o object) object {
 	if c.audio == nil {
 		c.audio = map[kv.Blob]int{}
 	}
 	if o.File == "" {
 		c.audio[o.blob()] = len(c.objects)
+	} else if last := len(c.objects) - 1; last >= 0 && c.objects[last].File == o.File && o.Offset == 0 {
+		o.Offset = c.objects[last].end()
 	}
 	c.objects = append(c.objects, o)
+	return o
 }
 
 func (c *contents) open(name string) (io.Reader, error) {
@@ -146,22 +163,35 @@ func (c *contents) open(name string) (io.Reader, error) {
 func eachLine[T interface{ check() error }](c *contents, part string, fn func(T) error) error {
 	r, err := c.open(part)
 	if err != nil {
-		return err
+		return unreadableError{err}
 	}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxLine)
 	for lines.Scan() {
 		var v T
 		err := json.Unmarshal(lines.Bytes(), &v)
-		if err = cmp.Or(err, v.check()); err != nil {
+		if err = cmp.Or(err, v.check()); err != nil && lines.Err() != nil {
+			break // the line is cut off
+		} else if err != nil {
 			return damaged("%s: %w", part, err)
 		}
 		if err := fn(v); err != nil {
 			return err
 		}
 	}
-	if err := lines.Err(); err != nil {
+	switch err := lines.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
 		return damaged("%s: %w", part, err)
+	case err != nil:
+		return unreadableError{damaged("%s: %w", part, err)}
+	}
+	return nil
+}
+
+// eachKey passes the mailboxes and attendants.
+func (c *contents) eachKey(fn func(savedKey) error) error {
+	if err := eachLine(c, voicemailName, fn); !c.truncated || !isUnreadable(err) {
+		return err
 	}
 	return nil
 }
@@ -209,17 +239,14 @@ func (c *contents) usable(s savedKey, now time.Time) (records []kv.Record) {
 	return records
 }
 
-// callFiles returns the pieces of each file of call records, up to the first that is missing.
+// callFiles returns the pieces of each file of call records, less those that are missing.
 func (c *contents) callFiles() (files [][]object) {
 	var name string
-	var cut bool
 	for _, o := range c.objects {
-		first := o.File != name
-		name, cut = o.File, cut && !first || c.entries[o.Name] == nil
 		switch {
-		case name == "" || cut:
-		case first:
-			files = append(files, []object{o})
+		case o.File == "" || c.entries[o.Name] == nil:
+		case o.File != name:
+			files, name = append(files, []object{o}), o.File
 		default:
 			files[len(files)-1] = append(files[len(files)-1], o)
 		}
@@ -234,14 +261,19 @@ func (c *contents) count(now time.Time) (n api.BackupContents, expired int, err 
 			n.AudioBytes += int64(b.Size)
 		}
 	}
+	var last object
 	for _, o := range slices.Concat(c.callFiles()...) {
+		if o.Offset > 0 && (o.File != last.File || o.Offset != last.end()) {
+			o.Records-- // the beginning of the first is missing
+		}
+		last = o
 		if (replica.File{Name: o.File}).Missed() {
 			n.MissedCallRecords += o.Records
 		} else {
 			n.CallRecords += o.Records
 		}
 	}
-	err = eachLine(c, voicemailName, func(s savedKey) error {
+	err = c.eachKey(func(s savedKey) error {
 		records := c.usable(s, time.Time{})
 		mailboxes, messages, greetings := voicemail.Tally(records)
 		_, left, _ := voicemail.Tally(c.usable(s, now))

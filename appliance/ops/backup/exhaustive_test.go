@@ -4,38 +4,24 @@ package backup
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"testing"
 
 	"bellwether/packaging/virtualtime"
 )
 
-// Bad input (a damaged backup): a backup that is truncated or altered anywhere is refused as a
-// whole.
-//
-//test:long
-func TestADamagedBackupIsRefused(t *testing.T) {
-	path, _ := made(t)
-	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	refused := func(what string, at int, b []byte) {
-		t.Helper()
-		if _, err := read(bytes.NewReader(b), int64(len(b)), "", io.Discard); !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewer) {
-			t.Errorf("%s %d of %d: %v", what, at, len(whole), err)
+//test:soak
+func TestFlipsAndCutsAllOverABackup(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := newSample(t, false)
+		for _, p := range s.parts {
+			for at := p.start - tarBlock; at < p.end; at += 7 {
+				s.wantFlip(p, at)
+				s.wantCut(at)
+			}
 		}
-	}
-	for i := range whole {
-		b := bytes.Clone(whole)
-		b[i] ^= 0x20
-		refused("changed byte", i, b)
-		refused("cut at", i, whole[:i])
-	}
-	refused("longer than", len(whole), append(bytes.Clone(whole), 0))
+	})
 }
 
 //test:long

@@ -29,15 +29,12 @@ func intoService(st *state.State, node string) (cmds []state.Command) {
 }
 
 // takeOverSingletons gives a restored node the groups that have the trunks and the mailboxes of
-// the whole cluster. Their stores are empty everywhere, so nothing is lost by force.
+// the whole cluster. The other nodes return with empty stores, so nothing is lost by force.
 func takeOverSingletons(st *state.State, node string) *state.State {
 	if g, ok := st.TrunkGroup(); ok && len(st.Trunks()) > 0 {
 		st = takeOver(st, g, node)
 	}
-	if id := NewVoicemailWorker(st, node); id != "" {
-		st = apply(st, state.Command{Set: &state.Set{Name: plan.WorkerSetting + id, Value: plan.Added}},
-			state.Command{PutWorker: &state.Worker{ID: id, Kind: state.Voicemail, Node: node}})
-	}
+	st = addVoicemailWorker(st, newVoicemailWorker(st, node), node)
 	if g, ok := st.VoicemailGroup(); ok {
 		st = takeOver(st, g, node)
 	}
@@ -56,11 +53,24 @@ func unserveOthers(st *state.State, node string) *state.State {
 	return apply(st, cmds...)
 }
 
-// NewVoicemailWorker returns the id of the worker that a restore adds to a node; "" if it adds none.
-func NewVoicemailWorker(st *state.State, node string) string {
+// newVoicemailWorker returns the id of the worker that a restore adds to a node; "" if it adds none.
+func newVoicemailWorker(st *state.State, node string) string {
 	if _, used := st.VoicemailGroup(); !used || workerOn(st, node, state.Voicemail) != "" {
 		return ""
 	}
+	return firstVoicemailWorker(st, node)
+}
+
+// addVoicemailWorker adds none for the id "".
+func addVoicemailWorker(st *state.State, id, node string) *state.State {
+	if id == "" {
+		return st
+	}
+	return apply(st, state.Command{Set: &state.Set{Name: plan.WorkerSetting + id, Value: plan.Added}},
+		state.Command{PutWorker: &state.Worker{ID: id, Kind: state.Voicemail, Node: node}})
+}
+
+func firstVoicemailWorker(st *state.State, node string) string {
 	if added := plan.FirstVoicemailWorkers(apply(st, intoService(st, node)...), map[string]bool{node: true}); len(added) > 0 {
 		return added[0].ID
 	}

@@ -116,7 +116,7 @@ func (k *Keeper) load(ctx context.Context, file string, key Key) error {
 	}
 	var open openFiles
 	defer open.close()
-	all, err := open.scan(file)
+	all, err := open.scan(ctx, file)
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (k *Keeper) load(ctx context.Context, file string, key Key) error {
 
 func (l *loader) run(ctx context.Context) error {
 	for _, expiring := range []bool{false, true} {
-		if err := eachLine(&l.contents, voicemailName, func(s savedKey) error { return l.step(ctx, s, expiring) }); err != nil {
+		if err := l.eachKey(func(s savedKey) error { return l.step(ctx, s, expiring) }); err != nil {
 			return err
 		}
 	}

@@ -28,7 +28,7 @@ func prune(ctx context.Context, disk Disk, occasion, newest, inUse string) error
 	}
 	var open openFiles
 	defer open.close()
-	later, err := open.scan(newest)
+	later, err := open.scan(ctx, newest)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func prune(ctx context.Context, disk Disk, occasion, newest, inUse string) error
 func makeIncremental(ctx context.Context, disk Disk, b Listed, later entries) error {
 	var open openFiles
 	defer open.close()
-	own, err := open.scan(b.File)
+	own, err := open.scan(ctx, b.File)
 	before := len(own)
 	maps.DeleteFunc(own, func(name string, _ *io.SectionReader) bool { return isObject(name) && later[name] != nil })
 	if err != nil || len(own) == before {

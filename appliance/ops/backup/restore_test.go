@@ -231,7 +231,6 @@ func TestHostileNamesAndSizesAreRefused(t *testing.T) {
 		"call records outside":    {indexName, listed(`"file":"../../x"`)},
 		"a huge size":             {indexName, listed(`"audio":"a","size":999999999999`)},
 		"a negative size":         {indexName, listed(`"audio":"a","size":-1`)},
-		"other audio":             {first.Name, strings.Repeat("x", first.Size)},
 		"an endless line":         {voicemailName, strings.Repeat(" ", 2*maxLine)},
 		"a key of the audio":      {voicemailName, `{"key":"audio/x"}`},
 		"a key with a NUL":        {voicemailName, `{"key":"sip:a\u0000b"}`},
@@ -241,6 +240,9 @@ func TestHostileNamesAndSizesAreRefused(t *testing.T) {
 		if got.Close(); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+	if got := opened(t, forged(t, b, first.Name, strings.Repeat("x", first.Size))); got.Damaged == nil || got.Manifest.Contents.Greetings != 1 {
+		t.Errorf("with other audio under a name, it holds %+v", got.Manifest.Contents)
 	}
 	for _, h := range []tar.Header{{Name: stateName, Size: 1 << 40}, {Name: stateName, Typeflag: tar.TypeSymlink, Linkname: "x"}} {
 		var file bytes.Buffer

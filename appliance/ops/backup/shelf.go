@@ -28,10 +28,10 @@ func Name(cfg *config.Config, occasion string, now time.Time) string {
 }
 
 // files lists those of a folder that end so, the oldest first.
-func files(dir, suffix string) (all []string, err error) {
+func files(dir string, suffixes ...string) (all []string, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if e.Type().IsRegular() && strings.HasSuffix(e.Name(), suffix) {
+		if e.Type().IsRegular() && slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(e.Name(), s) }) {
 			all = append(all, filepath.Join(dir, e.Name()))
 		}
 	}
@@ -59,7 +59,7 @@ type Listed struct {
 
 // List lists the backups of a folder. It takes no key, and verifies nothing.
 func List(dir string) ([]Listed, error) {
-	names, err := files(dir, ".tar")
+	names, err := files(dir, backupSuffixes...)
 	all := make([]Listed, len(names))
 	for i, name := range names {
 		var err error
@@ -80,6 +80,10 @@ func readListed(name string) (Listed, error) {
 	if info, err := f.Stat(); err == nil {
 		b.Bytes = info.Size()
 	}
-	b.Manifest, err = manifest(tar.NewReader(f))
+	r, compressed := gunzip(f)
+	if !compressed {
+		r = f
+	}
+	b.Manifest, err = manifest(tar.NewReader(r))
 	return b, err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -117,17 +118,24 @@ func (b Backup) stageVoicemail(ctx context.Context, file string, disk Disk, prog
 		return progress.add(int(b.Manifest.Contents.AudioBytes))
 	}
 	c := &b.contents
-	wanted := entries{voicemailName: c.entries[voicemailName], indexName: c.entries[indexName]}
-	for blob := range c.audio {
-		if o, ok := c.recording(blob); ok {
+	wanted := entries{}
+	var index contents
+	for _, o := range c.objects {
+		if o.File == "" && c.entries[o.Name] != nil {
 			wanted[o.Name] = c.entries[o.Name]
+			index.list(o)
 		}
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
 	}
 	return durable.Replace(file, 0o600, durable.Seekable(func(f *os.File) error {
-		return writeArchive(ctx, f, disk, &Manifest{Format: Format, Made: b.Manifest.Made}, func(w *archiveWriter) error { return w.copyAll(wanted, progress) })
+		return writeArchive(ctx, f, disk, &Manifest{Format: Format, Made: b.Manifest.Made}, func(w *archiveWriter) error {
+			keys := func(to io.Writer) error {
+				return c.eachKey(func(s savedKey) error { return json.NewEncoder(to).Encode(s) })
+			}
+			return cmp.Or(w.addPart(voicemailName, c.key, keys), w.addPart(indexName, c.key, index.saveIndex), w.copyAll(wanted, progress))
+		})
 	}))
 }
 
@@ -162,11 +170,12 @@ func unstage(dataDir, keep string) error {
 	return err
 }
 
-// pieceReader reads objects one after the other.
+// pieceReader reads the pieces of a file of call records, less the lines that a missing piece has cut.
 type pieceReader struct {
 	contents *contents
 	left     []object
 	piece    bytes.Reader
+	offset   int64 // after piece
 }
 
 func (r *pieceReader) Read(p []byte) (int, error) {
@@ -175,8 +184,14 @@ func (r *pieceReader) Read(p []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
+		if r.left[0].Offset != r.offset {
+			_, data, _ = bytes.Cut(data, []byte{'\n'})
+		}
+		r.offset, r.left = r.left[0].end(), r.left[1:]
+		if len(r.left) == 0 || r.left[0].Offset != r.offset {
+			data = data[:bytes.LastIndexByte(data, '\n')+1]
+		}
 		r.piece.Reset(data)
-		r.left = r.left[1:]
 	}
 	return r.piece.Read(p)
 }

@@ -3,6 +3,7 @@
 package acceptance
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -348,7 +349,7 @@ func TestABackupIsBroughtBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole[len(whole)/2] ^= 1
+	whole[bytes.LastIndex(whole, []byte("state.age"))+600] ^= 1 // in the cluster state
 	broken := filepath.Join(filepath.Dir(file), "broken.tar")
 	if err := os.WriteFile(broken, whole, 0o600); err != nil {
 		t.Fatal(err)
@@ -370,7 +371,6 @@ func TestABackupIsBroughtBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	ready(t, c)
-	register(t, phones...)
 	reachAll(t, phones, users, 3*time.Second)
 	if r := bellwether(t, "", "subscriber", "show", "later0000@"+domain, "--socket", n.AdminSocket()); r.code != 1 {
 		t.Errorf("who came after the backup is there: %+v", r)

@@ -166,13 +166,21 @@ func restore(elsewhere bool) func(*office) {
 	}
 }
 
-// restoreAfter is for a single node, which damage gets stopped.
-func restoreAfter(damage func(*office)) func(*office) {
+// restoreAfter is for a single node, which damage gets stopped. An intact journal keeps a later
+// message, and the registrations.
+func restoreAfter(damage func(*office), intact bool) func(*office) {
 	return func(o *office) {
 		line := o.backUp()
+		if intact {
+			o.record(func(*office) {})
+		}
 		o.must(o.Stop())
 		damage(o)
 		whileStopped(func(o *office) { o.doAt(o.Node("n1"), line) })(o)
-		o.connect(o.Node("n1"))
+		if intact {
+			o.carol = newWatcher(o, o.Node("n1"))
+		} else {
+			o.connect(o.Node("n1"))
+		}
 	}
 }

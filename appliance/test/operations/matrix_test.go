@@ -87,8 +87,8 @@ var stories = []story{
 		{"n1 is removed", remove("n1")},
 	}},
 	{"one node", false, []row{
-		{"the Raft log is cut, and a backup restored", restoreAfter(refusesCutRaftLog)},
-		{"the journal is cut, and a backup restored", restoreAfter(alarmsOfCutJournal)},
+		{"the Raft log is cut, and a backup restored", restoreAfter(refusesCutRaftLog, true)},
+		{"the journal is cut, and a backup restored", restoreAfter(alarmsOfCutJournal, false)},
 		{"the disk is full", fillDisk},
 	}},
 }

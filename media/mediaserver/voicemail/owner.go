@@ -57,20 +57,23 @@ func (b *Mailbox) longestTTL() (ttl time.Duration) {
 	return ttl
 }
 
-// SetAside frees the user's key. Messages keep their expiry, settings and greeting stay for
-// the retention time, and PIN, members and deliveries are deleted.
-// After an error it can be read and set aside again.
-func (b *Mailbox) SetAside(ctx context.Context) error {
+func (b *Mailbox) asideRecords() (kept []kv.Record) {
 	retention := max(time.Duration(b.RetentionDays)*24*time.Hour, b.longestTTL())
-	var kept []kv.Record
 	for _, r := range b.records {
 		if r.Name != pinName && r.Name != MembersName && !IsDelivery(r.Name) && !strings.HasPrefix(r.Name, attemptPrefix) {
 			r.TTL = cmp.Or(r.TTL, retention)
 			kept = append(kept, r)
 		}
 	}
+	return kept
+}
+
+// SetAside frees the user's key. Messages keep their expiry, settings and greeting stay for
+// the retention time, and PIN, members and deliveries are deleted.
+// After an error it can be read and set aside again.
+func (b *Mailbox) SetAside(ctx context.Context) error {
 	if b.Exists() {
-		if err := b.store.Put(ctx, b.asideKey(), kept...); err != nil {
+		if err := b.store.Put(ctx, b.asideKey(), b.asideRecords()...); err != nil {
 			return fmt.Errorf("set the mailbox of %s aside: %w", b.User, err)
 		}
 	}
