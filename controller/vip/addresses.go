@@ -81,7 +81,6 @@ type Addresses struct {
 	served   atomic.Bool               // own addresses were bound once
 	floating atomic.Bool               // an address was added, so it can move to another machine
 	lapsed   atomic.Int64              // the front's lease after whose end the worker process had none either
-	leaving  atomic.Bool               // see StopAnnouncing
 	lacksOwn atomic.Bool               // see LacksOwn
 
 	// Of the goroutine of Run.
@@ -145,10 +144,6 @@ func (a *Addresses) Leased(c *link.Conn, m rpc.LeaseMsg) {
 	default:
 	}
 }
-
-// StopAnnouncing is for a node that gives its addresses away, and whose state will not show when
-// they have moved. It serves what still arrives, but must not take the traffic back.
-func (a *Addresses) StopAnnouncing() { a.leaving.Store(true) }
 
 // gone takes the end of a link: a process that is gone holds no lease.
 func (a *Addresses) gone(c *link.Conn) {
@@ -401,7 +396,7 @@ func (a *Addresses) renew(now time.Duration) {
 			}
 			at.kept = now
 		}
-		if a.lost == 0 && !a.leaving.Load() && at.tell(now) { // or the neighbours would turn from a new holder
+		if a.lost == 0 && at.tell(now) { // or the neighbours would turn from a new holder
 			if err := a.cfg.Host.Announce(ip, at.index); err != nil {
 				a.cfg.Log.Warn("announce a service address", "err", err)
 			}
