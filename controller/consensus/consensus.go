@@ -384,7 +384,9 @@ func (c *Controller) open() (err error) {
 		c.takePart()
 	}
 	c.trans, c.disk.patient = transport, true
-	if c.raft, err = raft.NewRaft(conf, c.local, logs, c.disk, snapshots, newPatient(c, transport)); err != nil {
+	p := newPatient(c, transport)
+	c.run(func() { c.forwardRequests(transport.Consumer(), p.requests) })
+	if c.raft, err = raft.NewRaft(conf, c.local, logs, c.disk, snapshots, p); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	return nil

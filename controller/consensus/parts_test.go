@@ -80,6 +80,7 @@ func TestAMemberWhoseDiskIsNotInOrderStepsAside(t *testing.T) {
 				if !tt.leads {
 					victim = c.followers()[0].cfg.Node
 				}
+				<-c.running[victim].Replayed()
 				hang := make(chan struct{})
 				if tt.refuse != nil {
 					gates[victim].set(nil, tt.refuse)

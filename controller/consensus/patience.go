@@ -52,13 +52,11 @@ type patient struct {
 }
 
 func newPatient(c *Controller, t *raft.NetworkTransport) *patient {
-	p := &patient{
+	return &patient{
 		postpones: c.postpones, requests: make(chan raft.RPC),
 		NetworkTransport: t, ctx: c.ctx, cut: c.cfg.cut, mute: &c.mute, beats: c.beats, ballots: c.ballots, quiet: &c.disk.quiet, suspend: c.suspend,
 		heard: c.cfg.Mesh.Heartbeat, campaign: func() { offer(c.campaigns, struct{}{}) }, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time),
 	}
-	go c.forwardRequests(t.Consumer(), p.requests)
-	return p
 }
 
 // Consumer implements raft.Transport.

@@ -145,6 +145,15 @@ func (c *Controller) CommitHere(ctx context.Context, cmds []state.Command) ([]st
 	if err := c.Writable(); err != nil {
 		return nil, fmt.Errorf("commit: %w accepting changes: %w", ErrNoLeader, err)
 	}
+	// Raft does not notice that it is deposed while it waits for the disk.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	_, changed := c.leader.leader()
+	defer cancelOn(changed, func() {
+		if c.leader.unstored() != nil {
+			cancel()
+		}
+	})()
 	f := c.raft.Apply(data, enqueueWithin)
 	switch err := await(ctx, f); {
 	case errors.Is(err, raft.ErrEnqueueTimeout):

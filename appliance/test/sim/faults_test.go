@@ -344,7 +344,9 @@ func (s *scene) breakDisk(n *node, folder string, f virtual.DiskFault) {
 		ctx, cancel := context.WithTimeout(s.t.Context(), 2*diskStall)
 		defer cancel()
 		running := n.process(front).Context()
-		_, err := n.admin.Set(ctx, state.TakeoversSetting, strconv.Itoa(500+s.random.IntN(500)))
+		value := strconv.Itoa(500 + s.random.IntN(500))
+		_, _ = n.admin.Set(ctx, state.TakeoversSetting, value) // a leader may be deposed before it knows the outcome
+		_, err := n.admin.Set(ctx, state.TakeoversSetting, value)
 		if s.must(err); running.Err() != nil {
 			s.t.Fatalf("the front process of %v has ended", n)
 		}
