@@ -191,7 +191,11 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	}
 	for w := range mon.cfg.Controller.State().Workers() {
 		if _, ok := seen.Loads[w.Group]; !ok && !down[w.Node] {
-			say(alarm.WorkerDown, w.ID, w.Node, "worker %s is down", w.ID)
+			why := ""
+			if _, linked := seen.Processes[w.Node]; !linked {
+				why = ": the worker process of node " + w.Node + " is down"
+			}
+			say(alarm.WorkerDown, w.ID, w.Node, "worker %s is down%s", w.ID, why)
 		}
 	}
 	for id, l := range seen.Loads {
@@ -226,9 +230,8 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	for _, node := range mon.cfg.Hub.Doubled(now) {
 		say(alarm.NodeTwice, node, node, "two machines claim to be node %s", node)
 	}
-	facts := mon.timeline.facts(mon.cfg.Controller.State(), now)
-	facts.Processes = seen.Processes
-	out = append(out, pairAlarms(facts)...)
+	mon.timeline.noteWorkers(seen.Processes)
+	out = append(out, pairAlarms(mon.timeline.facts(mon.cfg.Controller.State(), now))...)
 	out = append(out, membershipAlarms(mon.cfg.Controller.State(), mon.cfg.Controller.Members(), own)...)
 	out = append(out, singlePointAlarms(mon.cfg.Controller.Voters(), len(mon.cfg.Controller.Membership().Get().Members), led)...)
 	out = append(out, familyAlarms(mon.cfg.Controller.State())...)

@@ -52,6 +52,13 @@ func (t *timeline) note(node string, change func(*nodeEvents)) {
 	change(t.nodes[node])
 }
 
+// noteWorkers has the advice of alarms rest on the same processes as their texts.
+func (t *timeline) noteWorkers(processes map[string]uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.workers = processes
+}
+
 func (t *timeline) noteSwitch(g state.GroupID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -134,7 +141,6 @@ func (mon *Monitor) observe(st *state.State, now time.Time) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.workers = seen.Processes
 	t.forget(st, led, now)
 	maps.DeleteFunc(t.switched, func(_ state.GroupID, at time.Time) bool { return now.Sub(at) > time.Minute })
 	maps.DeleteFunc(t.nodes, func(name string, _ *nodeEvents) bool { _, ok := st.Node(name); return led && !ok && !seen.Nodes[name] })
@@ -164,7 +170,7 @@ func (t *timeline) facts(st *state.State, now time.Time) cause.Facts {
 	f := cause.Facts{Now: now, State: st, Processes: t.workers, Nodes: make(map[string]cause.Node, len(t.nodes))}
 	for name, n := range t.nodes {
 		node := cause.Node{
-			Down: n.down, Planned: n.planned, Crashed: n.crashed, Outdated: n.outdated,
+			Up: n.Up, Down: n.down, Planned: n.planned, Crashed: n.crashed, Outdated: n.outdated,
 			Fitness: n.fitness, UnfitSince: n.unfitSince, Unfit: n.unfit,
 		}
 		if n.stopping() {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
@@ -113,8 +114,10 @@ func (f Facts) obstacle(w state.Worker) (why, do string) {
 	switch {
 	case worst.Level >= fitness.Degraded && named:
 		return worst.Text, d.Alarm(w.Node, w.Node, "").WhatToDo
-	case !up && n.Fitness.Level(fitness.Worker) == fitness.OK:
+	case !up && !n.Up:
 		return w.ID + " is down", f.bringBack(w.Node)
+	case !up:
+		return "the worker process of node " + w.Node + " is down", "check the log of node " + w.Node
 	case worst.Level >= fitness.Degraded:
 		return worst.Text, "check the log of node " + w.Node
 	}
@@ -132,7 +135,20 @@ func (f Facts) Stays(home state.Worker) string {
 	return why
 }
 
+// stays also names a worker process that has stalled, since no other alarm does.
 func (f Facts) stays(home state.Worker) (why, do string) {
+	why, do = f.awaits(home)
+	g, _ := f.State.Group(home.Group)
+	n := f.Nodes[home.Node]
+	blocked, _ := f.obstacle(home)
+	since := time.UnixMilli(g.Changed).Add(-Settle)
+	if blocked == "" && n.Down.Before(since) && n.Unfit.Before(since) && Reason(f.State, g.ID) == state.Silent {
+		return "the worker process of node " + home.Node + " lost its lease; " + why, "check the log of node " + home.Node + "; " + do
+	}
+	return why, do
+}
+
+func (f Facts) awaits(home state.Worker) (why, do string) {
 	st := f.State
 	g, _ := st.Group(home.Group)
 	server, _ := st.Worker(g.Serving)

@@ -116,3 +116,10 @@ func TestAnUnfitNodePagesOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestALossOfServiceIsListedUnderItsCrashAndStillPages(t *testing.T) {
+	f := pairFacts(t, Node{Up: true, Crashed: time.Unix(1e9, 0)})
+	if got := Correlate(raised("worker_down:s1 child_crashed:worker"), f)[0]; got.Cause != "child_crashed:worker@n1" || got.Suppressed {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -33,6 +33,7 @@ const (
 
 // Node is what recently happened to a node.
 type Node struct {
+	Up      bool      // any of its processes is
 	Stopped time.Time // when it began an orderly stop from which it has not returned
 	Upgrade bool      // that stop is for an upgrade
 	Down    time.Time // when it was last seen down
@@ -102,6 +103,7 @@ func Ordered(st *state.State, id state.GroupID) bool {
 type root struct {
 	key, text, do string
 	planned       bool
+	minor         bool // it is only a warning, so its consequence pages too
 }
 
 func rootOf(a api.Alarm) root { return root{key: alarm.Key(a), text: a.Text, do: a.WhatToDo} }
@@ -128,7 +130,7 @@ func Correlate(alarms []api.Alarm, f Facts) []api.Alarm {
 		}
 		a.Key = alarm.Key(*a)
 		a.Cause, a.CauseText, a.CauseWhatToDo, a.Planned = r.key, r.text, r.do, r.planned
-		a.Suppressed = r.key != "" || waits && f.Now.Sub(a.Since).Abs() < Settle
+		a.Suppressed = r.key != "" && !r.minor || waits && f.Now.Sub(a.Since).Abs() < Settle
 		if d, _ := alarm.Find(a.Code); d.Moves {
 			a.Suppressed = c.restarts(Recovery).planned
 		}
@@ -179,7 +181,8 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		if !c.replicated(a) || code == alarm.Unserved.Code && Empty(c.State, w.Group) { // another worker stands in
 			r = cmp.Or(c.fault(c.State.ActiveNode(w.Group)), c.absence(w.Node))
 		}
-		return cmp.Or(r, c.unfit(cmp.Or(c.State.ActiveNode(w.Group), w.Node)), c.find(alarm.NoQuorum.Code, "")), true
+		node := cmp.Or(c.State.ActiveNode(w.Group), w.Node)
+		return cmp.Or(r, c.unfit(node), c.find(alarm.NoQuorum.Code, ""), c.exited(node)), true
 	case alarm.ChildCrashed.Code:
 		return c.crash(a.Node), false
 	case alarm.TrunkDown.Code:

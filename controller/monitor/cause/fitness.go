@@ -39,3 +39,14 @@ func (c correlation) crash(node string) root {
 func fitAgain(node string) root {
 	return root{key: "recovery:" + node, text: "node " + node + " is fit again and recovering", do: "wait for its workers to sync and get their groups back"}
 }
+
+// exited is the cause of a loss of service at a node whose worker process has crashed and is not back.
+func (c correlation) exited(node string) root {
+	_, up := c.Processes[node]
+	r := c.find(alarm.ChildCrashed.Code+":worker", node)
+	if up || r.key == "" || !c.recent(c.Nodes[node].Crashed, Recovery) || c.crash(node).key != "" {
+		return root{}
+	}
+	r.minor = true
+	return r
+}
