@@ -94,7 +94,7 @@ func (c *cluster) endure(defects ...placed) {
 	last := time.Now()
 	p := c.promise(all, before.Workers)
 	d.write()
-	calls.Dial(quickPace, min(p.outage, silentLinkGoal)+quickPace)
+	calls.Dial(quickPace, p.steady+quickPace)
 	for time.Since(last) < max(noticeWithin, p.steady)+2*slowPace {
 		calls.Dial(slowPace, slowPace)
 	}
