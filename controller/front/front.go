@@ -289,6 +289,7 @@ func (f *Front) Bind(flow sipmsg.Flow, group state.GroupID, until time.Time) {
 	if !ok {
 		return
 	}
+	until = machine.Monotonic(until)
 	f.bindMu.Lock()
 	now := time.Now()
 	if other, left, ok := f.flows.entry(k, now); ok && other != group {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/ipsec"
@@ -111,7 +112,7 @@ func (f *Front) Protect(u ipsec.Update) {
 	case u.Until == 0:
 		p.remove(id)
 	default:
-		p.sets[id] = installedSet{u.Group, machine.Monotonic(time.UnixMilli(u.Until))}
+		p.sets[id] = installedSet{u.Group, machine.Monotonic(time.UnixMilli(rpc.OwnClock(u.Until, u.Sent)))}
 		f.install(u)
 	}
 }

@@ -137,7 +137,7 @@ func (f *Front) boundStreams(addresses []netip.Addr, now time.Time) (streams []*
 	f.streams.mu.Lock()
 	defer f.streams.mu.Unlock()
 	for _, s := range f.streams.byID {
-		if s.set == 0 && slices.Contains(addresses, s.at.addr.Addr()) && s.bound.Load() > now.UnixMilli() {
+		if s.set == 0 && slices.Contains(addresses, s.at.addr.Addr()) && s.bound.Load() > millis(now) {
 			streams = append(streams, s)
 		}
 	}

@@ -93,7 +93,7 @@ type stream struct {
 	requests []sentRequest        // the last ones to a handset
 }
 
-func (s *stream) active(now time.Time) { s.last.Store(now.UnixMilli()) }
+func (s *stream) active(now time.Time) { s.last.Store(millis(now)) }
 
 // accept takes connections at an entry until it is closed.
 func (f *Front) accept(l *listener, port net.Listener, t sipmsg.Transport) {
@@ -547,7 +547,7 @@ func (in *inbound) arm(now time.Time) {
 // due says when the connection ends, as things are, and why.
 func (in *inbound) due(now time.Time) (Ending, time.Time) {
 	t := &in.front.streams
-	switch bound := time.UnixMilli(in.bound.Load()); {
+	switch bound := fromMillis(in.bound.Load(), now); {
 	case in.first:
 		return Mute, in.began.Add(t.First)
 	case in.inside:
@@ -557,7 +557,7 @@ func (in *inbound) due(now time.Time) (Ending, time.Time) {
 	case bound.After(now):
 		return IdleUnbound, bound.Add(t.Idle)
 	}
-	return IdleUnbound, time.UnixMilli(in.last.Load()).Add(t.Idle)
+	return IdleUnbound, fromMillis(in.last.Load(), now).Add(t.Idle)
 }
 
 // overdue is asked when the time of arm is there.

@@ -282,7 +282,7 @@ func (t *streams) rebind(id uint64, until time.Time) (freed *stream, ok bool) {
 	now := time.Now()
 	switch bound := until.After(now); {
 	case bound:
-		s.bound.Store(until.UnixMilli())
+		s.bound.Store(millis(until))
 		t.unlink(s)
 	case s.next == nil:
 		s.bound.Store(0)
@@ -297,7 +297,7 @@ func (t *streams) rebind(id uint64, until time.Time) (freed *stream, ok bool) {
 func (t *streams) lapse(s *stream, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.byID[s.id] == s && s.next == nil && s.bound.Load() <= now.UnixMilli() {
+	if t.byID[s.id] == s && s.next == nil && s.bound.Load() <= millis(now) {
 		s.bound.Store(0)
 		t.link(s)
 	}

@@ -40,12 +40,12 @@ func (t *table[K]) get(k K, now, until time.Time) (state.GroupID, bool) {
 		return 0, false
 	}
 	s := &t.slots[i]
-	if s.until <= now.UnixMilli() {
+	if s.until <= millis(now) {
 		t.drop(i)
 		return 0, false
 	}
 	if !until.IsZero() {
-		s.until = max(s.until, until.UnixMilli())
+		s.until = max(s.until, millis(until))
 	}
 	t.unlink(i)
 	t.link(i)
@@ -57,10 +57,10 @@ func (t *table[K]) entry(k K, now time.Time) (group state.GroupID, until time.Ti
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	i, ok := t.index[k]
-	if !ok || t.slots[i].until <= now.UnixMilli() {
+	if !ok || t.slots[i].until <= millis(now) {
 		return 0, time.Time{}, false
 	}
-	return t.slots[i].group, time.UnixMilli(t.slots[i].until), true
+	return t.slots[i].group, fromMillis(t.slots[i].until, now), true
 }
 
 // put remembers a group for a key until a time.
@@ -69,7 +69,7 @@ func (t *table[K]) put(k K, group state.GroupID, now, until time.Time) {
 	defer t.mu.Unlock()
 	// What nobody asks for goes to the end, where its time is noticed.
 	for range 2 {
-		if oldest := t.slots[0].prev; oldest != 0 && t.slots[oldest].until <= now.UnixMilli() {
+		if oldest := t.slots[0].prev; oldest != 0 && t.slots[oldest].until <= millis(now) {
 			t.drop(oldest)
 		}
 	}
@@ -89,7 +89,7 @@ func (t *table[K]) put(k K, group state.GroupID, now, until time.Time) {
 		t.index[k] = i
 	}
 	s := &t.slots[i]
-	s.key, s.group, s.until = k, group, until.UnixMilli()
+	s.key, s.group, s.until = k, group, millis(until)
 	t.link(i)
 }
 

@@ -196,7 +196,7 @@ func (w *Hub) notify(c *link.Conn, method string, payload []byte) error {
 		if m.Until == 0 {
 			w.cfg.Front.Unbind(m.Flow, m.Group)
 		} else {
-			w.cfg.Front.Bind(m.Flow, m.Group, time.UnixMilli(m.Until))
+			w.cfg.Front.Bind(m.Flow, m.Group, time.UnixMilli(rpc.OwnClock(m.Until, m.Sent)))
 		}
 	case rpc.Load:
 		var m rpc.LoadMsg

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // minStep is more than a leap second. Smaller steps add up.
@@ -27,6 +29,18 @@ func (s ClockStep) Shift(t time.Time) time.Time {
 func Monotonic(t time.Time) time.Time {
 	now := time.Now()
 	return now.Add(t.Sub(now))
+}
+
+var processStart = time.Now()
+
+// Unstepped returns t as the wall clock would show it, had it not been set since the process
+// began. It is for times that are kept as numbers; t needs a monotonic reading.
+func Unstepped(t time.Time) time.Time { return processStart.Round(0).Add(t.Sub(processStart)) }
+
+// Synchronized reports whether the kernel says that something keeps the wall clock right.
+func Synchronized() bool {
+	state, err := unix.Adjtimex(new(unix.Timex))
+	return err == nil && state != unix.TIME_ERROR
 }
 
 // StepDetector finds steps by comparing the wall clock with the monotonic one. NTP slews both

@@ -70,6 +70,14 @@ func (m Machine) Clock() func() time.Duration {
 	return lease.Clock()
 }
 
+// RealDir returns dir, or "" on a simulated machine. It is for files about the real clocks.
+func (m Machine) RealDir(dir string) string {
+	if m.Virtual != nil {
+		return ""
+	}
+	return dir
+}
+
 // PID returns the id of the process.
 func (m Machine) PID() int {
 	if m.Virtual != nil {

@@ -45,7 +45,8 @@ func (f *frontReports) recent(now time.Time) map[string]frontReport {
 
 // ownFitness is what this front tells the others.
 func (mon *Monitor) ownFitness() *rpc.FitnessMsg {
-	m := &rpc.FitnessMsg{Report: mon.cfg.Fitness.Report()}
+	clock := mon.readClocks(time.Now())
+	m := &rpc.FitnessMsg{Report: mon.cfg.Fitness.Report(), Clock: clock}
 	for _, l := range mon.links {
 		if said := l.said.Load(); said != nil {
 			m.Links = append(m.Links, *said)

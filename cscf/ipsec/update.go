@@ -10,8 +10,9 @@ import (
 type Update struct {
 	Group    uint32   `cbor:"1,keyasint"` // of the P-CSCF
 	Set      Set      `cbor:"2,keyasint"`
-	Sequence Sequence `cbor:"3,keyasint"` // as last reported
-	Until    int64    `cbor:"4,keyasint"` // Unix ms; 0 deletes the set
+	Sequence Sequence `cbor:"3,keyasint"`           // as last reported
+	Until    int64    `cbor:"4,keyasint"`           // Unix ms; 0 deletes the set
+	Sent     int64    `cbor:"5,keyasint,omitempty"` // Unix ms, by the clock of Until; set between processes
 }
 
 // Flow returns the flow that stands for the four SAs at a node.

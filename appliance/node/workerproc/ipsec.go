@@ -12,7 +12,7 @@ import (
 
 // protect is role.Env.Protect. A deletion goes to all fronts, since the address may have moved.
 func (e *engine) protect(u ipsec.Update) {
-	holder, payload := e.p.holder(u.Set.Local), rpc.Encode(u)
+	holder, payload := e.p.holder(u.Set.Local), encodeSet(u)
 	for _, f := range e.p.links.fronts() {
 		if u.Until != 0 && f.node != holder || !errors.Is(f.Notify(rpc.Protect, payload), link.ErrFull) {
 			continue
@@ -39,7 +39,7 @@ func (e *engine) tellSets(f *front) {
 		if !f.whenNotFull(func() (err error) {
 			r.WithSet(id, func(u ipsec.Update) {
 				if e.p.holder(u.Set.Local) == f.node {
-					err = f.Notify(rpc.Protect, rpc.Encode(u))
+					err = f.Notify(rpc.Protect, encodeSet(u))
 				}
 			})
 			return err
@@ -47,4 +47,9 @@ func (e *engine) tellSets(f *front) {
 			return
 		}
 	}
+}
+
+func encodeSet(u ipsec.Update) []byte {
+	u.Sent = time.Now().UnixMilli()
+	return rpc.Encode(u)
 }

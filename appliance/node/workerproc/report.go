@@ -10,6 +10,7 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine"
 	"bellwether/controller/machine/cadence"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/sipmsg"
@@ -149,7 +150,7 @@ func (e *engine) tellFlow(f *front, flow sipmsg.Flow, until time.Time) error {
 	}
 	m := rpc.BindMsg{Flow: flow, Group: e.group.ID}
 	if !until.IsZero() {
-		m.Until = until.UnixMilli()
+		m.Until, m.Sent = machine.Monotonic(until).UnixMilli(), time.Now().UnixMilli()
 	}
 	return f.Notify(rpc.Bind, rpc.Encode(m))
 }

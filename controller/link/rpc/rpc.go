@@ -253,6 +253,7 @@ type BindMsg struct {
 	Flow  sipmsg.Flow `cbor:"1,keyasint"`
 	Group uint32      `cbor:"2,keyasint"`
 	Until int64       `cbor:"3,keyasint"`
+	Sent  int64       `cbor:"4,keyasint,omitempty"` // see OwnClock
 }
 
 // GroupLoad is the load of one group's worker.
@@ -480,8 +481,9 @@ type TroubleMsg struct {
 
 // FitnessMsg is what a front has measured of its node. It is said each second.
 type FitnessMsg struct {
-	Report fitness.Report `cbor:"1,keyasint,omitzero"`
-	Links  []LinkReport   `cbor:"8,keyasint,omitempty"`
+	Report fitness.Report    `cbor:"1,keyasint,omitzero"`
+	Clock  fitness.WallClock `cbor:"4,keyasint,omitzero"`
+	Links  []LinkReport      `cbor:"8,keyasint,omitempty"`
 }
 
 // LinkReport says that a front has had no answer from another in the network of a service address.

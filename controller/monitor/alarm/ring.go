@@ -13,7 +13,7 @@ var (
 	PairUnreachable = define(Definition{Code: "pair_unreachable", About: "PN/PN", Severity: Critical, After: 10 * time.Second,
 		Means: "two PNs are up, but reach each other neither directly nor by way of a third, so some users and calls are not served",
 		Do:    "open the ring port between PNs SUBJECT, or from both to a third PN"})
-	ClockSkew = define(Definition{Code: "clock_skew", About: "PN", Severity: Warning,
-		Means: "the clocks of two PNs are more than a minute apart, so after a partition the earlier of two changes may win",
-		Do:    "set the clocks of PNs NODE and SUBJECT by NTP"})
+	ClockSkew = define(Definition{Code: "clock_skew", About: "node or PN", Severity: Warning,
+		Means: "a node's clock is more than 5 s off the others', so call records and opening hours have wrong times; or the clocks of two PNs are more than a minute apart, so after a partition the earlier of two changes may win",
+		Do:    "set the clock of SUBJECT by NTP; if it is right, set the other one"})
 )
