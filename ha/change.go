@@ -56,7 +56,7 @@ func (r *Replicated) put(group uint32, key string, value []byte, expires time.Ti
 		refuse(durable, err)
 		return
 	}
-	rec := newRecord(group, key, epoch, value, expires) // outside of the lock, since it costs most
+	rec := newRecord(group, key, epoch, value, r.j.o.Clock.groupTime(group, expires)) // outside of the lock, since it costs most
 	r.change(putEntry, rec, mode, durable)
 }
 

@@ -63,10 +63,10 @@ func (j *Journal) compact(c compaction) error {
 	if err := j.room(c.in, c); err != nil {
 		return err
 	}
-	now := j.o.now()
+	ended := j.o.expiredAt(j.o.now())
 	passive := j.observer() != nil
 	f, err := publish(j.o.fs, c.in, fileName(snapshotFile, c.seq), func(f file) error {
-		return j.writeSnapshot(f, c, func(r Record) bool { return passive || !r.Expired(now) })
+		return j.writeSnapshot(f, c, func(r Record) bool { return passive || !ended(r) })
 	})
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (j *Journal) compact(c compaction) error {
 	}
 	var expired []Record
 	if !passive {
-		expired = c.view.expired(now)
+		expired = c.view.expired(ended)
 	}
 	for _, r := range expired {
 		j.mu.Lock()

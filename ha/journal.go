@@ -23,6 +23,9 @@ type Options struct {
 	OnFail   func(error)  // called once, on another goroutine, if the journal turns failed
 	Log      *slog.Logger // default slog.Default()
 
+	// Clock is the time by which records expire; nil: the time of day.
+	Clock *SteadyClock
+
 	// Salvage makes OpenJournal go on where it would return ErrCorrupt: with what
 	// can still be read, and the damaged files set aside. Recovery tells.
 	Salvage bool
@@ -260,7 +263,7 @@ func (j *Journal) Put(group uint32, key string, value []byte, expires time.Time,
 
 // Share implements Store.
 func (j *Journal) Share(group uint32, key string, value []byte, expires time.Time, durable func(error)) {
-	r := newRecord(group, key, 0, value, expires)
+	r := newRecord(group, key, 0, value, j.o.Clock.groupTime(group, expires))
 	if _, err := j.keep(putEntry, r, durable != nil, durable); err != nil {
 		refuse(durable, err)
 	}
@@ -376,7 +379,7 @@ func (j *Journal) Range(group uint32, fn func(Record) bool) {
 	j.mu.Lock()
 	v := j.table.freeze(group)
 	j.mu.Unlock()
-	v.each(fn)
+	v.each(j.o.Clock.timesOfDay(group, fn))
 }
 
 // own makes the caller the owner of the journal. written is called, on the

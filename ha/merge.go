@@ -39,7 +39,7 @@ func (r *Replicated) missing(f *fetch) (changes []entry, superseded int) {
 	r.j.mu.Lock()
 	defer r.j.mu.Unlock()
 	group := f.copy.group
-	return difference(group, r.j.table, f.copy.j.table, r.j.meta.timeline(group).tombstones, f.fork.Seq, time.Now())
+	return difference(group, r.j.table, f.copy.j.table, r.j.meta.timeline(group).tombstones, f.fork.Seq, r.j.o.Clock.groupTime(group, time.Now()))
 }
 
 // Outdated reports whether records that a served group lacked have arrived. Whoever loaded

@@ -25,7 +25,7 @@ func ReadJournal(dir string, o Options) (Contents, error) {
 		return Contents{}, fmt.Errorf("read journal %s: %w", dir, err)
 	}
 	c := Contents{Epochs: map[uint32]uint64{}, Damage: rec.report.Damage, seq: rec.report.LastSeq}
-	if later, err := recoverDir(o.fs, o.Overflow, o.Identity, o.now()); err == nil && later.report.LastSeq > c.seq {
+	if later, err := recoverDir(o.fs, o.Overflow, o.Identity, o.expiredAtStart()); err == nil && later.report.LastSeq > c.seq {
 		rec, c.Damage, c.seq = later, "", later.report.LastSeq
 	}
 	if c.Damage == "" && rec.report.Unproven && !rec.meta.loss.At.IsZero() {
@@ -34,10 +34,12 @@ func ReadJournal(dir string, o Options) (Contents, error) {
 	for group, t := range rec.meta.timelines {
 		c.Epochs[group] = t.Head.Epoch
 	}
-	rec.table.freezeAll().each(func(r Record) bool {
-		c.Records = append(c.Records, r)
-		return true
-	})
+	for _, group := range rec.table.filled() {
+		rec.table.freeze(group).each(o.Clock.timesOfDay(group, func(r Record) bool {
+			c.Records = append(c.Records, r)
+			return true
+		}))
+	}
 	return c, nil
 }
 
@@ -49,7 +51,7 @@ func WriteJournal(dir string, c Contents, o Options) error {
 		return fmt.Errorf("write journal %s: %w", dir, errors.Join(err, fs.ErrExist))
 	}
 	for _, r := range c.Records {
-		r = newRecord(r.Group, r.Key, 0, r.Value, r.Expires)
+		r = newRecord(r.Group, r.Key, 0, r.Value, o.Clock.groupTime(r.Group, r.Expires))
 		r.Seq = 1
 		all.put(r)
 	}

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 )
 
 // Recovery says what opening a journal found.
@@ -76,7 +75,7 @@ type recovered struct {
 }
 
 // recoverDir reads a directory.
-func recoverDir(fs fileSystem, dir, identity string, now time.Time) (*recovered, error) {
+func recoverDir(fs fileSystem, dir, identity string, ended func(Record) bool) (*recovered, error) {
 	names, err := fs.Names(dir)
 	if err != nil {
 		return nil, err
@@ -133,7 +132,7 @@ func recoverDir(fs fileSystem, dir, identity string, now time.Time) (*recovered,
 	}
 	rec.loader.finish()
 	rec.loader = nil
-	rec.expire(now)
+	rec.expire(ended)
 	return rec, nil
 }
 
@@ -271,10 +270,9 @@ func (rec *recovered) cut(fs fileSystem, dir, name string, bad *badEntry, seq ui
 }
 
 // expire leaves out, once everything is read, what has expired: that may be what
-// replaced a longer lived record. What ended just now is for the owner to judge,
-// since nobody could renew it while the process was down.
-func (rec *recovered) expire(now time.Time) {
-	for _, r := range rec.table.freezeAll().expired(now.Add(-sweepGrace)) {
+// replaced a longer lived record.
+func (rec *recovered) expire(ended func(Record) bool) {
+	for _, r := range rec.table.freezeAll().expired(ended) {
 		rec.table.remove(r.Group, r.Key)
 		rec.report.Expired++
 	}

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 )
 
 // damagedPrefix begins the names of files that were set aside; those of an
@@ -24,7 +23,7 @@ const salvageGap = 1 << 20
 
 // salvage reads what can be read of a directory that is damaged. Nothing is
 // changed yet.
-func salvage(fs fileSystem, dir, identity string, now time.Time, damage error) (*recovered, error) {
+func salvage(fs fileSystem, dir, identity string, ended func(Record) bool, damage error) (*recovered, error) {
 	names, err := fs.Names(dir)
 	if err != nil {
 		return nil, err
@@ -61,7 +60,7 @@ func salvage(fs fileSystem, dir, identity string, now time.Time, damage error) (
 			return nil, fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	rec.expire(now)
+	rec.expire(ended)
 	rec.report.LastSeq += salvageGap
 	return rec, nil
 }

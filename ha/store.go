@@ -37,7 +37,7 @@ type Record struct {
 	Key     string
 	Epoch   uint64    // epoch of the group when it was written
 	Seq     uint64    // position in the store's history, from 1
-	Expires time.Time // absolute; zero: never
+	Expires time.Time // a time of day, see SteadyClock; zero: never
 	Value   []byte    // not to be modified
 
 	sum uint64 // in the digest of its bucket; 0: not computed yet

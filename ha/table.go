@@ -3,7 +3,6 @@ package ha
 import (
 	"maps"
 	"slices"
-	"time"
 	"unsafe"
 
 	"bellwether/ha/pair"
@@ -225,11 +224,11 @@ func (v view) each(fn func(Record) bool) {
 	}
 }
 
-// expired returns the records of the view that have ended at now.
-func (v view) expired(now time.Time) []Record {
+// expired returns the records of the view that have ended.
+func (v view) expired(ended func(Record) bool) []Record {
 	var out []Record
 	v.each(func(r Record) bool {
-		if r.Expired(now) {
+		if ended(r) {
 			out = append(out, r)
 		}
 		return true

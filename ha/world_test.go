@@ -45,13 +45,15 @@ type pairing struct {
 
 // station is a process, or what is left of it.
 type station struct {
-	name string
-	disk *fakeDisk
-	tail []byte      // nil: its journal has none
-	r    *Replicated // nil: it is down
-	off  bool        // no message comes from it or reaches it
-	deaf bool        // it has no way to the cluster state
-	late time.Time   // until when it gets no processor: what it says and hears waits
+	name  string
+	disk  *fakeDisk
+	now   func() time.Time // its wall clock; nil: the true one
+	clock *SteadyClock     // nil: the time of day
+	tail  []byte           // nil: its journal has none
+	r     *Replicated      // nil: it is down
+	off   bool             // no message comes from it or reaches it
+	deaf  bool             // it has no way to the cluster state
+	late  time.Time        // until when it gets no processor: what it says and hears waits
 }
 
 func newWorld(t testing.TB, seed uint64, names ...string) *world {
@@ -101,7 +103,7 @@ func (w *world) start(name string) {
 		}
 		return nil
 	}
-	j, err := OpenJournal("d", Options{Identity: "cluster/" + name, fs: n.disk, Tail: n.tail, Log: quiet, Salvage: true, Watermark: w.watermark, CompactAt: w.compactAt, SegmentSize: w.compactAt})
+	j, err := OpenJournal("d", Options{Identity: "cluster/" + name, fs: n.disk, Tail: n.tail, Clock: n.clock, now: n.now, Log: quiet, Salvage: true, Watermark: w.watermark, CompactAt: w.compactAt, SegmentSize: w.compactAt})
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
+	"bellwether/ha"
 )
 
 // Virtual time cannot be set. To a role, a step forward is the report of one and that much silence.
@@ -85,5 +86,56 @@ func TestAClockStepKeepsLifetimes(t *testing.T) {
 		c.failOverAll()
 		c.Sleep(9 * time.Minute)
 		c.wantBindings(t, 1)
+	})
+}
+
+// failOverAhead has successors take over whose clock is ahead. To them, the store's expiries are
+// that much later than the times in the records.
+func (c *ims) failOverAhead(by time.Duration) {
+	c.Settle()
+	all := []state.GroupID{1, 3, 4, 6}
+	var records []ha.Record
+	for _, g := range all {
+		c.at(g).Die()
+		c.Store.Range(g, func(r ha.Record) bool { records = append(records, r); return true })
+	}
+	c.Sleep(by)
+	for _, r := range records {
+		if !r.Expires.IsZero() {
+			c.Store.Put(r.Group, r.Key, r.Value, r.Expires.Add(by), nil)
+		}
+	}
+	c.lives(successor, true, all...)
+}
+
+func TestAFailoverToAClockThatIsAheadKeepsLifetimes(t *testing.T) {
+	runTrunks(t, "of registrations", func(t *testing.T, c *ims) {
+		alice, bob := c.alice(), c.bob()
+		alice.Register("Expires: 120")
+		bob.Register("Expires: 120")
+		c.failOverAhead(2 * time.Hour)
+		answers(alice, bob, alice.Call("INVITE", bob.AOR)).end(alice, bob)
+		c.Sleep(110 * time.Second)
+		c.wantBindings(t, 2)
+		c.Sleep(15 * time.Second)
+		c.wantBindings(t, 0)
+	})
+	runTrunks(t, "of a session, and its duration", func(t *testing.T, c *ims) {
+		alice, bob, uri := c.parties("two S-CSCFs", state.Trunk{})
+		k := answers(alice, bob, alice.Call("INVITE", uri), "Session-Expires: 90;refresher=uas")
+		c.failOverAhead(2 * time.Hour)
+		c.Sleep(time.Minute)
+		k.end(alice, bob)
+		c.Sleep(3 * time.Second)
+		if r := c.takeRecords(); len(r) != 1 || int(r[0].Duration) != 60 {
+			t.Errorf("call records %+v, want one of a minute", r)
+		}
+	})
+	runVoLTE(t, "of security associations", func(_ *testing.T, c *ims, h *volte) {
+		h.authenticate()
+		h.exchange(h.offer("Expires: 600"), 200)
+		c.failOverAhead(2 * time.Hour)
+		h.setsLeft(1)
+		h.callsBob()()
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/role"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
@@ -49,6 +50,7 @@ func callbackKey(cb trunkstatus.Callback) string { return callbackPrefix + hash(
 func (c *callbacks) load(r ha.Record) {
 	var cb trunkstatus.Callback
 	if json.Unmarshal(r.Value, &cb) == nil {
+		cb.Until = role.StepSince(r, cb.Until).Shift(cb.Until)
 		c.all[r.Key] = cb
 	}
 }

@@ -88,6 +88,7 @@ func (b *IBCF) load() map[string]string {
 			b.env.Log.Error("load a trunk call", "key", r.Key, "err", err)
 			return true
 		}
+		c.rebase(r)
 		for _, g := range c.Legs {
 			if g.CallID = cmp.Or(g.Joined, c.CallID); g.Joined != "" {
 				b.joins.add(g.Joined, g.RemoteTag, c.CallID)

@@ -232,6 +232,8 @@ func (s *associations) load(r ha.Record) {
 		s.c.log.Error("load a security association", "key", r.Key)
 		return
 	}
+	until := time.UnixMilli(a.Until)
+	a.Until = role.StepSince(r, until).Shift(until).UnixMilli()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sets[a.Set.ID()] = a

@@ -9,6 +9,7 @@ import (
 	"bellwether/cscf/encoding/packed"
 	"bellwether/cscf/eventrouter/deadline"
 	"bellwether/cscf/report/charging"
+	"bellwether/cscf/role"
 	"bellwether/cscf/routing/assignment"
 	registrar "bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
@@ -345,6 +346,12 @@ func (c *CSCF) Load() {
 			return true
 		}
 		b, err := decodeBinding(scratch, r)
+		if err == nil {
+			if step := role.StepSince(r, b.Expires); step != 0 {
+				b.shift(step)
+				r.Value = b.pack().Bytes()
+			}
+		}
 		switch {
 		case err != nil:
 			c.log.Error("load a binding", "key", r.Key, "err", err)

@@ -17,7 +17,7 @@ func (c *CSCF) ClockStepped(step role.ClockStep) {
 	c.sas.shift(step)
 	for id, k := range t.bindings {
 		b := t.at(id)
-		b.Expires = step.Shift(b.Expires)
+		b.shift(step)
 		k.piece, k.due = b.pack(), t.arm(b, k.due)
 		if t.bindings[id] = k; step < 0 {
 			continue
@@ -27,6 +27,10 @@ func (c *CSCF) ClockStepped(step role.ClockStep) {
 			c.core.Bind(b.Flow, b.Expires)
 		}
 	}
+}
+
+func (b *binding) shift(step role.ClockStep) {
+	b.Expires, b.Since = step.Shift(b.Expires), step.Shift(b.Since)
 }
 
 func (s *associations) shift(step role.ClockStep) {

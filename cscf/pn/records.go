@@ -41,7 +41,7 @@ func (p *PN) loadRecords() {
 		return
 	}
 	p.replicator = replica.New(replica.Config{
-		Store: replica.NewStore(cfg.Dir, string(p.self)), KeepDays: cfg.KeepDays, Log: p.cfg.Log, Call: p.askReplica,
+		Store: replica.NewStore(cfg.Dir, string(p.self)), KeepDays: cfg.KeepDays, Clock: p.cfg.Ring.Clock, Log: p.cfg.Log, Call: p.askReplica,
 		Nodes: func() replica.Nodes { return recordKeepers{p, p.Shared(recordsKey)} }, SurveyEvery: recordsSurvey,
 		Publish: func(ctx context.Context, pn string, status state.CallRecordStatus) error {
 			value, _ := cbor.Marshal(status) // its types always encode
@@ -70,7 +70,7 @@ func (p *PN) writeCalls() {
 	p.deliverCalls("their file", func(batch [][]byte) error {
 		records, err := decodeRecords(batch)
 		if err == nil && log == nil {
-			log, err = cdr.Open(filepath.Join(p.cfg.Records.Dir, replica.OwnDir), p.cfg.Records.KeepDays)
+			log, err = cdr.Open(filepath.Join(p.cfg.Records.Dir, replica.OwnDir), p.cfg.Records.KeepDays, p.cfg.Ring.Clock)
 		}
 		now := time.Now()
 		if err == nil {

@@ -142,6 +142,9 @@ type Env struct {
 	Store   ha.Store
 	Doubted bool // the store may lack records of the group
 
+	// Clock says when something outside the Store is old enough to be deleted.
+	Clock *ha.SteadyClock
+
 	// ServiceAddr returns the group's SIP entry that a remote address reaches, and
 	// RouteAddr the address that routes show. The port is 0 for a kind without
 	// state.SIPEntry.

@@ -43,12 +43,17 @@ func (g *registrar) shift(step role.ClockStep) {
 	defer g.mu.Unlock()
 	for _, impi := range slices.Collect(maps.Keys(g.users)) {
 		u := g.at(impi)
-		for i := range u.Contacts {
-			u.Contacts[i].Expires = step.Shift(u.Contacts[i].Expires)
-		}
+		u.shift(step)
 		if g.put(u); step > 0 {
 			g.persist(impi, nil)
 		}
+	}
+}
+
+func (u *user) shift(step role.ClockStep) {
+	for i := range u.Contacts {
+		a := &u.Contacts[i]
+		a.Expires, a.Since = step.Shift(a.Expires), step.Shift(a.Since)
 	}
 }
 

@@ -27,6 +27,7 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = e.Caller.encode(b, 55).Int(51, int64(e.Upstream)).Text(52, e.FullCallID).Text(53, e.Cause).Bool(50, e.Emergency)
 	b = b.Text(40, e.TrunkIn).Text(41, e.TrunkOut).Bool(54, e.OwnerExternal).Bool(56, e.CalleeExternal)
 	b = b.Text(43, string(e.NumbersIn)).Text(44, string(e.NumbersOut)).Text(45, e.AnsweredBy).Text(46, e.Dialled).Text(75, e.RingGroup).Text(76, e.MemberBill)
+	b = b.Time(90, e.RecordExpiry)
 	return cborenc.Array(b, 30, e.RemoteTargets, func(host *uint64, b cborenc.Buffer) cborenc.Buffer { return b.Number(*host) }).End().End()
 }
 

@@ -13,6 +13,7 @@ import (
 func Kind(cfg Config, newHSS func(role.Env) hss.HSS) role.Kind {
 	return role.Kind{Name: state.SCSCF, Start: func(env role.Env) (role.Role, error) {
 		cfg := cfg
+		cfg.Clock = env.Clock
 		cfg.Group, cfg.Sealer, cfg.Doubted, cfg.Log = env.Group.ID, env.Sealer, env.Doubted, env.Log
 		cfg.RouteAddr = func() netip.AddrPort { return env.RouteAddr(netip.Addr{}) }
 		cfg.Charge, cfg.HSS = env.Charge, newHSS(env)

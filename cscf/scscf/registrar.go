@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/eventrouter/deadline"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/role"
 	"bellwether/cscf/routing/assignment"
 	"bellwether/ha"
 )
@@ -407,13 +408,15 @@ func (g *registrar) persist(impi string, durable func(error)) {
 		g.c.store.Delete(g.c.cfg.Group, userPrefix+impi, durable)
 		return
 	}
+	g.c.store.Share(g.c.cfg.Group, userPrefix+impi, g.users[impi].piece.Bytes(), g.recordExpiry(u), durable)
+}
+
+func (g *registrar) recordExpiry(u *user) time.Time {
 	until := u.Uses.Until(g.c.cfg.Digest.Lifetime())
 	for i := range u.Contacts {
-		if e := u.Contacts[i].Expires; e.After(until) {
-			until = e
-		}
+		until = later(until, u.Contacts[i].Expires)
 	}
-	g.c.store.Share(g.c.cfg.Group, userPrefix+impi, g.users[impi].piece.Bytes(), until, durable)
+	return until
 }
 
 // load takes a user from the store. It decodes into scratch, so that a start leaves no garbage.
@@ -423,6 +426,10 @@ func (g *registrar) load(r ha.Record, now time.Time, scratch *user) error {
 		return err
 	}
 	piece := packed.Of(r.Value)
+	if step := role.StepSince(r, g.recordExpiry(u)); step != 0 {
+		u.shift(step)
+		piece = ""
+	}
 	for i := range u.Contacts {
 		if end := graced(u.Contacts[i].Expires, now); end != u.Contacts[i].Expires {
 			u.Contacts[i].Expires = end

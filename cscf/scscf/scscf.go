@@ -87,6 +87,7 @@ type Config struct {
 	MaxContacts int              // of one user, beyond which the oldest is removed; 10
 	MaxDialogs  int              // requests that began dialogs which last, or may; one more is answered 503; 100000
 	MaxOwned    int              // of those that one user began; 2000
+	Clock       *ha.SteadyClock  // by which texts expire; nil: the time of day
 	Doubted     bool             // the store may lack records: who has none stays assigned for a while
 	Session     func() Session   // asked for each INVITE and UPDATE; nil: no interval is asked for
 

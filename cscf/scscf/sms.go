@@ -19,7 +19,7 @@ import (
 func newSMSCentre(c *CSCF) *sms.Centre {
 	_, embedded := c.cfg.HSS.(*hss.Embedded)
 	return sms.New(sms.Config{
-		Group: c.cfg.Group, Domain: c.cfg.Domain, OutsideHSS: !embedded,
+		Group: c.cfg.Group, Domain: c.cfg.Domain, OutsideHSS: !embedded, Clock: c.cfg.Clock,
 		State: c.core.State, Propose: c.core.Propose, After: c.core.After, Do: c.cfg.Do,
 		NextHop: c.next, Phones: c.smsPhones, Count: c.counters.Inc,
 	})

@@ -81,7 +81,7 @@ func (n *Node) change(key string, records []Record) ([]Record, error) {
 		return nil, ErrTooLarge
 	}
 	for i, r := range records {
-		if records[i] = supersede(n.store.item(key, r.Name), r, now); !records[i].valid() {
+		if records[i] = supersede(n.store.item(key, r.Name), r, now, n.timeOfDay()); !records[i].valid() {
 			return nil, ErrTooLarge // its version
 		}
 		n.mergeAll(records[i : i+1])
@@ -89,10 +89,17 @@ func (n *Node) change(key string, records []Record) ([]Record, error) {
 	return records, nil
 }
 
+func (n *Node) timeOfDay() time.Time {
+	if n.cfg.TimeOfDay == nil {
+		return n.now
+	}
+	return n.cfg.TimeOfDay()
+}
+
 // supersede gives r a version above that of old, which may be nil, whatever the clocks
 // say. Between versions that know nothing of each other, the clocks decide.
-func supersede(old *item, r Record, now time.Time) Record {
-	r.Version = uint64(max(0, now.UnixMicro()))
+func supersede(old *item, r Record, now, timeOfDay time.Time) Record {
+	r.Version = uint64(max(0, timeOfDay.UnixMicro()))
 	outlast := time.Duration(0)
 	if old != nil {
 		r.Version = max(r.Version, old.Version+1)

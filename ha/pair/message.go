@@ -17,6 +17,7 @@ import (
 //	ack      group:4 epoch:8 stream:8 instance:8 count:4 pos:8 checked:8 flags:1 differ[32]
 //	refusal  group:4 epoch:8
 //	checkpoint  group:4 epoch:8 stream:8 number:8 head durable, both: epoch:8 since:8 count:8
+//	time     group:4 now:8 wall:8
 //
 // What follows the known fields of an ack or a refusal, and sections of an
 // unknown type, are skipped: they belong to a newer minor version.
@@ -35,6 +36,7 @@ const (
 	refusalSection = 3
 
 	checkpointSection = 4
+	timeSection       = 5
 
 	gapFlag     = 1
 	refusedFlag = 2
@@ -65,6 +67,7 @@ type Message struct {
 	Refusals []Refusal
 
 	Checkpoints []Checkpoint
+	Times       []Time
 }
 
 // Tag returns the mark of a cluster in messages.
@@ -231,6 +234,8 @@ func Decode(b []byte, cluster uint64) (*Message, error) {
 			m.Acks = append(m.Acks, s.ack())
 		case checkpointSection:
 			m.Checkpoints = append(m.Checkpoints, s.checkpoint())
+		case timeSection:
+			m.Times = append(m.Times, Time{s.u32(), int64(s.u64()), int64(s.u64())})
 		case refusalSection:
 			m.Refusals = append(m.Refusals, Refusal{s.u32(), s.u64()})
 		}

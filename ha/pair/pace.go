@@ -43,11 +43,14 @@ func (p *Pace) Slow() bool { return p.idle && p.peerIdle }
 var positionsSeed = maphash.MakeSeed()
 
 // positions hashes the sections of a message in any order. It returns 0 if the message has
-// none, or has anything but acknowledgements, checkpoints and probes.
+// none, or has anything but acknowledgements, checkpoints, probes and times.
 func positions(msg []byte) (sum uint64) {
 	r := reader{b: msg}
 	for r.bytes(headerSize); len(r.b) > 0; {
 		typ, body := r.u8(), r.bytes(int(r.u32()))
+		if typ == timeSection {
+			continue
+		}
 		if typ != ackSection && typ != checkpointSection && (typ != dataSection || len(body) != dataFixed) {
 			return 0
 		}

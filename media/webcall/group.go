@@ -88,7 +88,7 @@ func (g *group) restore(records []ha.Record) bool {
 		var ended cdr.Record
 		if id, ok := strings.CutPrefix(r.Key, callKey); ok {
 			s := g.newSession(id, sockets)
-			wg.Go(func() { s.restore(r.Value) })
+			wg.Go(func() { s.restore(call.Rebase(r)) })
 		} else if strings.HasPrefix(r.Key, cdrKey) && json.Unmarshal(r.Value, &ended) == nil {
 			g.charge(ended)
 		} else if strings.HasPrefix(r.Key, missedKey) {

@@ -15,7 +15,7 @@ import (
 // openWebhook loads the group's pending events, and delivers them until the role stops.
 func (g *group) openWebhook() {
 	if to := g.node.cfg.Webhook; to != nil {
-		g.webhook = webhook.Open(webhook.Config{Receiver: to, Group: g.env.Group.ID, Store: g.env.Store, Serving: g.env.Serving, Log: g.env.Log})
+		g.webhook = webhook.Open(webhook.Config{Receiver: to, Group: g.env.Group.ID, Clock: g.env.Clock, Store: g.env.Store, Serving: g.env.Serving, Log: g.env.Log})
 		go g.webhook.Run(g.ctx)
 		go g.handOverEvents()
 	}

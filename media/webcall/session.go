@@ -425,7 +425,7 @@ func (s *session) Route(callID string) {
 func (s *session) Save(record []byte, saved func()) {
 	s.notifyAnswer()
 	env := s.group.env
-	env.Store.Share(env.Group.ID, callKey+s.id, record, time.Time{}, func(err error) {
+	env.Store.Share(env.Group.ID, callKey+s.id, record, time.Now().Add(call.RecordLifetime), func(err error) {
 		if err != nil {
 			env.Log.Debug("a web call is not replicated", "call_id", s.id, "err", err)
 		}

@@ -110,7 +110,7 @@ func (p *Process) writeCharges(ctx context.Context, appended func(at time.Time, 
 	}()
 	write := func(batch []charge, now time.Time) (err error) {
 		if log == nil {
-			if log, err = cdr.Open(p.cdrDir(), p.cfg.CDR.KeepDays); err != nil {
+			if log, err = cdr.Open(p.cdrDir(), p.cfg.CDR.KeepDays, p.steady); err != nil {
 				return err
 			}
 		}
@@ -127,7 +127,7 @@ func (p *Process) writeCharges(ctx context.Context, appended func(at time.Time, 
 			return err
 		}
 		if missedLog == nil {
-			if missedLog, err = cdr.Open(filepath.Join(p.cfg.Node.DataDir, replica.MissedDir), p.cfg.CDR.KeepDays); err != nil {
+			if missedLog, err = cdr.Open(filepath.Join(p.cfg.Node.DataDir, replica.MissedDir), p.cfg.CDR.KeepDays, p.steady); err != nil {
 				return err
 			}
 		}

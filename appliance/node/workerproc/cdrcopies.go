@@ -12,7 +12,7 @@ import (
 // newReplicator returns what keeps this node's call records on a second node.
 func (p *Process) newReplicator() *replica.Replicator {
 	return replica.New(replica.Config{
-		Store: replica.NewStore(p.cfg.Node.DataDir, p.cfg.Node.Name), KeepDays: p.cfg.CDR.KeepDays,
+		Store: replica.NewStore(p.cfg.Node.DataDir, p.cfg.Node.Name), KeepDays: p.cfg.CDR.KeepDays, Clock: p.steady,
 		Log: p.log, State: p.State, Propose: p.propose,
 		Tick: func() <-chan time.Time { return cadence.After(reportEvery) },
 		DiskLow: func() bool {

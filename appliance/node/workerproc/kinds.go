@@ -27,7 +27,7 @@ func (e *engine) startRole(sealer *token.Sealer, addr netip.AddrPort, doubted bo
 		Host: core{e}, Group: g, Sealer: sealer, Log: p.log, Store: e.store(), Doubted: doubted, Machine: p.machine,
 		ServiceAddr: p.serviceAddr(g.ID, addr), RouteAddr: p.routeAddr(g, addr),
 		Serving: e.serving, Do: e.do, Query: p.query, Trace: p.trace.Add, Emergency: p.emergencyCall, Bound: e.bound, Missed: &p.missed,
-		Protect: e.protect,
+		Protect: e.protect, Clock: p.steady,
 	}
 	if p.cfg.CDR.KeepDays != 0 {
 		env.Charge = p.charges.put
@@ -87,7 +87,8 @@ func hasWorker(st *state.State, node string, kind state.Kind) bool {
 
 // clockStepped tells the roles of a step of the wall clock.
 func (p *Process) clockStepped(step machine.ClockStep) {
-	p.log.Warn("the wall clock was stepped; a failover needs it to agree with the other nodes", "by", time.Duration(step).Round(time.Second))
+	p.log.Warn("the wall clock was stepped; lifetimes are kept", "by", time.Duration(step).Round(time.Second))
+	p.steady.Note(time.Now())
 	for _, e := range *p.engines.Load() {
 		if w, ok := e.role.(role.ClockWatcher); ok {
 			w.ClockStepped(step)

@@ -167,6 +167,7 @@ type Process struct {
 
 	failures failure.Log
 	retained *trace.Retained
+	steady   *ha.SteadyClock
 
 	telling sync.Mutex // held while groups are told, so that the newest word is the last
 
@@ -238,6 +239,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		p.now = func() *config.Config { return cfg }
 	}
 	p.began, p.steps = time.Now(), machine.NewStepDetector(p.clockStepped)
+	p.steady = ha.OpenSteadyClock(o.Machine.RealDir(cfg.Node.DataDir), o.Log)
 	for p.instance == 0 {
 		p.instance = rand.Uint64()
 	}
@@ -265,7 +267,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.unmapTail = unmap
 	journal, err := ha.OpenJournal(filepath.Join(cfg.Node.DataDir, "store"), ha.Options{
 		Identity: o.ClusterID + "/" + cfg.Node.Name, Log: o.Log, Salvage: true, MaxBytes: storeMemory(), Tail: tail, Watermark: watermarkPath(cfg),
-		Overflow: filepath.Join(cfg.Node.RunDir, "journal.overflow"),
+		Overflow: filepath.Join(cfg.Node.RunDir, "journal.overflow"), Clock: p.steady,
 	}.On(disk))
 	if err != nil {
 		unmap()
@@ -286,6 +288,8 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup
+	stopClock := p.steady.Start()
+	defer stopClock()
 	p.startResidents(ctx, &wg)
 	wg.Go(func() { p.links.run(ctx) })
 	wg.Go(func() { p.partnerLinks.run(ctx) })

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -106,6 +107,7 @@ func (k Kept) AddedWorkers(saved *state.State) (ids []string) {
 // journal returns the options by which the node's worker process opens its journal.
 func (to Target) journal() ha.Options {
 	o := ha.Options{Identity: to.ClusterID + "/" + to.Node, Watermark: filepath.Join(to.DataDir, "raft", "store.watermark")}
+	o.Clock = ha.OpenSteadyClock(to.DataDir, slog.New(slog.DiscardHandler)) // the worker process logs the same
 	if to.RunDir != "" {
 		o.Overflow = filepath.Join(to.RunDir, "journal.overflow")
 	}

@@ -177,7 +177,8 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 		})
 	}
 	if !stored {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(n.Dir, TrustFile)), os.RemoveAll(journal), os.RemoveAll(filepath.Join(n.Dir, callsDir)), n.setAside(filestore.Folder))
+		err = errors.Join(err, os.RemoveAll(filepath.Join(n.Dir, TrustFile)), os.RemoveAll(journal), os.RemoveAll(filepath.Join(n.Dir, callsDir)), n.setAside(filestore.Folder),
+			os.RemoveAll(filepath.Join(n.Dir, ha.ClockFile)))
 	}
 	return err
 }
@@ -211,11 +212,11 @@ func (n Node) Run(ctx context.Context) error {
 var errDiskIsBack = errors.New("the disk is writable again")
 
 // openJournal opens a journal, and ends ctx by restart when that has failed and would work again.
-func (n Node) openJournal(ctx context.Context, restart context.CancelCauseFunc, s Settings, name string) (*ha.Journal, error) {
+func (n Node) openJournal(ctx context.Context, restart context.CancelCauseFunc, s Settings, name string, clock *ha.SteadyClock) (*ha.Journal, error) {
 	dir, failed := filepath.Join(n.Dir, name), make(chan struct{})
 	j, err := ha.OpenJournal(dir, ha.Options{
 		Identity: fmt.Sprintf("pn %x", s.Ring.key(name)[:8]), Log: n.Log, OnFail: func(error) { close(failed) },
-		Salvage: true, Watermark: filepath.Join(dir, "watermark"), // the ring restores what is missing
+		Clock: clock, Salvage: true, Watermark: filepath.Join(dir, "watermark"), // the ring restores what is missing
 	})
 	if errors.Is(err, ha.ErrLocked) {
 		return nil, fmt.Errorf("the PN of %s is already running", n.Dir)
@@ -242,7 +243,7 @@ func (n Node) retire() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	return errors.Join(err, os.RemoveAll(filepath.Join(n.Dir, TrustFile)), n.setAside(journalDir, callsDir, filestore.Folder, replica.OwnDir, replica.CopiesDir))
+	return errors.Join(err, os.RemoveAll(filepath.Join(n.Dir, TrustFile)), n.setAside(ha.ClockFile, journalDir, callsDir, filestore.Folder, replica.OwnDir, replica.CopiesDir))
 }
 
 func (n Node) setAside(names ...string) error {
@@ -274,19 +275,23 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) error 
 }
 
 func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Settings, calls *pn.Calls, started func() error) (err error) {
-	store, err := n.openJournal(ctx, restart, s, journalDir)
+	clock := ha.OpenSteadyClock(n.machine.RealDir(n.Dir), n.Log)
+	store, err := n.openJournal(ctx, restart, s, journalDir, clock)
 	if err != nil {
 		return err
 	}
+	stopClock := clock.Start()
 	left := false
 	defer func() {
+		stopClock()
 		if err = errors.Join(err, store.Close()); left {
 			err = errors.Join(err, n.retire())
 		}
 	}()
 	cfg := n.config(s, store)
+	cfg.Ring.Clock = clock
 	if n.withCalls(&cfg, s, calls); cfg.Calls != nil || cfg.Records.Queue != nil {
-		records, errOpen := n.openJournal(ctx, restart, s, callsDir)
+		records, errOpen := n.openJournal(ctx, restart, s, callsDir, clock)
 		if errOpen != nil {
 			return errOpen
 		}

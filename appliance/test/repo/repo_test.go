@@ -106,7 +106,7 @@ var imports = map[string][]string{
 
 	"packaging/testrun": {"packaging/tier"},
 
-	"ha":               {"ha/pair"},
+	"ha":               {"ha/lease", "ha/pair"},
 	"ha/chord/overlay": {"ha", "ha/chord"},
 	"ha/chord/sim":     {"ha/chord"},
 	"media/...":        sip("media/...", "cscf/hss/digest", "cscf/report/...", "cscf/role", "cscf/routing/locate", "cscf/routing/token", "cscf/service/...", "cscf/ua/...", "controller/api", "controller/machine", "ha"),

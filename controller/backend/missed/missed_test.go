@@ -258,7 +258,7 @@ func BenchmarkPoll(b *testing.B) {
 func TestAFileFromAnEditorReadsWholeAndDamageIsLogged(t *testing.T) {
 	d := newDesk(t)
 	d.append("n1", "\ufeff", message(1, ""), "\r\n", "x", message(2, ""), strings.TrimSpace(message(3, "")))
-	log, err := cdr.Open(filepath.Dir(d.path("n1")), 100_000)
+	log, err := cdr.Open(filepath.Dir(d.path("n1")), 100_000, nil)
 	d.must(err)
 	d.must(log.Close())
 	for range 2 {

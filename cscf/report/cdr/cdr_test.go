@@ -22,7 +22,7 @@ func record(id string, end time.Time) Record {
 
 func open(t *testing.T, dir string) *Log {
 	t.Helper()
-	l, err := Open(dir, 30)
+	l, err := Open(dir, 30, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func TestALineThatWasCutOffIsCutAway(t *testing.T) {
 		if err := os.WriteFile(path, whole[:size], 0o600); err != nil {
 			t.Fatal(err)
 		}
-		l, err := Open(dir, 30)
+		l, err := Open(dir, 30, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"bellwether/ha"
 )
 
 // Remembered is how many of the last ids a log knows again.
@@ -18,23 +20,24 @@ const Remembered = 100_000
 // Log appends records to the files of a directory. It is not safe for
 // concurrent use; List may run beside it.
 type Log struct {
-	dir  string
-	keep int // days
-	day  string
-	f    *os.File
-	size int64 // of f, whole lines
-	seen map[string]bool
-	ring []string // of seen, the oldest at next
-	next int
+	dir   string
+	keep  int // days
+	clock *ha.SteadyClock
+	day   string
+	f     *os.File
+	size  int64 // of f, whole lines
+	seen  map[string]bool
+	ring  []string // of seen, the oldest at next
+	next  int
 }
 
 // Open returns the log of a directory, which it makes if need be. Files of more
 // than keep days ago are removed, now and when a day begins.
-func Open(dir string, keep int) (*Log, error) {
+func Open(dir string, keep int, clock *ha.SteadyClock) (*Log, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("open the call records: %w", err)
 	}
-	l := &Log{dir: dir, keep: keep, seen: make(map[string]bool)}
+	l := &Log{dir: dir, keep: keep, clock: clock, seen: make(map[string]bool)}
 	names, err := files(dir)
 	if err != nil {
 		return nil, err
@@ -187,8 +190,9 @@ func (l *Log) expire(now time.Time) error {
 	if err != nil {
 		return err
 	}
+	cutoff := l.clock.Cutoff(now, time.Duration(l.keep)*24*time.Hour)
 	for _, name := range names {
-		if day, _ := dayOf(name); day.AddDate(0, 0, l.keep+1).Before(now) {
+		if day, _ := dayOf(name); day.AddDate(0, 0, 1).Before(cutoff) {
 			if err := os.Remove(filepath.Join(l.dir, name)); err != nil {
 				return fmt.Errorf("remove old call records: %w", err)
 			}

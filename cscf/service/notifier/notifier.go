@@ -126,7 +126,7 @@ func (n *Notifier) Load(r ha.Record) error {
 	case strings.HasPrefix(r.Key, lampPrefix):
 		return n.loadLamps(r)
 	case strings.HasPrefix(r.Key, publicationPrefix):
-		return n.publications.load(r)
+		return n.loadPublications(r)
 	case strings.HasPrefix(r.Key, deregistrationPrefix):
 		return n.deregistrations.load(r)
 	}

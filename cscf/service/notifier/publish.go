@@ -6,9 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/role"
 	"bellwether/cscf/service/notifier/document"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/ha"
 )
 
 const (
@@ -94,6 +96,20 @@ func applyPublication(all []publication, p publication, match string, hasBody bo
 // published returns a copy of a subscriber's unexpired publications.
 func (n *Notifier) published(impi string, now time.Time) []publication {
 	return slices.DeleteFunc(slices.Clone(n.publications.get(impi)), func(p publication) bool { return !now.Before(p.Expires) })
+}
+
+// loadPublications converts their expiries to this node's clock.
+func (n *Notifier) loadPublications(r ha.Record) error {
+	if err := n.publications.load(r); err != nil {
+		return err
+	}
+	if all := n.publications.get(strings.TrimPrefix(r.Key, publicationPrefix)); len(all) > 0 {
+		step := role.StepSince(r, slices.MaxFunc(all, byExpiry).Expires)
+		for i := range all {
+			all[i].Expires = step.Shift(all[i].Expires)
+		}
+	}
+	return nil
 }
 
 func byExpiry(a, b publication) int { return a.Expires.Compare(b.Expires) }

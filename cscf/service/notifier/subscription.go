@@ -69,6 +69,9 @@ func (n *Notifier) loadSubscription(r ha.Record) error {
 	if _, ok := packages[s.Topic.Event]; !ok || s.OwnRoutes < 0 || s.OwnRoutes > len(s.RecordRoute) {
 		return fmt.Errorf("decode subscription: unknown event %q, or no route", s.Topic.Event)
 	}
+	if !r.Expires.IsZero() { // it is by this node's clock
+		s.Expires = r.Expires.Add(-recordGrace)
+	}
 	n.add(s)
 	return nil
 }

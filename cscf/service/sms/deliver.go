@@ -79,7 +79,7 @@ func (c *Centre) next(impi string, d *delivery, now time.Time) *sipmsg.Message {
 	if d.ending || now.Before(d.due) {
 		return nil
 	}
-	waiting := slices.DeleteFunc(dir.waiting(impi), func(m *state.SMS) bool { return expired(m, now) })
+	waiting := slices.DeleteFunc(dir.waiting(impi), func(m *state.SMS) bool { return c.expired(m, now, 0) })
 	phones := candidates(c.cfg.Phones(impi))
 	if len(waiting) == 0 || len(phones) == 0 {
 		return nil

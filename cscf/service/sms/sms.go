@@ -23,6 +23,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
+	"bellwether/ha"
 )
 
 // sweepEvery is the period of the search for expired texts, while any text waits.
@@ -33,6 +34,7 @@ type Config struct {
 	Group      state.GroupID
 	Domain     string
 	OutsideHSS bool
+	Clock      *ha.SteadyClock // by which texts expire; nil: the time of day
 
 	// State, Propose, After and Do are those of role.Env.
 	State   func() *state.State
@@ -137,7 +139,7 @@ func (c *Centre) expire() {
 	}
 	var due []*state.SMS
 	for m := range st.WaitingSMS(0) {
-		if expired(m, now.Add(-ackTimeout)) && len(due) < state.MaxSMSPerCommand {
+		if c.expired(m, now, ackTimeout) && len(due) < state.MaxSMSPerCommand {
 			due = append(due, m)
 		}
 	}
@@ -150,7 +152,10 @@ func (c *Centre) expire() {
 	}
 }
 
-func expired(m *state.SMS, now time.Time) bool { return now.Unix() >= m.Until }
+// expired reports whether a text is older than its validity and a grace.
+func (c *Centre) expired(m *state.SMS, now time.Time, grace time.Duration) bool {
+	return c.cfg.Clock.Cutoff(now, time.Duration(m.Until-m.At)*time.Second+grace).Unix() >= m.At
+}
 
 func (c *Centre) end(messages []*state.SMS, outcome state.SMSOutcome, done func(error)) {
 	c.cfg.Propose(state.Command{SMS: conclude(messages, outcome, time.Now())}, func(r state.Result, err error) {

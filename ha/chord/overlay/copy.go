@@ -11,7 +11,7 @@ import (
 func (o *Overlay) Copy(key string) chord.Copy {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	c := o.node.Copy(time.Now(), key)
+	c := o.node.Copy(o.cfg.Clock.Now(), key)
 	c.CutOff = c.CutOff || !o.joined
 	return c
 }
@@ -37,14 +37,14 @@ func (o *Overlay) LikelyOwner(key string) chord.Peer {
 func (o *Overlay) Kept() []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.node.Kept(time.Now())
+	return o.node.Kept(o.cfg.Clock.Now())
 }
 
 // PutCopy is chord.Node.PutCopy. done is called once, perhaps before PutCopy returns, and
 // without an error only when the records are in the journal.
 func (o *Overlay) PutCopy(key string, records []chord.Record, done func(error)) {
 	err := net.ErrClosed
-	o.step(func(now time.Time) { err = o.node.PutCopy(now, key, records...) })
+	o.step(func(time.Time) { err = o.node.PutCopy(o.cfg.Clock.Now(), key, records...) })
 	if err != nil {
 		done(err)
 	} else if !o.step(func(time.Time) { o.journal.afterWrite(done) }) {

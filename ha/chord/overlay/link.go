@@ -172,7 +172,7 @@ func (o *Overlay) receive(s *session, l *link) (err error) {
 					o.reportFault(chord.Fault{Peer: o.cfg.Self, Cause: "too many peers are joining through this one; some must wait"})
 				default:
 					o.declined = o.declined || f.Type == chord.MsgAttached && len(f.Peers) == 0
-					if o.node.Step(now, f.Message); f.Type == chord.MsgPayload && o.cfg.Receive != nil {
+					if o.node.Step(o.cfg.Clock.Now(), f.Message); f.Type == chord.MsgPayload && o.cfg.Receive != nil {
 						payloads = append(payloads, f.Payload)
 					}
 					if f.Type == chord.MsgLeave {

@@ -41,6 +41,8 @@ import (
 
 // Config describes a peer.
 type Config struct {
+	Clock *ha.SteadyClock // by which records expire; nil: the time of day
+
 	Self        chord.Peer   // where the others reach Listener
 	Listener    net.Listener // the Overlay closes it
 	Certificate tls.Certificate
@@ -114,6 +116,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		refusal: rate.Sometimes{First: 5, Interval: 10 * time.Second},
 		node: chord.New(chord.Config{
 			Self: cfg.Self, VirtualNodes: virtualNodes, FirstSeq: rand.Uint64() >> 1, IsUser: cfg.IsUser, PromoteAbove: cfg.PromoteAbove,
+			TimeOfDay: time.Now,
 		}),
 		lookups: map[uint64]func(chord.Result){}, puts: map[uint64]func(error){},
 		links:   newLinks(),
@@ -247,7 +250,7 @@ func (o *Overlay) tick() {
 		case <-ticker.C:
 		}
 		o.step(func(now time.Time) {
-			o.node.Tick(now)
+			o.node.Tick(o.cfg.Clock.Now())
 			o.tendLinks(now, ticks)
 			o.reportPeers(now)
 			o.reportSuper()
@@ -267,7 +270,7 @@ func (o *Overlay) rememberPeers() {
 
 // Lookup finds the owner of a key. done is called once, perhaps before Lookup returns.
 func (o *Overlay) Lookup(key string, done func(chord.Result)) {
-	if !o.step(func(now time.Time) { o.lookups[o.node.Lookup(now, chord.Hash(key))] = done }) {
+	if !o.step(func(time.Time) { o.lookups[o.node.Lookup(o.cfg.Clock.Now(), chord.Hash(key))] = done }) {
 		done(chord.Result{Err: net.ErrClosed})
 	}
 }
@@ -279,12 +282,12 @@ func (o *Overlay) Get(key string) ([]chord.Record, error) {
 	if o.ctx.Err() != nil {
 		return nil, net.ErrClosed
 	}
-	return o.node.Get(time.Now(), key)
+	return o.node.Get(o.cfg.Clock.Now(), key)
 }
 
 // Owned is chord.Node.Owned.
 func (o *Overlay) Owned(name string) (records []chord.Record) {
-	o.step(func(now time.Time) { records = o.node.Owned(now, name) })
+	o.step(func(time.Time) { records = o.node.Owned(o.cfg.Clock.Now(), name) })
 	return records
 }
 
@@ -295,7 +298,7 @@ func (o *Overlay) Put(key string, records []chord.Record, done func(error)) {
 	err := net.ErrClosed
 	o.step(func(now time.Time) {
 		var seq uint64
-		if seq, err = o.node.Put(now, key, records...); err == nil {
+		if seq, err = o.node.Put(o.cfg.Clock.Now(), key, records...); err == nil {
 			o.puts[seq] = done
 		}
 	})
@@ -352,7 +355,7 @@ type Status struct {
 func (o *Overlay) Status() (s Status) {
 	o.step(func(now time.Time) {
 		s.Peers, s.Down, s.Attached = o.node.Peers(), o.node.DownPeers(), o.node.Attached()
-		s.Owned, s.Replicated = o.node.Users(now)
+		s.Owned, s.Replicated = o.node.Users(o.cfg.Clock.Now())
 		s.Fetching = o.node.Fetching()
 		if s.Ordinary = o.node.Ordinary(); s.Ordinary {
 			s.Super = o.node.Super()

@@ -84,6 +84,9 @@ func (o *Overlay) reportRoute(s *session, l *link) {
 
 // reportClock logs a clock that would decide wrongly between the writes of a partition.
 func (o *Overlay) reportClock(h hello, now time.Time) {
+	if h.Clock != 0 {
+		o.cfg.Clock.Note(time.Unix(h.Clock, 0))
+	}
 	if skew := time.Unix(h.Clock, 0).Sub(now); h.Clock != 0 && skew.Abs() > maxSkew {
 		const cause = "the clock of a peer differs, so after a partition the earlier of two changes may win; set both by NTP"
 		o.reportFault(chord.Fault{Peer: h.Self, Cause: cause}, "ahead", skew.Round(time.Minute))

@@ -9,7 +9,7 @@ import (
 
 // Select is chord.Node.Select. match is called with a lock held.
 func (o *Overlay) Select(match func(key, name string) bool) (records []chord.Record) {
-	o.step(func(now time.Time) { records = o.node.Select(now, match) })
+	o.step(func(time.Time) { records = o.node.Select(o.cfg.Clock.Now(), match) })
 	return records
 }
 
@@ -28,6 +28,6 @@ func (o *Overlay) Members() (up, down, attached []chord.Peer) {
 
 // Served is chord.Node.Served, with Copy's rule for being cut off. match is called with a lock held.
 func (o *Overlay) Served(match func(name string) bool) (keys []string) {
-	o.step(func(now time.Time) { keys = o.node.Served(now, !o.joined, match) })
+	o.step(func(time.Time) { keys = o.node.Served(o.cfg.Clock.Now(), !o.joined, match) })
 	return keys
 }

@@ -90,6 +90,7 @@ type Session struct {
 	segments []int     // the offsets of those in the records
 	recorded int       // samples
 	active   time.Time // of the last request
+	began    time.Time // of the call, with a monotonic reading
 	deleted  bool
 }
 
@@ -154,7 +155,12 @@ func (s *Session) attach(shard Shard, resumed bool) {
 	s.sdp.share.Budget, s.sdp.wideband = s.endpoint.Codecs, s.endpoint.Wideband != nil && s.endpoint.Wideband(s.Service())
 	// Numbers follow the clock, since some phones drop a new source whose numbers step back.
 	s.record.Frame += uint32(clockSkew / frameTime)
-	s.startAt(s.record.Frame + uint32(time.Since(time.Unix(s.record.Began, 0))/frameTime))
+	age := time.Since(time.Unix(s.record.Began, 0))
+	s.startAt(s.record.Frame + uint32(age/frameTime))
+	if age < 0 || age > maxDuration+time.Minute { // no call is that old: the predecessor's clock differs
+		age = 0
+	}
+	s.began = time.Now().Add(-age)
 	connect := sync.OnceFunc(func() { close(s.connected) })
 	cfg := ua.Config{
 		Account: dialog.Account{Transport: sipmsg.UDP, Pinned: true}, Transport: shard, Media: &s.sdp, Allow: "INFO", Supported: "replaces, " + precondition,
@@ -313,7 +319,7 @@ func (s *Session) check() {
 	switch {
 	case min(time.Since(heard), time.Since(s.active)) >= timeout:
 		s.Hangup("no RTP")
-	case time.Since(time.Unix(s.record.Began, 0)) >= maxDuration:
+	case time.Since(s.began) >= maxDuration:
 		s.Hangup("the call has lasted too long")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/machine"
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
@@ -28,17 +29,20 @@ const (
 type record struct {
 	name    string
 	value   []byte
-	expires int64 // in Unix nanoseconds; 0: never
+	expires int64 // see nanos; 0: never
 }
 
-func (r record) expired(now time.Time) bool { return r.expires != 0 && r.expires <= now.UnixNano() }
+// nanos is UnixNano, unaffected by steps of the clock.
+func nanos(t time.Time) int64 { return machine.Unstepped(t).UnixNano() }
+
+func (r record) expired(now time.Time) bool { return r.expires != 0 && r.expires <= nanos(now) }
 
 // at shares the value.
 func (r record) at(now time.Time) kv.Record {
 	if r.expires == 0 {
 		return kv.Record{Name: r.name, Value: r.value}
 	}
-	return kv.Record{Name: r.name, Value: r.value, TTL: time.Duration(r.expires - now.UnixNano())}
+	return kv.Record{Name: r.name, Value: r.value, TTL: time.Duration(r.expires - nanos(now))}
 }
 
 // store is a kv.Store on the records of a group. Values are shared with the ha.Store.
@@ -81,7 +85,7 @@ func (s *store) set(r ha.Record) {
 	}
 	kept := record{name: name, value: r.Value}
 	if !r.Expires.IsZero() {
-		kept.expires = r.Expires.UnixNano()
+		kept.expires = nanos(r.Expires)
 	}
 	i, _ := slices.BinarySearchFunc(s.keys[key], name, func(r record, name string) int { return strings.Compare(r.name, name) })
 	if s.keys[key] = slices.Insert(s.keys[key], i, kept); filestore.InMemory(key) {
@@ -195,7 +199,7 @@ func (s *store) write(key string, records []kv.Record, durable func(error)) erro
 	for _, record := range records {
 		r := ha.Record{Key: recordPrefix + key + nameSeparator + record.Name, Value: record.Value}
 		if record.TTL != 0 {
-			r.Expires = now.Add(record.TTL).Round(0)
+			r.Expires = now.Add(record.TTL)
 		}
 		if s.set(r); r.Value == nil {
 			s.env.Store.Delete(s.env.Group.ID, r.Key, durable)

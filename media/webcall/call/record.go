@@ -97,8 +97,9 @@ type record struct {
 	ByVoicemail bool   `cbor:"25,keyasint,omitempty"` // the first answer was the group's voicemail
 
 	// Set by save.
-	Cancels [][]byte `cbor:"8,keyasint"` // for the INVITEs in progress
-	Media   []byte   `cbor:"9,keyasint"`
+	Cancels [][]byte  `cbor:"8,keyasint"` // for the INVITEs in progress
+	Media   []byte    `cbor:"9,keyasint"`
+	Saved   time.Time `cbor:"40,keyasint,omitzero"` // by the clock of Since
 }
 
 var encoding, _ = cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode()
@@ -125,7 +126,7 @@ func (c *Call) save(saved func()) {
 		return
 	}
 	r := c.record
-	r.Media = c.media.State()
+	r.Media, r.Saved = c.media.State(), c.Since.Add(time.Since(c.Since))
 	for _, l := range c.legs {
 		if l == c.Leg {
 			st := l.session.State()

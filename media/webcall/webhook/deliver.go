@@ -85,7 +85,7 @@ func (q *Queue) settle(e *entry, err error) {
 	q.failed++
 	q.failing = true
 	e.busy, e.err, e.due = false, err, time.Now().Add(min(firstRetry<<min(e.failures, 16), maxRetry))
-	if e.failures++; e.age() >= giveUp {
+	if e.failures++; q.cfg.Clock.Cutoff(time.Now(), giveUp).UnixMilli() >= e.At {
 		q.drop(e, err.Error())
 		return
 	}

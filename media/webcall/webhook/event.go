@@ -87,7 +87,5 @@ func (e Event) record() Record {
 	return Record{ID: string(e.Type) + "_" + e.Data.ID, Call: cmp.Or(e.Data.Call, e.Data.ID), Type: e.Type, At: e.At.UnixMilli(), Body: body}
 }
 
-func (r Record) age() time.Duration { return time.Since(time.UnixMilli(r.At)) }
-
 // rank orders the events of a call, whose times may be of different nodes' clocks.
 var rank = map[Type]int{Answered: -3, Missed: -2, Ended: -1}

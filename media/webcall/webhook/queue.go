@@ -25,6 +25,8 @@ const (
 
 // Config describes the queue of one group.
 type Config struct {
+	Clock *ha.SteadyClock // by which events age; nil: the time of day
+
 	Receiver *Receiver
 	Group    uint32
 	Store    ha.Store

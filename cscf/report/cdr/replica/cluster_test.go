@@ -90,7 +90,7 @@ func (c *cluster) today(name string) string {
 
 func (c *cluster) start(name string) {
 	c.commit(state.Command{PutNode: &state.Node{Name: name, ClusterAddr: "127.0.0.1:7400", Service: netip.MustParseAddr("127.0.0.1"), P: 1, I: 2, S: 3}})
-	log, err := cdr.Open(c.path(name, OwnDir), 2)
+	log, err := cdr.Open(c.path(name, OwnDir), 2, nil)
 	must(c.t, err)
 	r := New(Config{
 		Store: NewStore(c.path(name), name), KeepDays: 2, Log: slog.New(slog.DiscardHandler), Call: c.call, State: c.current, DiskLow: c.low.Load,

@@ -15,7 +15,7 @@ func TestMessagesAreCopiedAndExpireButAreNoCallRecords(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2", "n3")
 		c.write("n1", 2)
-		log, err := cdr.Open(c.path("n1", MissedDir), 2)
+		log, err := cdr.Open(c.path("n1", MissedDir), 2, nil)
 		must(t, err)
 		must(t, log.AppendMissed([]cdr.Missed{{ID: "m", Kind: cdr.MissedMessage, Text: "call me"}}, time.Now()))
 		must(t, log.Close())

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/ha"
 )
 
 const (
@@ -32,6 +33,7 @@ const (
 type Config struct {
 	Store    *Store
 	KeepDays int
+	Clock    *ha.SteadyClock
 	Log      *slog.Logger
 	Call     Call
 	State    func() *state.State
@@ -254,7 +256,7 @@ func (r *Replicator) rescan(st Nodes, now time.Time) {
 			days = max(days, status.KeepDays)
 		}
 	}
-	oldest := now.UTC().AddDate(0, 0, -days).Format(time.DateOnly)
+	oldest := r.Clock.Cutoff(now, time.Duration(days)*24*time.Hour).UTC().Format(time.DateOnly)
 	for name, f := range files {
 		if dayOf(name) >= oldest {
 			continue
