@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -45,8 +46,9 @@ func settableClockBinary(t testing.TB) string {
 	return settable.binary
 }
 
-// settableClock returns the flag that builds a program whose time of day is ahead by
-// the seconds in its variable time.ahead. No namespace has a time of day of its own.
+// settableClock returns the flag that links a program whose time of day is ahead by the seconds
+// in time.utcLoc.cacheEnd, which nothing else uses. No namespace has a time of day of its own.
+// No declaration or line of package time moves, so the other packages are taken as they are cached.
 func settableClock(dir string) (flag string, err error) {
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	if err != nil {
@@ -57,35 +59,54 @@ func settableClock(dir string) (flag string, err error) {
 	if err != nil {
 		return "", err
 	}
-	const reading = "func Now() Time {\n\tsec, nsec, mono := runtimeNow()\n"
+	const reading = "func Now() Time {\n\tsec, nsec, mono := runtimeNow()"
 	before, after, ok := strings.Cut(string(text), reading)
 	if !ok {
 		return "", fmt.Errorf("%s reads the clock in another way than %q", original, reading)
 	}
-	changed, overlay := filepath.Join(dir, "time.go"), filepath.Join(dir, "overlay.json")
+	changed, overlay, importcfg := filepath.Join(dir, "time.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "importcfg")
 	list, err := json.Marshal(map[string]any{"Replace": map[string]string{original: changed}})
-	return "-overlay=" + overlay, errors.Join(err, os.WriteFile(overlay, list, 0o600),
-		os.WriteFile(changed, []byte(before+reading+"\tsec += ahead\n"+after+"\nvar ahead int64\n"), 0o600))
+	err = errors.Join(err, os.WriteFile(overlay, list, 0o600), os.WriteFile(changed, []byte(before+reading+"; sec += utcLoc.cacheEnd"+after), 0o600))
+	var packages []byte // the last line for a package counts
+	for _, args := range [][]string{{"-deps", "bellwether/appliance/cmd/bellwether"}, {"-overlay=" + overlay, "time"}} {
+		const format = "{{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
+		cmd := exec.Command("go", append([]string{"list", "-export", "-f", format}, args...)...)
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+		out, failed := cmd.Output()
+		packages, err = append(packages, out...), errors.Join(err, failed)
+	}
+	return "-ldflags=-importcfg=" + importcfg, errors.Join(err, os.WriteFile(importcfg, packages, 0o600))
+}
+
+// clockVariable returns where those seconds are, in the memory of the program and in its file.
+func clockVariable(binary string) (address, offset int64, err error) {
+	program, err := elf.Open(binary)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer program.Close()
+	symbols, err := program.Symbols()
+	i := slices.IndexFunc(symbols, func(s elf.Symbol) bool { return s.Name == "time.utcLoc" })
+	field, ok := reflect.TypeFor[time.Location]().FieldByName("cacheEnd")
+	if i < 0 || !ok {
+		return 0, 0, errors.Join(errors.New("the clock of the program cannot be set"), err)
+	}
+	at, section := symbols[i].Value+uint64(field.Offset), program.Sections[symbols[i].Section]
+	return int64(at), int64(at - section.Addr + section.Offset), nil
 }
 
 // setClock makes the time of day of running processes wrong by so much.
 func setClock(binary string, pids []int, by time.Duration) error {
-	program, err := elf.Open(binary)
+	address, _, err := clockVariable(binary)
 	if err != nil {
 		return err
-	}
-	defer program.Close()
-	symbols, err := program.Symbols()
-	i := slices.IndexFunc(symbols, func(s elf.Symbol) bool { return s.Name == "time.ahead" })
-	if i < 0 {
-		return errors.Join(errors.New("the clock of the program cannot be set"), err)
 	}
 	for _, pid := range pids {
 		memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", pid), os.O_WRONLY, 0)
 		if err != nil {
 			return err
 		}
-		_, err = memory.WriteAt(bin.NativeEndian.AppendUint64(nil, uint64(by/time.Second)), int64(symbols[i].Value))
+		_, err = memory.WriteAt(bin.NativeEndian.AppendUint64(nil, uint64(by/time.Second)), address)
 		if err := errors.Join(err, memory.Close()); err != nil {
 			return err
 		}
