@@ -33,14 +33,13 @@ func (s *step) moveAddress(node, from, to string) {
 	s.act.Commands = append(s.act.Commands, state.Command{MoveAddress: &state.MoveAddress{Node: node, From: from, To: to}})
 }
 
-// relief is the node that is to hold the addresses of n because the link of their holder has
-// failed, or "".
+// relief is the node that is to hold the addresses of n because their holder is up but unfit, or "".
 func (s *step) relief(n state.Node, holder string) string {
 	from := s.node(holder)
-	if !from.FrontAlive() || from.Fitness.Level(fitness.Link) < fitness.Degraded {
+	if !from.FrontAlive() || from.Fitness.Level(fitness.Link, fitness.Front) == fitness.OK {
 		return ""
 	}
-	if to := s.shelter(n, holder); to != "" && from.Fitness.HandsOver(s.node(to).Fitness, fitness.Link) {
+	if to := s.shelter(n, holder); to != "" && from.Fitness.ShedsAddresses(s.node(to).Fitness) {
 		return to
 	}
 	return ""
@@ -91,7 +90,7 @@ func (s *step) heard(name string) bool {
 	return false
 }
 
-// shelter is the node that is to hold the addresses of a node: of those whose link works,
+// shelter is the node that is to hold the addresses of a node: of those whose link and front work,
 // the one that serves most of its groups, else the one that holds the fewest addresses, and a
 // drained one only if there is no other; "" if there is none, or they stay where
 // they are.
@@ -101,7 +100,7 @@ func (s *step) shelter(n state.Node, not string) string {
 	}
 	type candidate struct {
 		name         string
-		cut          int
+		unfit        fitness.Level
 		drained      int
 		serves, held int
 	}
@@ -111,9 +110,7 @@ func (s *step) shelter(n state.Node, not string) string {
 			continue
 		}
 		c := candidate{name: other.Name}
-		if s.node(other.Name).Fitness.Suspected(fitness.Link) >= fitness.Degraded {
-			c.cut = 1
-		}
+		c.unfit = s.node(other.Name).Fitness.Suspected(fitness.Link, fitness.Front)
 		if s.drained(other.Name) {
 			c.drained = 1
 		}
@@ -133,7 +130,7 @@ func (s *step) shelter(n state.Node, not string) string {
 		return ""
 	}
 	return slices.MinFunc(all, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.cut, b.cut), cmp.Compare(a.drained, b.drained), cmp.Compare(b.serves, a.serves), cmp.Compare(a.held, b.held), cmp.Compare(a.name, b.name))
+		return cmp.Or(cmp.Compare(a.unfit, b.unfit), cmp.Compare(a.drained, b.drained), cmp.Compare(b.serves, a.serves), cmp.Compare(a.held, b.held), cmp.Compare(a.name, b.name))
 	}).name
 }
 

@@ -40,6 +40,7 @@ func TestAnUnfitNodeHandsOverToOneThatIsBetterOff(t *testing.T) {
 		{"a standby with a full disk follows a dead node", gone, full, full, "1: s1>s2 silent, n1@n1>n2"},
 		{"a dead node's address goes where there is a link", gone, maybeCut, well, "1: s1>s2 silent, n1@n1>n3"},
 		{"a node that has not been heard lately is not judged", with(failover.Node{Age: 600 * time.Millisecond, FrontAge: 600 * time.Millisecond}, cut.Fitness.Worst()), well, well, ""},
+		{"its front keeps failing: the groups stay", with(well, fitness.Finding{Part: fitness.Front, Level: fitness.Warning}), well, well, "n1@n1>n2"},
 		{"a front has exited: its address moves when its lease ends", frontExited, well, well, "n1@n1>n2"},
 	} {
 		s := three(t)

@@ -53,8 +53,9 @@ func TestAFaultCountsWhenItLastsOrReturns(t *testing.T) {
 		{"a probe is lost now and then", []phase{{silent, time.Second}, fit(time.Minute), {silent, time.Second}, fit(time.Minute), {silent, time.Second}}, ""},
 		{"a link flaps: it is one fault", append(flaps, fit(time.Minute)), "6.8s failed, 32.8s ok"},
 		{"the address of another node cannot be held", []phase{{LinkReading{Unbound: "no subnet"}, 5 * time.Second}}, "3s warning"},
-		{"two exits", []phase{{ExitReading{Front, 2, 0}, time.Minute}}, ""},
-		{"a crash loop", []phase{{ExitReading{Front, 3, 0}, time.Second}, {ExitReading{Front, 3, time.Minute}, time.Second}}, "0s warning, 1s ok"},
+		{"two exits", []phase{{ProcessReading{Front, 0, 2, 0}, time.Minute}}, ""},
+		{"a crash loop", []phase{{ProcessReading{Front, 0, 3, 0}, time.Second}, {ProcessReading{Front, 0, 3, time.Minute}, 2 * time.Minute}}, "0s warning, 1m0.8s ok"},
+		{"a process hangs", []phase{{ProcessReading{Process: Worker, Silence: time.Second}, time.Minute}}, "2s warning"},
 	} {
 		if got := changes(tt.phases...); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)

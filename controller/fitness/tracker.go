@@ -82,6 +82,9 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 // read takes the faults that are present in k's part.
 func (k *tracked) read(now time.Duration, present []fault) {
 	step := min(now-k.lastRead, maxStep)
+	if step == maxStep && (k.Part == Front || k.Part == Worker) {
+		step = 0 // the reader stood still, and so heard nothing
+	}
 	i := slices.IndexFunc(present, func(f fault) bool { return f.Code == k.Code && f.Level == k.Level })
 	switch {
 	case i < 0:

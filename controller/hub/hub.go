@@ -82,11 +82,12 @@ type Hub struct {
 	sampled     func(api.Sample)
 	yielding    func(state.GroupID)
 
-	mu      sync.Mutex
-	conns   map[*link.Conn]*peer
-	refused map[string]refusals // by node: its own, at most one for each
-	traffic traffic
-	history history
+	mu       sync.Mutex
+	conns    map[*link.Conn]*peer
+	ownHeard time.Duration       // see OwnWorkerSilence
+	refused  map[string]refusals // by node: its own, at most one for each
+	traffic  traffic
+	history  history
 }
 
 // New returns a Hub without links.

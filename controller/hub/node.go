@@ -3,6 +3,7 @@ package hub
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
@@ -27,4 +28,23 @@ func (w *Hub) sipLink(node string) (found *link.Conn) {
 		}
 	}
 	return found
+}
+
+func (w *Hub) noteOwnWorker(c *link.Conn) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if pr := w.conns[c]; pr != nil && pr.local {
+		w.ownHeard = w.cfg.Machine.Now()
+	}
+}
+
+// OwnWorkerSilence is the time since this node's worker process last asked for its lease here,
+// or pinged; 0 if none ever has.
+func (w *Hub) OwnWorkerSilence() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.ownHeard == 0 {
+		return 0
+	}
+	return w.cfg.Machine.Now() - w.ownHeard
 }

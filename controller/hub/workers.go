@@ -246,6 +246,9 @@ func (w *Hub) Call(c *link.Conn, method string, payload []byte) ([]byte, error) 
 func (w *Hub) CallContext(ctx context.Context, c *link.Conn, method string, payload []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, ProposeTimeout)
 	defer cancel()
+	if method == rpc.Ping || method == rpc.Renew {
+		w.noteOwnWorker(c)
+	}
 	switch method {
 	case rpc.Ping:
 		if w.cfg.Starting != nil && w.cfg.Starting() {

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -77,11 +76,14 @@ func (e *exits) note(m rpc.ChildExitMsg, now time.Time) {
 	}
 }
 
-func (mon *Monitor) readExits(now time.Time) {
+// readProcesses judges this node's worker process, and the exits of both.
+func (mon *Monitor) readProcesses() {
 	mon.exits.mu.Lock()
 	defer mon.exits.mu.Unlock()
-	for part, e := range mon.exits.last {
-		mon.cfg.Fitness.Observe(mon.cfg.Machine.Now(), fitness.ExitReading{Process: part, Exits: e.number, Ago: now.Sub(e.at)})
+	for _, r := range []fitness.ProcessReading{{Process: fitness.Front}, {Process: fitness.Worker, Silence: mon.cfg.Hub.OwnWorkerSilence()}} {
+		last := mon.exits.last[r.Process]
+		r.Exits, r.Ago = last.number, time.Since(last.at)
+		mon.cfg.Fitness.Observe(mon.cfg.Machine.Now(), r)
 	}
 }
 
@@ -95,16 +97,6 @@ func (mon *Monitor) Fitness(seen hub.Picture) map[string]fitness.Report {
 	}
 	for node, load := range seen.Reports {
 		all[node] = fitness.Merge(all[node], load.Fitness, oldDiskReport(node, load))
-	}
-	fronts := mon.cfg.Hub.Fronts()
-	for w := range mon.cfg.Controller.State().Workers() {
-		switch _, works := seen.Reports[w.Node]; {
-		case !seen.Nodes[w.Node]:
-		case !works:
-			all[w.Node] = fitness.Merge(all[w.Node], fitness.Absent(fitness.Worker, w.Node))
-		case w.Node != mon.cfg.Node && !slices.Contains(fronts, w.Node):
-			all[w.Node] = fitness.Merge(all[w.Node], fitness.Absent(fitness.Front, w.Node))
-		}
 	}
 	return all
 }

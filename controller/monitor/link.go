@@ -49,7 +49,7 @@ type serviceLink struct {
 	said   atomic.Pointer[rpc.LinkReport] // nil while the other fronts answer
 }
 
-// watchLinks reads the links until ctx ends.
+// watchLinks reads the links, and with them the processes, until ctx ends.
 func (mon *Monitor) watchLinks(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -69,6 +69,7 @@ func (mon *Monitor) watchLinks(ctx context.Context) {
 			}
 		}
 		mon.cfg.Fitness.Observe(mon.cfg.Machine.Now(), r)
+		mon.readProcesses()
 		select {
 		case <-ctx.Done():
 			return

@@ -165,7 +165,6 @@ func (mon *Monitor) Run(ctx context.Context) {
 // operator's targets.
 func (mon *Monitor) publish(now time.Time) {
 	mon.tellTrouble()
-	mon.readExits(now)
 	own := mon.ownAddressAlarms()
 	mon.addressAlarms.set(mon.cfg.Node, own, now)
 	mon.observe(mon.cfg.Controller.State(), now)

@@ -18,12 +18,8 @@ func FaultCell(n api.Node) draw.Cell {
 	if worst.Level == "warning" {
 		cell.Style = draw.Warn
 	}
-	switch {
-	case worst.Alarm != "":
-	case worst.Level == "warning":
+	if worst.Alarm == "" {
 		cell.Text = worst.Part + " crashes"
-	default:
-		cell.Text = worst.Part + " down"
 	}
 	return cell
 }

@@ -54,6 +54,7 @@ func (p *Process) renew(ctx context.Context) {
 		} else if streak++; streak == returnAfter {
 			prefer = 0
 		}
+		p.links.readFront()
 		hung := p.clock()-time.Duration(ran.Load()) > hungAfter
 		if fronts := p.links.fronts(); len(fronts) > 0 && !hung {
 			select {
@@ -101,6 +102,9 @@ func (p *Process) renewAt(ctx context.Context, f *front) bool {
 		return false // another front may have an answer
 	}
 	f.renewed.Store(int64(p.clock()))
+	if f.node == p.cfg.Node.Name {
+		p.links.ownHeard.Store(f.renewed.Load())
+	}
 	var r rpc.RenewReply
 	if err := rpc.Decode(b, &r); err != nil {
 		p.log.Error("malformed message from a front", "method", rpc.Renew, "front", f.node, "err", err)

@@ -57,7 +57,8 @@ type links struct {
 	up    map[string]*front // by node
 	feed  *front            // feeds the copy of the state; nil: nobody does
 
-	ownStill bool // outlives a link: the kernel accepts connections for a front that stands still
+	ownHeard atomic.Int64 // when the own front last answered anything, on the lease clock
+	ownStill bool         // outlives a link: the kernel accepts connections for a front that stands still
 }
 
 // front is a front process that is linked: by Conn for SIP and what belongs to

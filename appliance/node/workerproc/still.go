@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine/cadence"
 	"bellwether/ha/lease"
@@ -20,7 +21,7 @@ func (l *links) watch(ctx context.Context, f *front) {
 	owed := 0
 	if l.ownStandsStill() {
 		owed = stillAfter + 1
-		go f.ping(ctx, answered)
+		go l.ping(ctx, f, answered)
 	}
 	for tick := cadence.After(lease.RenewEvery); ; {
 		select {
@@ -37,7 +38,7 @@ func (l *links) watch(ctx context.Context, f *front) {
 				break
 			}
 			owed++
-			go f.ping(ctx, answered)
+			go l.ping(ctx, f, answered)
 		}
 		l.mu.Lock()
 		if still := owed > stillAfter; still != f.still {
@@ -49,10 +50,13 @@ func (l *links) watch(ctx context.Context, f *front) {
 }
 
 // ping tells if a front that has started answers in time, be it by a refusal.
-func (f *front) ping(ctx context.Context, answered chan<- struct{}) {
+func (l *links) ping(ctx context.Context, f *front, answered chan<- struct{}) {
 	ctx, cancel := context.WithTimeout(ctx, lease.Length)
 	defer cancel()
-	answer, _ := f.control.Call(ctx, rpc.Ping, nil)
+	answer, err := f.control.Call(ctx, rpc.Ping, nil)
+	if err == nil {
+		l.ownHeard.Store(int64(l.p.clock()))
+	}
 	if ctx.Err() == nil && string(answer) != rpc.Starting {
 		select {
 		case answered <- struct{}{}:
@@ -67,4 +71,13 @@ func (l *links) ownStandsStill() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.ownStill
+}
+
+// readFront adds the own front to this process's report of the node's fitness.
+func (l *links) readFront() {
+	r, now := fitness.ProcessReading{Process: fitness.Front}, l.p.clock()
+	if heard := time.Duration(l.ownHeard.Load()); heard != 0 {
+		r.Silence = now - heard
+	}
+	l.p.fitness.Observe(now, r)
 }

@@ -29,6 +29,9 @@ type promise struct {
 	steady time.Duration // from then on every call is answered promptly; 0: not before the repair
 	still  bool          // no group and no address moves
 	quorum bool
+	// blind says that a lone node's link has a carrier and passes nothing. No node can tell that
+	// from phones and trunks that are off, so only the trunk's alarm is due.
+	blind bool
 }
 
 func (c *cluster) promise(all damages, workers []api.Worker) (p promise) {
@@ -55,6 +58,8 @@ func (c *cluster) promise(all damages, workers []api.Worker) (p promise) {
 		}
 	}
 	p.still = alike
+	link := all.of(c.all[0], linkPart)
+	p.blind = len(c.all) == 1 && link != nil && (link.name == "silent" || link.name == "slow")
 
 	relief := slices.ContainsFunc(c.servers(), func(n *node) bool { return all.of(n, linkPart, front, worker) == nil })
 	noCopy := slices.ContainsFunc(workers, func(w api.Worker) bool {
@@ -104,13 +109,14 @@ func (p promise) wrongAlarms(all damages, roots []api.Alarm) (wrong []string) {
 	for _, b := range all {
 		naming := slices.DeleteFunc(slices.Clone(roots), func(a api.Alarm) bool { return !b.namedBy(a) })
 		hidden := b.part != front && all.of(b.at, front) != nil // a node reports by its front
+		hidden = hidden || b.part == linkPart && p.blind
 		if len(naming) > 1 || len(naming) == 0 && !hidden {
 			wrong = append(wrong, fmt.Sprintf("%d root alarms name the %s of %v%s", len(naming), b.part, b.at, listAlarms(naming)))
 		}
 	}
 	for _, a := range roots {
 		lossOfQuorum := !p.quorum && (a.Code == "no_quorum" || a.Code == "no_leader")
-		if !lossOfQuorum && !slices.ContainsFunc(all, func(b *broken) bool { return b.namedBy(a) }) {
+		if !lossOfQuorum && (!p.blind || alarmCode(a) != "trunk_down") && !slices.ContainsFunc(all, func(b *broken) bool { return b.namedBy(a) }) {
 			wrong = append(wrong, "a root alarm names no broken part"+listAlarms([]api.Alarm{a}))
 		}
 	}

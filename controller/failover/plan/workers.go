@@ -7,7 +7,6 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
-	"bellwether/controller/fitness"
 	"bellwether/controller/state"
 )
 
@@ -146,13 +145,12 @@ func (m *maker) giveback(w state.Worker, force bool) error {
 	return m.leave(g, w.ID, force)
 }
 
-// warnOfUnfit warns of a target that the leader would relieve of a group. A process that is down
-// is the matter of leases.
+// warnOfUnfit warns of a target that the leader would relieve of a group.
 func (m *maker) warnOfUnfit(g state.Group, target state.Worker) {
 	server, _ := m.v.State.Worker(g.Serving)
-	report, parts := m.v.Fitness[target.Node], []fitness.Part{fitness.Link, fitness.Disk, fitness.Clock}
-	if m.v.Up[server.Node] && server.Mode == "" && report.HandsOver(m.v.Fitness[server.Node], parts...) {
-		m.warn("the group of %s may move back at once: %s", g.Home, report.Worst(parts...).Text)
+	report := m.v.Fitness[target.Node]
+	if m.v.Up[server.Node] && server.Mode == "" && report.HandsOver(m.v.Fitness[server.Node]) {
+		m.warn("the group of %s may move back at once: %s", g.Home, report.Worst().Text)
 	}
 }
 

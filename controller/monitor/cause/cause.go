@@ -182,9 +182,13 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 			r = cmp.Or(c.fault(c.State.ActiveNode(w.Group)), c.absence(w.Node))
 		}
 		node := cmp.Or(c.State.ActiveNode(w.Group), w.Node)
-		return cmp.Or(r, c.unfit(node), c.find(alarm.NoQuorum.Code, ""), c.exited(node)), true
+		return cmp.Or(r, c.unfit(node), c.find(alarm.NoQuorum.Code, ""), c.crashOf(fitness.Worker, node), c.hung(node)), true
 	case alarm.ChildCrashed.Code:
 		return c.crash(a.Node), false
+	case alarm.FrontUnresponsive.Code:
+		return cmp.Or(c.down(a.Node), c.crashOf(fitness.Front, a.Node)), true
+	case alarm.WorkerUnresponsive.Code:
+		return cmp.Or(c.down(a.Node), c.crashOf(fitness.Worker, a.Node)), true
 	case alarm.TrunkDown.Code:
 		g, _ := c.State.TrunkGroup()
 		return c.unfit(c.State.ActiveNode(g.ID), fitness.Link), false
@@ -196,9 +200,9 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		return root{}, true
 	case alarm.WayCut.Code:
 		one, other, _ := strings.Cut(subject, "/")
-		return cmp.Or(c.down(one), c.down(other), c.recovery(one), c.recovery(other)), false
+		return cmp.Or(c.down(one), c.down(other), c.hung(one), c.hung(other), c.recovery(one), c.recovery(other)), false
 	case alarm.AddressUnreachable.Code:
-		return cmp.Or(c.find(alarm.AddressFailed.Code, a.Node), c.find(alarm.AddressHookFailed.Code, a.Node), c.unfit(a.Node, fitness.Link)), false
+		return cmp.Or(c.find(alarm.AddressFailed.Code, a.Node), c.find(alarm.AddressHookFailed.Code, a.Node), c.unfit(a.Node, fitness.Link), c.hung(a.Node)), false
 	case alarm.TooFewVoters.Code:
 		for n := range c.State.Nodes() {
 			r = cmp.Or(r, c.down(n.Name), c.drained(n.Name))
@@ -259,9 +263,9 @@ func (c correlation) fault(node string) root {
 	}
 	r := cmp.Or(c.down(node), c.find(alarm.DiskFull.Code, node), c.unfit(node), c.find(alarm.StoreFailed.Code, node))
 	if r.key == "" && c.recent(c.Nodes[node].Crashed, Recovery) && c.crash(node).key == "" {
-		return cmp.Or(c.find(alarm.ChildCrashed.Code+":worker", node), c.find(alarm.ChildCrashed.Code+":front", node))
+		r = cmp.Or(c.find(alarm.ChildCrashed.Code+":worker", node), c.find(alarm.ChildCrashed.Code+":front", node))
 	}
-	return r
+	return cmp.Or(r, c.hung(node))
 }
 
 // down is the cause for a node that is down. That is maintenance only if the node took

@@ -40,13 +40,22 @@ func fitAgain(node string) root {
 	return root{key: "recovery:" + node, text: "node " + node + " is fit again and recovering", do: "wait for its workers to sync and get their groups back"}
 }
 
-// exited is the cause of a loss of service at a node whose worker process has crashed and is not back.
-func (c correlation) exited(node string) root {
-	_, up := c.Processes[node]
-	r := c.find(alarm.ChildCrashed.Code+":worker", node)
-	if up || r.key == "" || !c.recent(c.Nodes[node].Crashed, Recovery) || c.crash(node).key != "" {
+// crashOf is the recent crash of a node's process. It is only a warning, so its consequences page.
+func (c correlation) crashOf(process fitness.Part, node string) root {
+	r := c.find(alarm.ChildCrashed.Code+":"+string(process), node)
+	if r.key == "" || !c.recent(c.Nodes[node].Crashed, Recovery) || c.crash(node).key != "" {
 		return root{}
 	}
 	r.minor = true
+	return r
+}
+
+// hung is the alarm of a node's process that does not respond, and has not crashed.
+func (c correlation) hung(node string) (r root) {
+	for _, process := range []fitness.Part{fitness.Worker, fitness.Front} {
+		if code := c.Nodes[node].Fitness.Worst(process).Code; code != "" && c.crashOf(process, node).key == "" && c.down(node).key == "" {
+			r = cmp.Or(r, c.find(code, node))
+		}
+	}
 	return r
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // ErrDiskFull is the error of a Put that had no effect, and is not worth repeating soon.
-var ErrDiskFull = errors.New("the disk of the voicemail worker's node is full; free space in its node.data_dir")
+var ErrDiskFull = errors.New("the disk of the voicemail worker's node is full, slow or failing; see 'bellwether alarm list'")
 
 // ErrFull means that the audio has reached its limit.
 var ErrFull = errors.New("the voicemail storage is full; delete messages, or raise voicemail.storage_mb")
