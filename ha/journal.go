@@ -233,7 +233,7 @@ func (j *Journal) hurry() {
 func (j *Journal) begin(rec *recovered) error {
 	if rec.report.Damage == "" {
 		err := j.log.open(j, rec)
-		if rec.last != "" && j.outlasts(err) {
+		if err != nil && rec.last != "" && j.outlasts(err) {
 			return nil
 		}
 		return err

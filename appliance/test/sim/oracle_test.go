@@ -49,7 +49,8 @@ func (c *cluster) promise(all damages, workers []api.Worker) (p promise) {
 		onlyDisks = onlyDisks && b.part == diskPart
 		// A process that runs now and then is better off than another that does not run just then.
 		returns := (b.part == front || b.part == worker) && (b.name == "slow" || b.name == "flapping")
-		alike = alike && b.everywhere && !returns
+		// Exits are reported one by one, and no takeover waits to see whether more follow.
+		alike = alike && b.everywhere && !returns && (b.part != worker || b.name != "crashing")
 		if i == 0 || b.String() != all[i-1].String() || !b.everywhere {
 			goal += b.goal
 		}

@@ -43,7 +43,8 @@ func fitAgain(node string) root {
 // crashOf is the recent crash of a node's process. It is only a warning, so its consequences page.
 func (c correlation) crashOf(process fitness.Part, node string) root {
 	r := c.find(alarm.ChildCrashed.Code+":"+string(process), node)
-	if r.key == "" || !c.recent(c.Nodes[node].Crashed, Recovery) || c.crash(node).key != "" {
+	crashed := c.Nodes[node].Crashed // zero if only another node was told
+	if r.key == "" || !crashed.IsZero() && !c.recent(crashed, Recovery) || c.crash(node).key != "" {
 		return root{}
 	}
 	r.minor = true
