@@ -108,6 +108,9 @@ func outlastDisk(t *testing.T, step int, fault func(until time.Time) error) {
 		t.Fatalf("step %d: it has not returned: %+v", step, j.WatchDisk())
 	}
 	next := openWithoutTmpfs(t, d.afterPowerCut(nil))
+	if next.Stats().Overflowed {
+		t.Fatalf("step %d: it opens in memory, on a disk that is well", step)
+	}
 	wantContent(t, next, map[string]string{"1/key": value}, 1)
 	must(t, errors.Join(next.Close(), j.Close()))
 }
