@@ -131,6 +131,21 @@ func TestAFailoverToAClockThatIsAheadKeepsLifetimes(t *testing.T) {
 			t.Errorf("call records %+v, want one of a minute", r)
 		}
 	})
+	runTrunks(t, "of a call that rings", func(t *testing.T, c *ims) {
+		alice, bob, uri := c.parties("two S-CSCFs", state.Trunk{})
+		alice.Call("INVITE", uri)
+		invite := bob.Expect(0, "INVITE")
+		bob.Answer(invite, 180)
+		c.failOverAhead(2 * time.Hour)
+		c.Sleep(time.Second)
+		bob.Answer(invite, 180) // to the successor's retransmission
+		c.Sleep(time.Second)
+		for m, ok := bob.Take(); ok; m, ok = bob.Take() {
+			if m.Method() == "CANCEL" {
+				t.Error("the call is cancelled as if it had rung for hours")
+			}
+		}
+	})
 	runVoLTE(t, "of security associations", func(_ *testing.T, c *ims, h *volte) {
 		h.authenticate()
 		h.exchange(h.offer("Expires: 600"), 200)

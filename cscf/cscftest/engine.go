@@ -157,7 +157,7 @@ func (e *Engine) inherit() {
 	records := map[string][]byte{}
 	e.c.Store.Range(e.Group, func(r ha.Record) bool {
 		if strings.HasPrefix(r.Key, pending) && !r.Expired(time.Now()) {
-			records[r.Key] = r.Value
+			records[r.Key] = transaction.Rebase(r.Value, r.Expires)
 		}
 		return true
 	})

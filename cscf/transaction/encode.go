@@ -18,7 +18,7 @@ func (rec *record) encode() []byte {
 	b = cborenc.Array(b, 5, rec.Waiting, (*keptGroup).encode)
 	b = cborenc.Array(b, 6, rec.Finals, (*keptFinal).encode)
 	return b.Bool(7, rec.Cancelled).Text(8, strings.ToValidUTF8(rec.Reason, "?")).Bool(9, rec.Answered).
-		Uint(10, rec.Number).Bool(11, rec.Forked).End()
+		Uint(10, rec.Number).Bool(11, rec.Forked).Int(12, rec.Until).End()
 }
 
 func (k *keptBranch) encode(b cborenc.Buffer) cborenc.Buffer {

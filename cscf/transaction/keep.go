@@ -83,6 +83,7 @@ func (r *Request) write(done func(error)) {
 		key += UpdateSuffix
 		r.tx.updated = true
 	}
+	rec.Until = until.UnixMilli()
 	l.keeper.Keep(key, rec.encode(), until, done)
 }
 
@@ -113,7 +114,7 @@ func (r *Request) record() *record {
 		}
 		raw, short := shorten(raw, r.keptBody)
 		rec.Live = append(rec.Live, keptBranch{
-			Message: raw, Short: short, Index: b.index, To: keptPeer(b.to), Ring: b.noted.UnixMilli(), Cancelled: b.cancelled, TimedOut: b.timedOut, Reason: b.reason,
+			Message: raw, Short: short, Index: b.index, To: keptPeer(b.to), Ring: r.layer.onClock(b.noted).UnixMilli(), Cancelled: b.cancelled, TimedOut: b.timedOut, Reason: b.reason,
 		})
 	}
 	for i := range r.waiting {

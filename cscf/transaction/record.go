@@ -35,6 +35,7 @@ type record struct {
 
 	Number uint64 `cbor:"10,keyasint,omitempty"` // grows with each: the highest counts
 	Forked bool   `cbor:"11,keyasint,omitempty"` // see Request.forked
+	Until  int64  `cbor:"12,keyasint,omitempty"` // as given to the Keeper, Unix ms; see Rebase
 }
 
 // keptBranch is a branch that was sent, or was about to be.

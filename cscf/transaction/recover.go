@@ -183,7 +183,7 @@ func (r *Request) resume(f *Forward) {
 
 // revive makes the branch that a predecessor sent.
 func (r *Request) revive(f *Forward, kb keptBranch, t *Target) *branch {
-	l, until := r.layer, time.UnixMilli(kb.Ring)
+	l, until := r.layer, r.layer.onClock(time.UnixMilli(kb.Ring))
 	via, _ := t.Message.TopVia()
 	top, _ := t.Message.Value(sipmsg.ViaHeader)
 	b := &branch{

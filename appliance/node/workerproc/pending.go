@@ -61,7 +61,7 @@ func (e *engine) inherit() {
 		}
 		key, isUpdate := strings.CutSuffix(r.Key, transaction.UpdateSuffix)
 		h := found[key]
-		if isUpdate {
+		if r.Value = transaction.Rebase(r.Value, r.Expires); isUpdate {
 			h.update = r.Value
 		} else {
 			h.whole = r.Value

@@ -188,6 +188,9 @@ func TestAFrontThatComesLaterHearsOfAllFlows(t *testing.T) {
 		sleep(5 * time.Second)
 		got := heard[rpc.BindMsg](w, "n2", rpc.Bind)
 		slices.SortFunc(got, func(a, b rpc.BindMsg) int { return int(a.Flow.Remote.Port()) - int(b.Flow.Remote.Port()) })
+		for i := range got {
+			got[i].Sent = 0
+		}
 		want := []rpc.BindMsg{{Flow: flowAt("n2", 1), Group: g, Until: until.UnixMilli()}, {Flow: flowAt("n2", 2), Group: g, Until: until.UnixMilli()}}
 		if !slices.Equal(got, want) {
 			t.Errorf("the front heard %+v, want %+v", got, want)
