@@ -75,7 +75,7 @@ func (j *Journal) resume() {
 	}
 	j.moving = false
 	if j.unanswered.urgent || j.unanswered.count > 0 {
-		j.answer(j.unanswered)
+		_ = j.answer(j.unanswered) // it has told those who wait
 	}
 	j.write()
 }

@@ -95,7 +95,7 @@ func (s sample) wantFlip(p samplePart, at int) {
 	data := bytes.Clone(s.data)
 	data[at] ^= 1 << (at % 8)
 	b, err := s.verify(data)
-	defer b.Close()
+	s.t.Cleanup(func() { b.Close() })
 	c := b.Manifest.Contents
 	switch harmless := err == nil && len(c.Lacks) == 0 && held(c) == 5; {
 	case err == nil && b.Damaged == nil:
@@ -127,7 +127,7 @@ func (s sample) wantCut(at int) {
 		usable = usable && (p.end <= at || p.lack != "" || p.name == sumName)
 	}
 	b, err := s.verify(s.data[:at])
-	defer b.Close()
+	s.t.Cleanup(func() { b.Close() })
 	switch c := b.Manifest.Contents; {
 	case !usable && errors.Is(err, ErrDamaged):
 	case err != nil || b.Damaged == nil || held(c) != objects || objects < 5 && len(c.Lacks) == 0:

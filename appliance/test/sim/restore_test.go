@@ -39,8 +39,8 @@ func (n *node) restore(made api.Backup) {
 	key, err := backup.ReadKey(made.Key)
 	c.must(err)
 	b, err := backup.Verify(c.t.Context(), made.File, key, nil)
-	defer b.Close()
 	c.must(err)
+	defer b.Close()
 	to := backup.Target{DataDir: n.cfg.Node.DataDir, Node: n.name, ClusterID: n.id.ClusterID}
 	for _, member := range c.all {
 		to.Controllers = append(to.Controllers, member.name)
