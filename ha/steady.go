@@ -1,8 +1,11 @@
 package ha
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -56,7 +59,7 @@ func OpenSteadyClock(dir string, log *slog.Logger) *SteadyClock {
 	if dir != "" {
 		data, err := os.ReadFile(filepath.Join(dir, ClockFile))
 		if err == nil {
-			err = json.Unmarshal(data, &last)
+			last, err = readMark(data)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			log.Error("read the steady clock; it begins again at the time of day", "dir", dir, "err", err)
@@ -121,9 +124,25 @@ func (c *SteadyClock) Start() (stop func()) {
 }
 
 func (c *SteadyClock) store() {
-	if err := WriteFile(disk{}, c.dir, ClockFile, c.encode(readClocks(time.Now()))); err != nil {
+	if err := WriteFile(disk{}, c.dir, ClockFile, markFile(c.encode(readClocks(time.Now())))); err != nil {
 		c.log.Warn("store the steady clock", "dir", c.dir, "err", err)
 	}
+}
+
+// markFile has a mark twice, each in a line after its CRC-32: a wrong one would end every record.
+func markFile(encoded []byte) []byte {
+	return bytes.Repeat(fmt.Appendf(nil, "%08x %s\n\n", crc32.ChecksumIEEE(encoded), encoded), 2)
+}
+
+func readMark(file []byte) (m mark, err error) {
+	for line := range bytes.SplitSeq(file, []byte("\n")) {
+		sum, encoded, _ := bytes.Cut(line, []byte(" "))
+		if string(sum) == fmt.Sprintf("%08x", crc32.ChecksumIEEE(encoded)) {
+			err = json.Unmarshal(encoded, &m)
+			return m, err
+		}
+	}
+	return mark{}, errors.New("both copies are damaged")
 }
 
 func (c *SteadyClock) encode(at clocks) []byte {

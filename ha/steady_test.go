@@ -241,3 +241,15 @@ func TestAJournalKeepsWhatAStartWithAWrongClockWouldEnd(t *testing.T) {
 		}
 	})
 }
+
+func TestAFlippedBitDoesNotChangeTheStoredClock(t *testing.T) {
+	c := OpenSteadyClock("", quiet)
+	file := markFile(c.encode(readClocks(time.Now())))
+	for i := range 8 * len(file) {
+		file[i/8] ^= 1 << (i % 8)
+		if got, err := readMark(file); err != nil || !got.Steady.Equal(c.mark.Steady) {
+			t.Fatalf("bit %d: %v, %v; want %v", i, got.Steady, err, c.mark.Steady)
+		}
+		file[i/8] ^= 1 << (i % 8)
+	}
+}
