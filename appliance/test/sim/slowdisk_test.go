@@ -21,7 +21,7 @@ func (c *cluster) within(limit time.Duration, what string, fn func() error) {
 	}
 }
 
-//test:long -run /one_node_takes_2_s
+//test:long -run ^one_node_takes_2_s
 func TestEveryDiskIsSlowOrFails(t *testing.T) {
 	for _, row := range []struct {
 		name    string
