@@ -14,7 +14,6 @@ const (
 	silentAfter  = 2 * time.Second
 	unboundAfter = 3 * time.Second
 	linkHold     = 5 * time.Second
-	unboundHold  = time.Minute // an address that has moved away cannot be tried
 )
 
 // LinkReading is the state of the networks of a node's own service addresses.
@@ -22,7 +21,6 @@ type LinkReading struct {
 	NoCarrier string     // the name of an interface without one
 	Silent    netip.Addr // in whose network nobody answers
 	Unbound   string     // why an address that the node holds cannot be brought up
-	Own       bool       // it is the node's own
 }
 
 func (r LinkReading) judge(node string) (Part, []fault) {
@@ -35,9 +33,7 @@ func (r LinkReading) judge(node string) (Part, []fault) {
 		return Link, []fault{{NoCarrier(node, r.NoCarrier), carrierAfter, linkHold}}
 	case r.Silent.IsValid():
 		return Link, found(Failed, linkSilent, silentAfter, linkHold, "nothing answers node %s in the network of its service address %s", node, r.Silent)
-	case r.Unbound != "" && r.Own:
-		return Link, found(Failed, "address_failed", unboundAfter, unboundHold, unbound, node, r.Unbound)
-	case r.Unbound != "": // that of a node that is down, which may be in no subnet here
+	case r.Unbound != "": // the address stays, since it can be tried only where it is
 		return Link, found(Warning, "address_failed", unboundAfter, linkHold, unbound, node, r.Unbound)
 	}
 	return Link, nil

@@ -57,7 +57,7 @@ func (mon *Monitor) watchLinks(ctx context.Context) {
 		wg.Go(func() { mon.probeLink(ctx, l) })
 	}
 	for {
-		r := fitness.LinkReading{Unbound: mon.cfg.Addresses.Trouble(), Own: mon.cfg.Addresses.LacksOwn()}
+		r := fitness.LinkReading{Unbound: mon.cfg.Addresses.Trouble()}
 		for _, l := range mon.links {
 			if index := int(l.index.Load()); index != 0 {
 				if name, up := mon.cfg.Interfaces.Carrier(index); !up {

@@ -81,7 +81,6 @@ type Addresses struct {
 	served   atomic.Bool               // own addresses were bound once
 	floating atomic.Bool               // an address was added, so it can move to another machine
 	lapsed   atomic.Int64              // the front's lease after whose end the worker process had none either
-	lacksOwn atomic.Bool               // see LacksOwn
 
 	// Of the goroutine of Run.
 	failing time.Duration // since when an address cannot be served; 0: all can
@@ -258,10 +257,10 @@ func (a *Addresses) settle(now time.Duration) {
 	}
 	a.release(want)
 	var errs []error
-	ready, unplaced := want[:0:0], want[:0:0]
+	ready := want[:0:0]
 	for _, e := range want {
 		if err := a.place(e.Addr.Addr(), now); err != nil {
-			errs, unplaced = append(errs, err), append(unplaced, e)
+			errs = append(errs, err)
 			continue
 		}
 		ready = append(ready, e)
@@ -280,9 +279,6 @@ func (a *Addresses) settle(now time.Duration) {
 	if len(errs) == 0 && a.lost == 0 {
 		a.at = st
 	}
-	a.lacksOwn.Store(slices.ContainsFunc(a.cfg.Own, func(e front.Entry) bool {
-		return slices.Contains(unplaced, e) || a.stale && len(ready) == len(a.cfg.Own) && slices.Contains(ready, e)
-	}))
 	a.renew(now)
 	a.say(errors.Join(errs...), now)
 }
@@ -435,9 +431,6 @@ func (a *Addresses) Trouble() string {
 	defer a.mu.Unlock()
 	return a.why
 }
-
-// LacksOwn reports whether the Trouble is with an address of this node itself.
-func (a *Addresses) LacksOwn() bool { return a.lacksOwn.Load() }
 
 // Possible tells before anything starts whether this machine can have the node's
 // own addresses. What is in use may be so by another node of the cluster on this

@@ -66,7 +66,6 @@ func (l *life) addressTwice(t *testing.T) {
 func (l *life) noHelper(t *testing.T) {
 	l.n1.do(t, "mv /usr/libexec/bellwether/addresses /srv; systemctl kill --signal KILL bellwether-addresses")
 	eventually.Holds(t, time.Minute, "an alarm tells", func() error { return has(l.n2.do(t, "bellwether alarm list"), "address_failed") })
-	eventually.Holds(t, time.Minute, "another node has the address", func() error { return has(l.n2.do(t, "ip address")+l.n3.do(t, "ip address"), "192.0.2.11") })
-	l.n1.do(t, "mv /srv/addresses /usr/libexec/bellwether; systemctl restart bellwether-addresses; bellwether node giveback n1 --yes")
+	l.n1.do(t, "mv /srv/addresses /usr/libexec/bellwether")
 	eventually.Holds(t, time.Minute, "the address is back", func() error { return has(l.n1.do(t, "ip address"), "192.0.2.11") })
 }

@@ -10,8 +10,8 @@ var (
 		Means: "a node that serves phones lacks an IPv4 or IPv6 address that other nodes have, so it cannot serve phones of that family",
 		Do:    "give all nodes with a P-CSCF the same address families (sip.address, sip.address6)"})
 	AddressFailed = define(Definition{Code: "address_failed", About: "node", Severity: Critical,
-		Means: "for 3 s a node could not bring up a service address: it cannot be configured, or it or its ports are in use. The node's own address moves to another node, and is tried again after two minutes",
-		Do:    "on node NODE, free the address or its ports, fix sip.address or sip.interface, or grant CAP_NET_ADMIN and CAP_NET_RAW; then run 'bellwether node giveback NODE'"})
+		Means: "for 3 s a node could not bring up a service address: it cannot be configured, or it or its ports are in use",
+		Do:    "on node NODE, free the address or its ports, fix sip.address or sip.interface, or grant CAP_NET_ADMIN and CAP_NET_RAW"})
 	AddressHookFailed = define(Definition{Code: "address_hook_failed", About: "node", Severity: Critical, After: 3 * time.Second,
 		Means: "a node's address hook failed, timed out or is not safe to run, so a service address may be routed to the wrong node; the hook is retried",
 		Do:    "fix /etc/bellwether-address-hook on node NODE; 'journalctl -u bellwether-addresses' shows its errors"})
