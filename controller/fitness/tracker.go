@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// maxStep is the most that one reading counts for, so a process that stood still blames no part.
+	// maxStep is the most that one reading counts for, so a process that was paused blames no part.
 	maxStep = 500 * time.Millisecond
 	// forgiveness is how many times slower a fault is forgotten than it builds up.
 	forgiveness = 10
@@ -83,7 +83,7 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 func (k *tracked) read(now time.Duration, present []fault) {
 	step := min(now-k.lastRead, maxStep)
 	if step == maxStep && (k.Part == Front || k.Part == Worker) {
-		step = 0 // the reader stood still, and so heard nothing
+		step = 0 // the reader was paused, and so heard nothing
 	}
 	i := slices.IndexFunc(present, func(f fault) bool { return f.Code == k.Code && f.Level == k.Level })
 	switch {
