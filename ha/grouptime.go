@@ -31,6 +31,20 @@ func (r *Replicated) receiveTime(from string, t pair.Time) {
 	} else if pos, _ := m.recv.Position(); pos > 0 {
 		c.follow(t.Group, time.Unix(0, t.Now), false)
 	}
+	r.j.mu.Lock()
+	defer r.j.mu.Unlock()
+	r.j.markClock()
+}
+
+// markClock brings the journal's copy of the clock's mark up to date. mu is held.
+func (j *Journal) markClock() {
+	c := j.o.Clock
+	if c == nil || c.dir == "" || c.version.Load() == j.marked {
+		return
+	}
+	j.marked = c.version.Load()
+	j.meta.clock = c.encode(readClocks(time.Now()))
+	j.addMeta(putEntry, clockKey, j.meta.clock)
 }
 
 // expiredAt returns whether a stored record has ended at a time of day.
@@ -46,6 +60,9 @@ func (o Options) expiredAt(now time.Time) func(Record) bool {
 	}
 }
 
-// expiredAtStart leaves what ended just now for the owner to judge, since nobody could renew
-// it while the process was down.
-func (o Options) expiredAtStart() func(Record) bool { return o.expiredAt(o.now().Add(-sweepGrace)) }
+// expiredAtStart judges by the clock of a journal's mark. It leaves what ended just now for the
+// owner, since nobody could renew it while the process was down.
+func (o Options) expiredAtStart(mark []byte) func(Record) bool {
+	o.Clock.adopt(mark)
+	return o.expiredAt(o.now().Add(-sweepGrace))
+}

@@ -99,6 +99,7 @@ type Journal struct {
 	wake    sync.Cond // the writer has something to do
 	table   *table
 	meta    metadata
+	marked  uint64 // version of the clock's mark in meta
 	seq     uint64 // of the newest record
 	pending group  // to be written next
 	goal    int    // records in it at which the writer is to be told; 0: it does not wait for any
@@ -301,6 +302,7 @@ func (j *Journal) keep(kind entryType, r Record, urgent bool, durable func(error
 		j.stats.Refused++
 		return 0, err
 	}
+	j.markClock()
 	r.Seq = j.add(entry{kind: kind, Record: r}, urgent, durable)
 	if kind == putEntry {
 		j.table.put(r)

@@ -12,6 +12,7 @@ import (
 // Metadata is stored as records of metaGroup, which are not in the table:
 //
 //	loss       a Loss, as JSON
+//	clock      the mark of the SteadyClock, as JSON
 //	GROUP      the timeline of a group, as JSON
 //	GROUP/KEY  a tombstone; only in a snapshot
 //
@@ -19,6 +20,7 @@ import (
 const (
 	metaGroup = math.MaxUint32
 	lossKey   = "loss"
+	clockKey  = "clock"
 )
 
 // Loss is the last time that a journal was found to lack writes that it had synced.
@@ -33,6 +35,7 @@ type Loss struct {
 type metadata struct {
 	timelines map[uint32]*timeline
 	loss      Loss
+	clock     []byte
 }
 
 func (m *metadata) timeline(group uint32) *timeline {
@@ -59,6 +62,10 @@ func (m *metadata) apply(e *entry, in fileKind) bool {
 
 // load takes an entry of metaGroup. A value that cannot be read counts as a deletion.
 func (m *metadata) load(e *entry) {
+	if e.Key == clockKey {
+		m.clock = slices.Clone(e.Value)
+		return
+	}
 	if e.Key == lossKey {
 		if m.loss = (Loss{}); json.Unmarshal(e.Value, &m.loss) != nil {
 			m.loss = Loss{}
@@ -96,6 +103,9 @@ func (m *metadata) freeze() part {
 	all := records{}
 	if !m.loss.At.IsZero() {
 		all[lossKey] = &kept{value: string(encodeMeta(m.loss))}
+	}
+	if len(m.clock) > 0 {
+		all[clockKey] = &kept{value: string(m.clock)}
 	}
 	for group, t := range m.timelines {
 		name := timelineKey(group)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"time"
 )
 
 // Contents is what can be read of a journal.
@@ -25,7 +26,7 @@ func ReadJournal(dir string, o Options) (Contents, error) {
 		return Contents{}, fmt.Errorf("read journal %s: %w", dir, err)
 	}
 	c := Contents{Epochs: map[uint32]uint64{}, Damage: rec.report.Damage, seq: rec.report.LastSeq}
-	if later, err := recoverDir(o.fs, o.Overflow, o.Identity, o.expiredAtStart()); err == nil && later.report.LastSeq > c.seq {
+	if later, err := recoverDir(o.Overflow, o); err == nil && later.report.LastSeq > c.seq {
 		rec, c.Damage, c.seq = later, "", later.report.LastSeq
 	}
 	if c.Damage == "" && rec.report.Unproven && !rec.meta.loss.At.IsZero() {
@@ -46,16 +47,19 @@ func ReadJournal(dir string, o Options) (Contents, error) {
 // WriteJournal makes a journal of c.Records, without their history, in a directory that has
 // none. It begins far after the journal that was read, so no tail or overflow continues it.
 func WriteJournal(dir string, c Contents, o Options) error {
-	j, all := &Journal{dir: dir, o: o.withDefaults()}, newTable()
+	j := &Journal{dir: dir, o: o.withDefaults(), table: newTable()}
 	if names, err := j.o.fs.Names(dir); len(names) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("write journal %s: %w", dir, errors.Join(err, fs.ErrExist))
 	}
 	for _, r := range c.Records {
 		r = newRecord(r.Group, r.Key, 0, r.Value, o.Clock.groupTime(r.Group, r.Expires))
 		r.Seq = 1
-		all.put(r)
+		j.table.put(r)
 	}
-	segment, _, err := j.beginIn(compaction{seq: c.seq + salvageGap<<10, view: all.freezeAll(), to: dir})
+	if o.Clock != nil {
+		j.meta.clock = o.Clock.encode(readClocks(time.Now()))
+	}
+	segment, _, err := j.beginIn(compaction{seq: c.seq + salvageGap<<10, view: j.freeze(), to: dir})
 	if err == nil {
 		err = segment.Close()
 	}

@@ -276,7 +276,7 @@ func recoverOverflow(dir string, found *recovered, o Options) (string, *recovere
 		return dir, found
 	}
 	if r := found.report; r.LastSeq > 0 && r.Damage == "" && finishMove(o.Overflow, o) == nil {
-		later, err := recoverDir(o.fs, o.Overflow, o.Identity, o.expiredAtStart())
+		later, err := recoverDir(o.Overflow, o)
 		if err != nil {
 			o.Log.Error("journal: the records of the time of a full disk are unreadable", "dir", o.Overflow, "err", err)
 		} else if later.report.LastSeq > r.LastSeq {

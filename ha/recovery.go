@@ -75,7 +75,8 @@ type recovered struct {
 }
 
 // recoverDir reads a directory.
-func recoverDir(fs fileSystem, dir, identity string, ended func(Record) bool) (*recovered, error) {
+func recoverDir(dir string, o Options) (*recovered, error) {
+	fs, identity := o.fs, o.Identity
 	names, err := fs.Names(dir)
 	if err != nil {
 		return nil, err
@@ -132,7 +133,7 @@ func recoverDir(fs fileSystem, dir, identity string, ended func(Record) bool) (*
 	}
 	rec.loader.finish()
 	rec.loader = nil
-	rec.expire(ended)
+	rec.expire(o.expiredAtStart(rec.meta.clock))
 	return rec, nil
 }
 

@@ -23,7 +23,8 @@ const salvageGap = 1 << 20
 
 // salvage reads what can be read of a directory that is damaged. Nothing is
 // changed yet.
-func salvage(fs fileSystem, dir, identity string, ended func(Record) bool, damage error) (*recovered, error) {
+func salvage(dir string, o Options, damage error) (*recovered, error) {
+	fs, identity := o.fs, o.Identity
 	names, err := fs.Names(dir)
 	if err != nil {
 		return nil, err
@@ -60,7 +61,7 @@ func salvage(fs fileSystem, dir, identity string, ended func(Record) bool, damag
 			return nil, fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	rec.expire(ended)
+	rec.expire(o.expiredAtStart(rec.meta.clock))
 	rec.report.LastSeq += salvageGap
 	return rec, nil
 }

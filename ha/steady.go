@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/ha/lease"
@@ -38,14 +39,17 @@ type SteadyClock struct {
 	now     func() (wall time.Time, elapsed time.Duration)
 	began   time.Time     // the steady time at which elapsed was 0
 	changed chan struct{} // capacity 1: the mark is to be stored soon
+	version atomic.Uint64 // of the mark, for a journal's copy of it
 
 	mu      sync.Mutex
+	started bool
 	mark    mark
 	samples map[uint32]sample // the last one of each group
 }
 
-// mark is the content of ClockFile.
+// mark is the content of ClockFile. A journal has a copy, since its expiries mean nothing without.
 type mark struct {
+	Origin time.Time `json:"origin"` // when the clock began, which tells it from others
 	Steady time.Time `json:"steady"` // the high-water mark
 	clocks
 	Offsets offsets                  `json:"offsets"`
@@ -62,7 +66,7 @@ func OpenSteadyClock(dir string, log *slog.Logger) *SteadyClock {
 			last, err = readMark(data)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			log.Error("read the steady clock; it begins again at the time of day", "dir", dir, "err", err)
+			log.Warn("read the steady clock; using the journal's copy", "dir", dir, "err", err)
 			last = mark{}
 		}
 	}
@@ -72,6 +76,7 @@ func OpenSteadyClock(dir string, log *slog.Logger) *SteadyClock {
 		return now, now.Sub(opened)
 	})
 	c.dir, c.log = dir, log
+	c.version.Add(1)
 	if lost := opened.Sub(last.Wall) - c.began.Sub(last.Steady); !last.Steady.IsZero() && lost.Abs() > maxReboot {
 		log.Warn("the wall clock has moved further than was measured; stored data has not aged by that", "by", lost.Round(time.Second))
 	}
@@ -79,14 +84,34 @@ func OpenSteadyClock(dir string, log *slog.Logger) *SteadyClock {
 }
 
 func resumeClock(last mark, at clocks, now func() (time.Time, time.Duration)) *SteadyClock {
-	c := &SteadyClock{now: now, began: at.Wall, changed: make(chan struct{}, 1), mark: last, samples: map[uint32]sample{}}
-	if !last.Steady.IsZero() {
-		c.began = last.Steady.Add(downtime(last.clocks, at))
+	c := &SteadyClock{now: now, changed: make(chan struct{}, 1), samples: map[uint32]sample{}}
+	if last.Steady.IsZero() {
+		last = mark{Origin: at.Wall, Steady: at.Wall, clocks: at}
 	}
+	c.resume(last, at)
+	return c
+}
+
+func (c *SteadyClock) resume(last mark, at clocks) {
+	_, elapsed := c.now()
+	c.mark, c.began = last, last.Steady.Add(downtime(last.clocks, at)-elapsed)
 	if c.mark.Groups == nil {
 		c.mark.Groups = map[uint32]time.Duration{}
 	}
-	return c
+}
+
+// adopt continues the clock of a journal's mark, if that is another one: ClockFile was lost,
+// or the journal comes from elsewhere. After Start it changes nothing.
+func (c *SteadyClock) adopt(encoded []byte) {
+	var last mark
+	if c == nil || json.Unmarshal(encoded, &last) != nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.started && !last.Origin.Equal(c.mark.Origin) {
+		c.resume(last, readClocks(time.Now()))
+	}
 }
 
 func readClocks(now time.Time) clocks {
@@ -100,6 +125,9 @@ func (c *SteadyClock) Start() (stop func()) {
 	if c.dir == "" {
 		return func() {}
 	}
+	c.mu.Lock()
+	c.started = true
+	c.mu.Unlock()
 	stopped, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -124,25 +152,24 @@ func (c *SteadyClock) Start() (stop func()) {
 }
 
 func (c *SteadyClock) store() {
+	c.version.Add(1)
 	if err := WriteFile(disk{}, c.dir, ClockFile, markFile(c.encode(readClocks(time.Now())))); err != nil {
 		c.log.Warn("store the steady clock", "dir", c.dir, "err", err)
 	}
 }
 
-// markFile has a mark twice, each in a line after its CRC-32: a wrong one would end every record.
+// markFile has a mark after its CRC-32: a wrong one would end every record.
 func markFile(encoded []byte) []byte {
-	return bytes.Repeat(fmt.Appendf(nil, "%08x %s\n\n", crc32.ChecksumIEEE(encoded), encoded), 2)
+	return fmt.Appendf(nil, "%08x %s", crc32.ChecksumIEEE(encoded), encoded)
 }
 
 func readMark(file []byte) (m mark, err error) {
-	for line := range bytes.SplitSeq(file, []byte("\n")) {
-		sum, encoded, _ := bytes.Cut(line, []byte(" "))
-		if string(sum) == fmt.Sprintf("%08x", crc32.ChecksumIEEE(encoded)) {
-			err = json.Unmarshal(encoded, &m)
-			return m, err
-		}
+	_, encoded, _ := bytes.Cut(file, []byte(" "))
+	if !bytes.Equal(file, markFile(encoded)) {
+		return m, errors.New("wrong checksum")
 	}
-	return mark{}, errors.New("both copies are damaged")
+	err = json.Unmarshal(encoded, &m)
+	return m, err
 }
 
 func (c *SteadyClock) encode(at clocks) []byte {
@@ -236,6 +263,7 @@ func (c *SteadyClock) follow(group uint32, sent time.Time, onlyBack bool) {
 	was := c.mark.Groups[group]
 	if lead := follow(was, c.samples[group], next); lead < was || lead > was && !onlyBack {
 		c.mark.Groups[group] = lead
+		c.version.Add(1)
 		c.storeSoon()
 	}
 	c.samples[group] = next

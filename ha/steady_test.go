@@ -206,49 +206,63 @@ func TestLifetimesSurviveClocksThatDiffer(t *testing.T) {
 	}
 }
 
-// Virtual time passes and the uptime does not: to the journal, the clock is 40 days ahead.
+// Virtual time passes and the uptime does not: to the journal, the clock is 40 days ahead at
+// each start.
 func TestAJournalKeepsWhatAStartWithAWrongClockWouldEnd(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		dir := t.TempDir()
-		run := func(use func(*Replicated)) {
-			c := OpenSteadyClock(dir, quiet)
-			j, err := OpenJournal(filepath.Join(dir, "store"), Options{Identity: "n1", Clock: c, Log: quiet})
-			must(t, err)
-			defer c.Start()()
-			r := NewReplicated(j, PairOptions{Self: "n1", Log: quiet})
-			r.SetGroups([]GroupRole{{Group: 1, Epoch: 1, Role: Serving}})
-			use(r)
-			must(t, r.Close())
-		}
-		run(func(r *Replicated) { must(t, put(r, 1, "k", "v", time.Now().Add(5*time.Minute))) })
-		time.Sleep(40 * day)
-		offline, store := Options{Identity: "n1", Clock: OpenSteadyClock(dir, quiet), Log: quiet}, filepath.Join(dir, "store")
-		kept, err := ReadJournal(store, offline) // as a restore does
-		must(t, err)
-		must(t, os.RemoveAll(store))
-		must(t, WriteJournal(store, kept, offline))
-		run(func(r *Replicated) {
-			if time.Sleep(2*sweepEvery + time.Second); len(content(r, 1)) != 1 {
-				t.Error("the record is gone before it has aged")
-			}
-			if time.Sleep(6 * time.Minute); len(content(r, 1)) != 0 {
-				t.Error("the record has aged, and is still there")
-			}
+	for name, befall := range map[string]func(file string) error{
+		"intact":  func(string) error { return nil },
+		"lost":    os.RemoveAll,
+		"damaged": func(file string) error { return os.WriteFile(file, []byte("{"), 0o600) },
+		"another directory's": func(file string) error {
+			return os.WriteFile(file, markFile(OpenSteadyClock("", quiet).encode(readClocks(time.Now()))), 0o600)
+		},
+	} {
+		t.Run("its file is "+name, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
+				dir := t.TempDir()
+				store := filepath.Join(dir, "store")
+				later := func() Options {
+					time.Sleep(40 * day)
+					must(t, befall(filepath.Join(dir, ClockFile)))
+					return Options{Identity: "n1", Clock: OpenSteadyClock(dir, quiet), Log: quiet}
+				}
+				run := func(use func(*Replicated)) {
+					o := later()
+					j, err := OpenJournal(store, o)
+					must(t, err)
+					defer o.Clock.Start()()
+					r := NewReplicated(j, PairOptions{Self: "n1", Log: quiet})
+					r.SetGroups([]GroupRole{{Group: 1, Epoch: 1, Role: Serving}})
+					use(r)
+					must(t, r.Close())
+				}
+				OpenSteadyClock(dir, quiet).Start()()
+				run(func(r *Replicated) { must(t, put(r, 1, "k", "v", time.Now().Add(5*time.Minute))) })
+				run(func(*Replicated) {})
+				offline := later()
+				kept, err := ReadJournal(store, offline) // as a restore does
+				must(t, err)
+				must(t, os.RemoveAll(store))
+				must(t, WriteJournal(store, kept, offline))
+				run(func(r *Replicated) {
+					if time.Sleep(2*sweepEvery + time.Second); len(content(r, 1)) != 1 {
+						t.Error("the record is gone before it has aged")
+					}
+					if time.Sleep(6 * time.Minute); len(content(r, 1)) != 0 {
+						t.Error("the record has aged, and is still there")
+					}
+				})
+			})
 		})
-		must(t, os.WriteFile(filepath.Join(dir, ClockFile), []byte("{"), 0o600))
-		if got := OpenSteadyClock(dir, quiet).Now(); !got.Equal(time.Now()) {
-			t.Errorf("after damage the clock shows %v, want the time of day", got)
-		}
-	})
+	}
 }
 
-func TestAFlippedBitDoesNotChangeTheStoredClock(t *testing.T) {
-	c := OpenSteadyClock("", quiet)
-	file := markFile(c.encode(readClocks(time.Now())))
+func TestAFlippedBitInTheStoredClockIsNoticed(t *testing.T) {
+	file := markFile(OpenSteadyClock("", quiet).encode(readClocks(time.Now())))
 	for i := range 8 * len(file) {
 		file[i/8] ^= 1 << (i % 8)
-		if got, err := readMark(file); err != nil || !got.Steady.Equal(c.mark.Steady) {
-			t.Fatalf("bit %d: %v, %v; want %v", i, got.Steady, err, c.mark.Steady)
+		if got, err := readMark(file); err == nil {
+			t.Fatalf("bit %d: read as %v", i, got)
 		}
 		file[i/8] ^= 1 << (i % 8)
 	}

@@ -35,14 +35,14 @@ func readWatermark(o Options) uint64 {
 
 // recoverTo reads a directory, which is damaged unless it reaches the watermark.
 func recoverTo(watermark uint64, dir string, o Options) (*recovered, error) {
-	intact, err := recoverDir(o.fs, dir, o.Identity, o.expiredAtStart())
+	intact, err := recoverDir(dir, o)
 	if err == nil && intact.report.LastSeq < watermark {
 		err = fmt.Errorf("it ends at entry %d, but had synced entry %d: %w", intact.report.LastSeq, watermark, ErrCorrupt)
 	}
 	if !o.Salvage || !errors.Is(err, ErrCorrupt) {
 		return intact, err
 	}
-	rec, err := salvage(o.fs, dir, o.Identity, o.expiredAtStart(), err)
+	rec, err := salvage(dir, o, err)
 	if err != nil {
 		return nil, err
 	}
