@@ -55,10 +55,13 @@ func TestEveryDiskIsSlowOrFails(t *testing.T) {
 				c.t.Fatalf("a new subscriber: %v", err)
 			}
 			c.must(o.bob.Register(ctx))
+			c.must(o.alice.Unregister(ctx)) // as at its restart
+			c.must(o.alice.Register(ctx))
 			o.connects()
 
 			setDisks(virtual.DiskFault{}, c.all...)
 			time.Sleep(10 * time.Second)
+			c.must(o.call(o.bob, "alice", ms))
 			c.wantDiskAlarms(c.all, "")
 			if all, err := c.all[0].admin.Incidents(ctx); row.refusal != "" && (len(all) != 1 || all[0].Cause != row.alarm || all[0].End.IsZero()) {
 				c.t.Fatalf("the incidents are %+v, %v; want one of %s, which has ended", all, err, row.alarm)

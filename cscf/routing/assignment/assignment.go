@@ -13,7 +13,9 @@
 //
 // Failure: a command whose outcome is unknown leaves the user in doubt. Hold
 // reports the error and the next Hold asks again; Release tries again until it
-// is done, since a forgotten assignment would count as a user for ever.
+// is done, since a forgotten assignment would count as a user for ever. A user in
+// doubt whom the state still assigns to the group is held at once, so a phone can
+// return while nothing commits. Its Assign is repeated, since an Unassign may yet commit.
 package assignment
 
 import (
@@ -28,7 +30,7 @@ import (
 // ErrReleased means that a user was released while Hold waited.
 var ErrReleased = errors.New("user was released meanwhile")
 
-// retryAfter is the pause before an Unassign of unknown outcome is repeated.
+// retryAfter is the pause before a command is repeated.
 const retryAfter = 5 * time.Second
 
 // Cluster is what a Table needs of the cluster state.
@@ -61,6 +63,7 @@ type user struct {
 	want    bool          // held
 	busy    bool          // a command is in flight
 	known   bool          // group is what the state says
+	owed    bool          // a Hold has succeeded before its Assign
 	group   state.GroupID // 0: not assigned
 	index   uint64        // of the Assign that set group
 	waiting []func(state.GroupID, error)
@@ -167,6 +170,12 @@ func (t *Table) Release(name string) {
 
 // next starts the command that a user needs, with mu held; it unlocks.
 func (t *Table) next(name string, u *user) {
+	if u.want && !u.known && t.isOurs(name) {
+		for _, done := range u.waiting {
+			defer done(t.group, nil)
+		}
+		u.owed, u.waiting = true, nil
+	}
 	if u.busy || t.stopped {
 		t.mu.Unlock()
 		return
@@ -210,43 +219,55 @@ func (t *Table) done(name string, u *user, cmd state.Command, r state.Result, er
 	}
 	t.mu.Lock()
 	u.busy = false
-	var failed []func(state.GroupID, error)
-	if refusal := new(state.Error); cmd.Unassign != nil && errors.As(err, &refusal) && refusal.Code != state.Conflict && refusal.Code != state.DiskFull {
+	refusal, refused := errors.AsType[*state.Error](err)
+	final := refused && refusal.Code != state.Conflict && refusal.Code != state.DiskFull
+	if cmd.Unassign != nil && final {
 		err = nil // what the state refuses to end is not there, unless only the epoch has changed
 	}
-	switch {
-	case err != nil:
-		u.known = false
-		failed, u.waiting = u.waiting, nil
-	case cmd.Assign != nil:
-		u.known, u.group, u.index = true, r.Group, r.Index
-		t.seen = max(t.seen, r.Index)
-	default:
-		u.known, u.group = true, 0
-		t.seen = max(t.seen, r.Index)
-	}
-	switch {
-	case err == nil:
-		t.next(name, u)
-	case u.want:
-		t.mu.Unlock() // the next Hold asks again
-	default:
-		t.log.Warn("end an assignment", "kind", t.kind, "user", name, "err", err)
-		if !t.stopped {
-			u.stop = t.cluster.After(retryAfter, func() {
-				t.mu.Lock()
-				if t.users[name] != u { // stopped too late: the user came back and went again
-					t.mu.Unlock()
-					return
-				}
-				t.next(name, u)
-			})
+	if u.known = err == nil; u.known {
+		u.group, u.owed = 0, false
+		if t.seen = max(t.seen, r.Index); cmd.Assign != nil {
+			u.group, u.index = r.Group, r.Index
 		}
-		t.mu.Unlock()
 	}
+	if err == nil || cmd.Unassign != nil && u.want {
+		t.next(name, u)
+		return
+	}
+	if !u.want {
+		t.log.Warn("end an assignment", "kind", t.kind, "user", name, "err", err)
+	}
+	if !u.want || u.owed && !final { // otherwise the next Hold asks again
+		t.retry(name, u)
+	}
+	failed := u.waiting
+	u.waiting = nil
+	t.mu.Unlock()
 	for _, done := range failed {
 		done(0, err)
 	}
+}
+
+// isOurs reports whether a copy of the state that has our last commands assigns a user to the group.
+func (t *Table) isOurs(name string) bool {
+	s := t.cluster.State()
+	g, ok := s.Assignment(t.kind, name)
+	return ok && g == t.group && s.Index() >= t.seen
+}
+
+// retry has the command that a user needs started later. mu is held.
+func (t *Table) retry(name string, u *user) {
+	if t.stopped {
+		return
+	}
+	u.stop = t.cluster.After(retryAfter, func() {
+		t.mu.Lock()
+		if t.users[name] != u { // stopped too late: the user came back and went again
+			t.mu.Unlock()
+			return
+		}
+		t.next(name, u)
+	})
 }
 
 // Both joins the two promises that a 200 to REGISTER waits for, that the

@@ -264,6 +264,41 @@ func TestAFailedReleaseIsRepeated(t *testing.T) {
 	})
 }
 
+func TestAUserReturnsWhileADiskStalls(t *testing.T) {
+	blocked, timeout := &state.Error{Code: state.DiskFull}, errors.New("timeout")
+	for name, unassignEnds := range map[string]error{"refused": blocked, "committed late": timeout} {
+		t.Run("the Unassign is "+name, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				c.apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "u", Hint: 2}})
+				table := New(state.SCSCF, 2, c, slog.New(slog.DiscardHandler))
+				got := map[string]state.GroupID{}
+				table.Release("u")
+				for _, user := range []string{"u", "new"} {
+					table.Hold(user, func(g state.GroupID, _ error) { got[user] = g })
+				}
+				for _, err := range []error{unassignEnds, blocked, blocked} {
+					c.settle(err)
+				}
+				if len(got) != 2 || got["u"] != 2 || got["new"] != 0 {
+					t.Fatalf("held by %v, want only the returning user", got)
+				}
+				if errors.Is(unassignEnds, timeout) {
+					c.apply(state.Command{Unassign: &state.Unassign{Kind: state.SCSCF, User: "u", Group: 2}})
+				}
+				for _, err := range []error{blocked, timeout, nil} {
+					time.Sleep(retryAfter)
+					synctest.Wait()
+					c.settle(err)
+				}
+				if time.Sleep(time.Minute); c.assigned("u") != 2 || len(c.pending) != 0 {
+					t.Errorf("the registered user has group %d, and %d commands are in flight", c.assigned("u"), len(c.pending))
+				}
+			})
+		})
+	}
+}
+
 func TestBothWaitsForTwoAndGivesTheFirstError(t *testing.T) {
 	first, second := errors.New("first"), errors.New("second")
 	for _, tt := range []struct{ a, b, want error }{
