@@ -12,9 +12,14 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"bellwether/appliance/lab/localcluster"
+	"bellwether/appliance/lab/localring"
 	"bellwether/appliance/test/e2e"
 	"bellwether/controller/api"
+	"bellwether/ha"
+	"bellwether/media/mediaserver/kv"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
@@ -22,14 +27,17 @@ import (
 const fortyDays = 40 * 24 * time.Hour
 
 // startsWrong returns a copy of the program whose clock is wrong from its start.
-func (b *bed) startsWrong(by time.Duration) string {
-	_, offset, err := clockVariable(b.Spec.Binary)
-	b.must(err)
-	program, err := os.ReadFile(b.Spec.Binary)
-	b.must(err)
-	bin.NativeEndian.PutUint64(program[offset:], uint64(by/time.Second))
-	path := filepath.Join(e2e.Dir(b), "bellwether")
-	b.must(os.WriteFile(path, program, 0o700))
+func startsWrong(t testing.TB, by time.Duration) string {
+	path, binary := filepath.Join(e2e.Dir(t), "bellwether"), settableClockBinary(t)
+	_, offset, err := clockVariable(binary)
+	program, errRead := os.ReadFile(binary)
+	if err = errors.Join(err, errRead); err == nil {
+		bin.NativeEndian.PutUint64(program[offset:], uint64(by/time.Second))
+		err = os.WriteFile(path, program, 0o700)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	return path
 }
 
@@ -103,26 +111,95 @@ func TestAWrongClockDestroysNothing(t *testing.T) {
 		wantMessage(0)
 		wantMessage(1)
 	})
-	b.within(t, "all nodes start 40 days ahead, and carry calls", func() {
-		earlier := b.callRecords()
-		restart := func(binary string) {
-			b.must(b.Stop())
-			for _, n := range b.Nodes {
-				n.Binary = binary
+	restart := func(binary string) {
+		b.must(b.Stop())
+		for _, n := range b.Nodes {
+			n.Binary = binary
+		}
+		b.must(b.Start())
+		b.must(b.whole(b.Context()))
+	}
+	for _, by := range []time.Duration{fortyDays, -fortyDays} {
+		b.within(t, fmt.Sprint("all nodes start with clocks that are off by ", by), func() {
+			earlier := b.callRecords()
+			restart(startsWrong(b, by))
+			b.must(clockIsOff(b.Context(), b.Nodes[0], by))
+			wantMessage(0)
+			for i := range nodes {
+				leaveMessage(i)
 			}
-			b.must(b.Start())
-			b.must(b.whole(b.Context()))
+			restart("")
+			for i := range nodes {
+				wantMessage(i)
+			}
+			all := b.callRecords()
+			if lost := slices.DeleteFunc(slices.Clone(earlier), func(id string) bool { return slices.Contains(all, id) }); len(lost) > 0 || len(earlier) == 0 {
+				b.Errorf("%d of %d call records are lost", len(lost), len(earlier))
+			}
+		})
+	}
+}
+
+// TestAWrongClockDestroysNothingOnARing stores records that last 30 days, as voice messages do.
+func TestAWrongClockDestroysNothingOnARing(t *testing.T) {
+	const lifetime = 30 * 24 * time.Hour
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
 		}
-		restart(b.startsWrong(fortyDays))
-		b.must(clockIsOff(b.Context(), b.Nodes[0], fortyDays))
-		wantMessage(0)
-		for i := range nodes {
-			leaveMessage(i)
+	}
+	binary := settableClockBinary(t)
+	var pns []*localring.PN
+	defer func() { localring.Kill(pns...) }()
+	for i := range 3 {
+		p := &localring.PN{Binary: binary, Flags: []string{"--address", fmt.Sprint("127.0.71.", i+1)}}
+		p.Dir, pns = e2e.Dir(t), append(pns, p)
+		if i == 0 {
+			must(p.Found("example.org"))
+		} else {
+			must(p.Join(t.Context(), pns[0]))
 		}
-		restart("")
-		all := b.callRecords()
-		if lost := slices.DeleteFunc(slices.Clone(earlier), func(id string) bool { return slices.Contains(all, id) }); len(lost) > 0 || len(earlier) == 0 {
-			b.Errorf("%d of %d call records are lost", len(lost), len(earlier))
+	}
+	var keys []string
+	storeAndRead := func(when string) {
+		for _, p := range pns {
+			keys = append(keys, fmt.Sprintf("sip:%d@example.org", len(keys)))
+			eventually.NoError(t, soak.HangTimeout, func() error {
+				return p.Put(t.Context(), keys[len(keys)-1], kv.Record{Name: "voicemail/note", Value: []byte("{}"), TTL: lifetime})
+			})
 		}
-	})
+		for i, key := range keys {
+			eventually.NoError(t, soak.HangTimeout, func() error {
+				got, err := pns[i%len(pns)].Get(t.Context(), key)
+				if err == nil && (len(got) != 1 || (got[0].TTL-lifetime).Abs() > time.Hour) {
+					err = fmt.Errorf("%s, %s has %+v", when, key, got)
+				}
+				return err
+			})
+		}
+	}
+	restart := func(binary string, befall func(dir string)) {
+		localring.Kill(pns...)
+		var all errgroup.Group
+		for _, p := range pns {
+			befall(p.Dir)
+			p.Binary = binary
+			all.Go(p.Run)
+		}
+		must(all.Wait())
+	}
+	storeAndRead("at first")
+	for _, by := range []time.Duration{2 * time.Hour, fortyDays, -fortyDays} {
+		must(setClock(binary, []int{pns[1].PID()}, by))
+		storeAndRead(fmt.Sprint("after a step by ", by))
+		wrong := startsWrong(t, by)
+		restart(wrong, func(string) {})
+		storeAndRead(fmt.Sprint("after a start that is off by ", by))
+		restart(binary, func(string) {})
+		storeAndRead("after a start at the right time")
+		restart(wrong, func(dir string) { must(os.Remove(filepath.Join(dir, ha.ClockFile))) })
+		storeAndRead(fmt.Sprint("after a start without the stored clock that is off by ", by))
+		restart(binary, func(string) {})
+	}
 }
