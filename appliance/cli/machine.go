@@ -31,6 +31,7 @@ func (a *app) check() *cobra.Command {
 		Annotations: runs(onNode | onPN),
 		Long: "Check this node's configuration, addresses, ports, clock, disk, kernel buffers and certificates, and print\n" +
 			"a remedy for each finding. The node need not be running. Warnings leave the exit code at 0.\n" +
+			"It fails for a node that has no quorum, does not answer, or has exited with code 78.\n" +
 			"A running node also says whether its phones reach the emergency services.\n" +
 			"On a machine that runs only a PN, check that, and name the PNs that it cannot reach.",
 		PreRunE: a.readsNodeOrPN,

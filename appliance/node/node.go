@@ -106,6 +106,10 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer release()
+	if err := identity.ClearRefusal(cfg.Node.DataDir); err != nil {
+		n.log.Warn("clear the last refusal", "err", err)
+	}
+	defer func() { n.saveRefusal(cfg, err) }()
 	if err := identity.CheckSchema(cfg.Node.DataDir); err != nil {
 		return err
 	}
@@ -160,6 +164,15 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		},
 		Ready: func() { n.log.Info("node is up", "version", n.Version) },
 	})
+}
+
+// saveRefusal tells bellwether check of an exit with supervisor.UnfitCode.
+func (n *Node) saveRefusal(cfg *config.Config, exit error) {
+	if unfit, ok := errors.AsType[supervisor.Unfit](exit); ok {
+		if err := identity.SaveRefusal(cfg.Node.DataDir, unfit); err != nil {
+			n.log.Warn("record the refusal", "err", err)
+		}
+	}
 }
 
 // Front runs the front process.

@@ -25,6 +25,8 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/appliance/trust/sipcert"
+	"bellwether/controller/machine"
+	"bellwether/controller/machine/diskspace"
 	"bellwether/controller/state"
 )
 
@@ -80,11 +82,12 @@ func All(file string) (all []Finding) {
 	if c := cfg.TLS.Certificate; c != "" && c != config.ACME {
 		all = append(all, forPhones(cfg))
 	}
-	all = append(all, quorum(cfg)...)
+	status, inCluster := standing(cfg)
+	all = append(all, inCluster...)
 	if err := identity.CheckSchema(cfg.Node.DataDir); err != nil {
 		all = append(all, failure("data", err, ""))
 	}
-	return withFitness(all, cfg)
+	return withFitness(all, cfg, status)
 }
 
 // Machine is what can be looked at before there is a node.
@@ -213,7 +216,6 @@ func Clock() Finding {
 }
 
 func disk(dir string) Finding {
-	const least, enough = 64 << 20, 1 << 30
 	var s unix.Statfs_t
 	err := unix.Statfs(dir, &s)
 	if errors.Is(err, unix.ENOENT) && dir != filepath.Dir(dir) {
@@ -222,14 +224,19 @@ func disk(dir string) Finding {
 	if err != nil {
 		return failure("disk", fmt.Errorf("%s: %w", dir, err), "run this as root")
 	}
-	free := int64(s.Bavail) * s.Bsize
-	f := Finding{"disk", Failed, fmt.Sprintf("%d MB are free in %s", free>>20, dir), "free at least 1024 MB"}
-	if free >= enough {
-		f.Result, f.Do = OK, ""
-	} else if free >= least {
-		f.Result = Warning
+	return space(dir, diskspace.Of(machine.Machine{}, dir))
+}
+
+// space judges as the alarms disk_low and disk_full do.
+func space(dir string, u diskspace.Usage) Finding {
+	const free = "free space on that file system"
+	switch u.Level(diskspace.OK) {
+	case diskspace.Full:
+		return Finding{"disk", Failed, fmt.Sprintf("the disk of %s is full (%s)", dir, u), free}
+	case diskspace.Low:
+		return Finding{"disk", Warning, fmt.Sprintf("the disk of %s is nearly full (%s)", dir, u), free}
 	}
-	return f
+	return Finding{What: "disk", Result: OK, Text: fmt.Sprintf("%s in %s", u, dir)}
 }
 
 // socketBuffer is what a front asks for.

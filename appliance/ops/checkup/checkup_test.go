@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"bellwether/controller/machine/diskspace"
 )
 
 func TestEachFailureSaysWhatToDo(t *testing.T) {
@@ -40,6 +42,25 @@ func TestEachFailureSaysWhatToDo(t *testing.T) {
 		all := All(file)
 		if !slices.ContainsFunc(all, func(f Finding) bool { return f.What == tt.what && f.Result == Failed && strings.Contains(f.Do, tt.do) }) {
 			t.Errorf("%s: %q", tt.name, all)
+		}
+	}
+}
+
+func TestFreeSpaceIsJudgedAsByTheAlarms(t *testing.T) {
+	const mb = 1 << 20
+	for _, tt := range []struct {
+		name  string
+		usage diskspace.Usage
+		want  Result
+	}{
+		{"a small disk is half empty", diskspace.Usage{Bytes: 1000 * mb, FreeBytes: 500 * mb}, OK},
+		{"a usual one has less than 1 GiB", diskspace.Usage{Bytes: 20_000 * mb, FreeBytes: 1000 * mb}, Warning},
+		{"a large one has less than 0.5 %", diskspace.Usage{Bytes: 1_000_000 * mb, FreeBytes: 2000 * mb}, Warning},
+		{"no byte is left", diskspace.Usage{Bytes: 1000 * mb}, Failed},
+		{"no inode is left", diskspace.Usage{Bytes: 20_000 * mb, FreeBytes: 9000 * mb, Inodes: 1000}, Failed},
+	} {
+		if got := space("/data", tt.usage); got.Result != tt.want || !strings.Contains(got.Text, tt.usage.String()) {
+			t.Errorf("%s: got %s, %q, want %s", tt.name, got.Result, got, tt.want)
 		}
 	}
 }

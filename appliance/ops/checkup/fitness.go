@@ -1,10 +1,8 @@
 package checkup
 
 import (
-	"context"
 	"net/netip"
 	"slices"
-	"time"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/sys/hostaddr"
@@ -15,12 +13,7 @@ import (
 
 // withFitness adds what a running node has found out about itself. Of one that does not run,
 // the carrier can be seen.
-func withFitness(all []Finding, cfg *config.Config) []Finding {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
-	c := api.New(cfg.AdminSocket())
-	defer c.Close()
-	s, _ := c.Status(ctx) // the node need not be running
+func withFitness(all []Finding, cfg *config.Config, s api.Status) []Finding {
 	if i := slices.IndexFunc(s.Nodes, func(n api.Node) bool { return n.Name == cfg.Node.Name }); i >= 0 && s.Nodes[i].Fitness != nil {
 		return withFaults(all, cfg.Node.Name, s.Nodes[i].Fitness.Faults)
 	}

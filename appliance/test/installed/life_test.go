@@ -149,7 +149,7 @@ func (l *life) badAnswers(t *testing.T) {
 	m.do(t, "systemd-run --unit other --socket-property ListenDatagram=0.0.0.0:5060 true")
 	m.refuses(t, joining(token, print, m.service()), "5060 is in use")
 	m.do(t, "systemctl stop other.socket; mount -t tmpfs -o size=64k none /var/lib/bellwether")
-	m.refuses(t, joining(token, print, m.service()), "0 MB are free")
+	m.refuses(t, joining(token, print, m.service()), "is full (0 of 0 MB free)")
 	m.do(t, "umount /var/lib/bellwether")
 	m.refuses(t, joining(l.token(t, "n2 --for 1ms"), print, m.service()), "token")
 	m.refuses(t, joining(token, print, m.service()), "token") // that one has replaced it

@@ -122,6 +122,13 @@ func TestAGrownClusterOutlivesItsFounder(t *testing.T) {
 	whenLed(t, n2, "node", "replace", "n1", "--yes")
 	must(t, n1.Start()) // the old machine comes back, and is refused
 	awaitKey(t, n1, false)
+	select {
+	case <-n1.Done():
+	case <-time.After(time.Minute):
+		t.Fatal("n1 keeps running after its replacement")
+	}
+	_, err = run(t, n1, "check")
+	says(t, err, "exited with code 78: this node was removed")
 	must(t, c.Forget("n1"))
 	moved := node(1)
 	moved.Address, moved.Service = node(9).Address, moved.Address
