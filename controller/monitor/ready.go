@@ -2,12 +2,14 @@ package monitor
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"sync"
+	"syscall"
 	"time"
 
 	"bellwether/controller/fitness"
@@ -72,6 +74,9 @@ func (p *prober) run(ctx context.Context) {
 
 func (p *prober) probe(ctx context.Context, entry netip.AddrPort, n int) error {
 	line, err := sendOptions(ctx, p.machine, &net.UDPAddr{IP: entry.Addr().AsSlice()}, entry, n)
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return fmt.Errorf("the service address %s is not up on this node", entry.Addr())
+	}
 	if err == nil && !bytes.HasPrefix(line, []byte("SIP/2.0 200 ")) {
 		return fmt.Errorf("OPTIONS on the P-CSCF port %s was answered %q", entry, line)
 	}
@@ -132,6 +137,16 @@ func (mon *Monitor) Ready() error {
 	if worst := mon.cfg.Fitness.Report().Worst(); worst.Level == fitness.Failed {
 		return errors.New(worst.Text)
 	}
+	err := mon.serves()
+	if _, led := mon.cfg.Controller.Leader(); err != nil && !led {
+		return errors.New(cmp.Or(mon.cfg.Controller.Standing().Text, "no quorum: this node has no leader, and does not answer at its service addresses"))
+	}
+	return err
+}
+
+// serves returns nil while this node holds its service addresses, and SIP is answered there.
+func (mon *Monitor) serves() error {
+	own := mon.cfg.Node
 	if h := mon.cfg.Controller.State().Holder(own); h != own {
 		return fmt.Errorf("node %s holds the service addresses of this node", h)
 	}

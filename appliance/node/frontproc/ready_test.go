@@ -1,6 +1,7 @@
 package frontproc
 
 import (
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -55,5 +56,24 @@ func TestHealthAndMetrics(t *testing.T) {
 				t.Errorf("no %s in the metrics:\n%s", line, body)
 			}
 		}
+	})
+}
+
+func TestReadyzNamesALostQuorum(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		all := three(t)
+		if err := errors.Join(all[1].stop(), all[2].stop()); err != nil {
+			t.Fatal(err)
+		}
+		var body []byte
+		eventually.True(t, within, "readyz names the cause", func() bool {
+			resp, err := httpGet(t, "http://"+all[0].cfg.Metrics.Listen.String()+"/readyz")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			body, err = io.ReadAll(resp.Body)
+			return err == nil && resp.StatusCode == 503 && strings.HasPrefix(string(body), "no quorum")
+		}, func() any { return string(body) })
 	})
 }
