@@ -296,7 +296,7 @@ func (a *app) ofWorker(kind, verb, short, long, force string, also ...string) *c
 const unserved = "proceed even if users are assigned to a group without service"
 
 // lossy is what --force does where groups move.
-const lossy = "proceed even if registrations or calls may be lost"
+const lossy = "proceed even if registrations or calls may be lost, or a node is unfit"
 
 // worker shows workers and says what they shall do.
 func (a *app) worker() *cobra.Command {

@@ -35,7 +35,7 @@ func (a *app) nodeGiveback() *cobra.Command {
 		Use: "giveback NAME", Short: "Give a node its groups and service addresses back", Args: exactly("the NAME of a node"),
 		Annotations: runs(onNode | bySSH),
 		Long: "Give a node its service addresses and its own groups back, after bellwether node failover or after a\n" +
-			"crash and restart. Its workers must be in sync. The leadership stays where it is.",
+			"crash and restart. It must be fit, and its workers in sync. The leadership stays where it is.",
 		Example:    "  bellwether node giveback n2\n  bellwether node giveback n2 --dry-run",
 		SuggestFor: []string{"failback", "return", "restore"}, ValidArgsFunction: a.completed(nodeNames),
 	}, lossy, nil)

@@ -69,7 +69,7 @@ var imports = map[string][]string{
 	"controller/admin":           {"controller/api"},
 	"controller/admin/admintest": {"controller/...", "cscf/ibcf/trunkstatus", "cscf/routing/..."},
 	"controller/consensus":       {"controller/consensus/unary", "controller/failover/membership", "controller/fitness", "controller/machine/...", "controller/mesh", "controller/state"},
-	"controller/failover/...":    {"controller/failover/...", "controller/api", "controller/fitness", "controller/mesh", "controller/state"},
+	"controller/failover/...":    {"controller/failover/...", "controller/api", "controller/fitness", "controller/mesh", "controller/monitor/alarm", "controller/state"},
 	"controller/front/...":       {"controller/front/...", "controller/link/...", "controller/machine/...", "controller/state", "cscf/eventrouter/...", "cscf/ipsec", "cscf/report/trace", "cscf/routing/home", "cscf/routing/token", "cscf/sipmsg"},
 	"controller/fitness":         {},
 	"controller/link/...":        {"controller/fitness", "controller/link", "controller/machine/...", "controller/state", "cscf/diameter", "cscf/eventrouter", "cscf/report/...", "cscf/role", "cscf/sipmsg", "ha"},

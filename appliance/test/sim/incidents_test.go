@@ -137,6 +137,9 @@ func TestADeadLinkIsOneAlarmAndOneIncident(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		n2.showsCause("link_down:n1@n1")
 		n2.advises("taken_over:s1", "has no carrier", "giveback")
+		if err := n2.carryOut(api.NodeGiveback, n1.name); !strings.Contains(fmt.Sprint(err), "has no carrier; check the cable") {
+			c.t.Errorf("a giveback without the cable: %v", err)
+		}
 		n1.setLink(virtual.LinkFault{})
 		time.Sleep(12 * time.Second)
 		n2.showsCause("recovery:n1")

@@ -91,7 +91,10 @@ func (m *maker) givebackNode(n state.Node, force bool) error {
 		return api.Errorf(api.Conflict, "node %s is drained", n.Name).Advise("run 'bellwether node resume " + n.Name + "' first")
 	}
 	// Before the groups: after a crash the leader moves the address as soon as they are back.
-	if m.v.State.Holder(n.Name) != n.Name {
+	if holder := m.v.State.Holder(n.Name); holder != n.Name {
+		if err := m.checkHolder(holder, n.Name); err != nil {
+			return err
+		}
 		m.moveAddress(n, n.Name)
 	}
 	for _, w := range workers {
@@ -101,6 +104,7 @@ func (m *maker) givebackNode(n state.Node, force bool) error {
 			return err
 		}
 	}
+	m.warnOfUnfit(n.Name)
 	m.endManual(n)
 	return nil
 }

@@ -192,6 +192,9 @@ func (m *maker) finishRemoval(n state.Node) error {
 		if to == "" {
 			return api.Errorf(api.Conflict, "no other node is up to take the service address of node %s", held.Name).Advise("start one first")
 		}
+		if err := m.checkHolder(n.Name, to); err != nil {
+			return err
+		}
 		m.moveAddress(held, to)
 	}
 	if member, _ := m.v.Membership.Member(n.Name); member.Status != state.MemberLeaving {
@@ -213,13 +216,13 @@ func (m *maker) finishRemoval(n state.Node) error {
 }
 
 // nextHolder chooses the node for a service address that a leaving node holds: its own node if that is up.
-func (m *maker) nextHolder(owner state.Node, leaving string) string {
+func (m *maker) nextHolder(owner state.Node, leaving string) (to string) {
 	for _, n := range slices.AppendSeq([]state.Node{owner}, m.v.State.Nodes()) {
-		if n.Name != leaving && n.Fronts() && m.v.Up[n.Name] {
-			return n.Name
+		if n.Name != leaving && n.Fronts() && m.v.Up[n.Name] && (to == "" || m.trouble(n.Name) < m.trouble(to)) {
+			to = n.Name
 		}
 	}
-	return ""
+	return to
 }
 
 // cancelRemoval is part of a node's resume.

@@ -1,8 +1,11 @@
 package plan
 
 import (
+	"cmp"
+
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
+	"bellwether/controller/fitness"
 	"bellwether/controller/state"
 )
 
@@ -106,10 +109,9 @@ func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) err
 	}
 	chosen := to == ""
 	if chosen {
-		best := -1
 		for o := range m.v.State.Nodes() {
-			if fit(o) && heirs[o.Name] > best {
-				to, best = o.Name, heirs[o.Name]
+			if fit(o) && (to == "" || cmp.Or(cmp.Compare(m.trouble(to), m.trouble(o.Name)), cmp.Compare(heirs[o.Name], heirs[to])) > 0) {
+				to = o.Name
 			}
 		}
 	}
@@ -118,9 +120,12 @@ func (m *maker) moveAddresses(n state.Node, to string, heirs map[string]int) err
 			m.warn("no other controller is up to take the service address of node %s", held.Name)
 			return nil
 		}
-		if chosen && fit(held) && heirs[held.Name] > 0 && !failover.Manual(m.v.State, held.Name) {
+		if chosen && fit(held) && heirs[held.Name] > 0 && m.trouble(held.Name) <= m.trouble(to) && !failover.Manual(m.v.State, held.Name) {
 			m.moveAddress(held, held.Name) // it would return by itself, and break the connections again
 			continue
+		}
+		if err := m.checkHolder(n.Name, to); err != nil {
+			return err
 		}
 		m.moveAddress(held, to)
 	}
@@ -138,6 +143,7 @@ func (m *maker) moveAddress(n state.Node, to string) {
 		undo:    &state.Command{MoveAddress: &state.MoveAddress{Node: n.Name, From: to, To: from}},
 		move:    &api.Move{What: n.Service.String(), From: from, To: to},
 	}, "move the service address %s of node %s from %s to %s", n.Service, n.Name, from, to)
+	m.warnOfUnfit(to, fitness.Link)
 	m.warn("phones on TCP or TLS lose their connection, and their calls may fail until they reconnect")
 }
 
@@ -155,12 +161,18 @@ func (m *maker) replaced(w state.Worker, nodeGoes bool) bool {
 // resumeNode takes the workers of a node back, and its service addresses.
 func (m *maker) resumeNode(n state.Node) error {
 	m.cancelRemoval(n)
-	if m.v.State.Holder(n.Name) != n.Name && (m.v.Up[n.Name] || !m.v.State.Leaving(n.Name)) {
-		if !m.v.Up[n.Name] {
+	if holder := m.v.State.Holder(n.Name); holder != n.Name && (m.v.Up[n.Name] || !m.v.State.Leaving(n.Name)) {
+		switch {
+		case !m.v.Up[n.Name]:
 			return api.Errorf(api.Conflict, "node %s is down", n.Name).Advise("start it first")
+		case m.sheds(n.Name, holder):
+			m.warn("%v", m.unfitHolder(n.Name))
+			m.warn("its service address stays at %s until it is fit", holder)
+		default:
+			m.moveAddress(n, n.Name)
 		}
-		m.moveAddress(n, n.Name)
 	}
+	m.warnOfUnfit(n.Name)
 	m.endManual(n)
 	for _, w := range m.on(n.Name) {
 		if err := m.mode(w, ""); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover"
+	"bellwether/controller/fitness"
 	"bellwether/controller/state"
 )
 
@@ -19,12 +20,14 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 	}
 	count := m.calls(g.ID) + m.v.MediaCalls[g.ID]
 	safe, calls := g.Synced && g.Standby() == to, Plural(count, "call")
-	switch {
+	switch worse := m.checkServer(g, target, force); {
 	case target.Mode == state.Drained && !force:
 		return api.Errorf(api.Conflict, "worker %s, which would serve the group of %s, is drained", to, g.Home).
 			Advise("resume it with 'bellwether worker resume " + to + "'").OrForce()
 	case !m.v.Workers[target.Node]: // by force, too: nobody would serve it
 		return m.absent(g, target)
+	case worse != nil:
+		return worse
 	case g.Serving == "" && !force:
 		return api.Errorf(api.Conflict, "the group of %s has no active worker, and worker %s may be out of sync: %s and their calls might be lost", g.Home, to, users(g.Users)).
 			Advise("start the node of worker " + g.Last + ", which served it last").OrForce()
@@ -33,7 +36,7 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 			Advise("wait until 'bellwether worker list' shows it in sync").OrForce()
 	}
 	m.moved = append(m.moved, g.ID)
-	m.warnOfUnfit(g, target)
+	m.warnOfUnfit(target.Node)
 	if !safe {
 		m.unsafe = append(m.unsafe, g.ID)
 		m.exposed = append(m.exposed, g.ID)
@@ -143,15 +146,6 @@ func (m *maker) giveback(w state.Worker, force bool) error {
 		return nil // it is there already
 	}
 	return m.leave(g, w.ID, force)
-}
-
-// warnOfUnfit warns of a target that the leader would relieve of a group.
-func (m *maker) warnOfUnfit(g state.Group, target state.Worker) {
-	server, _ := m.v.State.Worker(g.Serving)
-	report := m.v.Fitness[target.Node]
-	if m.v.Up[server.Node] && server.Mode == "" && report.HandsOver(m.v.Fitness[server.Node]) {
-		m.warn("the group of %s may move back at once: %s", g.Home, report.Worst().Text)
-	}
 }
 
 // spare refuses to do without the last worker of a kind that registrations need.
@@ -385,6 +379,7 @@ func (m *maker) transfer(to string) error {
 	if n, _ := m.v.State.Node(to); n.Witness() {
 		m.warn("%s is a witness, and passes the leadership on after a few seconds", to)
 	}
+	m.warnOfUnfit(to, fitness.Disk)
 	whom := to
 	if whom == "" {
 		whom = "the most up-to-date controller"
