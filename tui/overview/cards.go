@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/charmbracelet/x/ansi"
+
 	"bellwether/controller/api"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
@@ -70,13 +72,7 @@ func card(c *view.Context, n api.Node, w, h int) []string {
 	}
 	address := addresses(c.Status, n, w)
 	lines := []string{address.Style.In(draw.Clean(address.Text))}
-	rows := [][]string{make([]string, len(heads))}
-	for _, x := range slices.Concat(own, guests) {
-		rows = append(rows, workerRow(c, n, x, w))
-		if serves(rows[len(rows)-1]) {
-			rows[0] = heads
-		}
-	}
+	rows := workerRows(c, n, slices.Concat(own, guests), w)
 	if len(lines)+len(rows) <= h {
 		return draw.Crop(append(lines, align(rows, w)...), w, h)
 	}
@@ -130,11 +126,49 @@ var heads = []string{
 // spareFields are left out in this order where a card is narrow.
 var spareFields = []int{loadField, kindField, callsField, usersField}
 
+// wording is how much a row says. A card has the longest that fits.
+type wording int
+
+const (
+	full  wording = iota
+	short         // the node in place of the worker that serves, and few letters for no standby
+	least         // no kind, and no name but the worker's own
+)
+
+// workerRows are the heads and a row for each worker.
+func workerRows(c *view.Context, n api.Node, workers []api.Worker, w int) (rows [][]string) {
+	for words := range least + 1 {
+		rows = [][]string{make([]string, len(heads))}
+		for _, x := range workers {
+			rows = append(rows, workerRow(c, n, x, w, words))
+			if serves(rows[len(rows)-1]) {
+				rows[0] = heads
+			}
+		}
+		if !slices.ContainsFunc(align(rows, w), func(line string) bool { return draw.Width(line) > w }) {
+			break
+		}
+	}
+	return rows
+}
+
+// shortID fits a worker's ID into a third of w columns. It keeps the end, in which those of a node differ.
+func shortID(id string, w int) string {
+	id = draw.Clean(id)
+	if over := draw.Width(id) - w/3; over > 0 {
+		return ansi.TruncateLeft(id, over+1, "…")
+	}
+	return id
+}
+
 // workerRow is a worker as the card of node n shows it: its own, or one that it serves for.
-func workerRow(c *view.Context, n api.Node, x api.Worker, w int) []string {
-	id, state := draw.Cut(draw.Clean(x.ID), w/3), x.State()
+func workerRow(c *view.Context, n api.Node, x api.Worker, w int, words wording) []string {
+	id, state := shortID(x.ID, w), x.State()
 	row := make([]string, loadField+1)
 	row[idField], row[kindField] = draw.Strong.In(id), draw.Dim.In(draw.Clean(cmp.Or(kinds[x.Kind], x.Kind)))
+	if words == least {
+		row[kindField] = ""
+	}
 	server, _ := c.Worker(x.Serving)
 	switch {
 	case state == api.StateNoService:
@@ -143,7 +177,8 @@ func workerRow(c *view.Context, n api.Node, x api.Worker, w int) []string {
 	case x.Node != n.Name:
 		row[idField], row[stateField] = draw.Warn.In("+"+id), draw.Good.In(string(api.StateActive))
 	case state == api.StateFailedOver && server.Node != n.Name:
-		row[stateField] = draw.Warn.In(cmp.Or(draw.Clean(x.Mode), string(state)) + " → " + draw.Clean(x.Serving))
+		to := [...]string{full: " → " + draw.Clean(x.Serving), short: " → " + draw.Clean(server.Node), least: ""}
+		row[stateField] = draw.Warn.In(cmp.Or(draw.Clean(x.Mode), string(state)) + to[words])
 		return row
 	case x.Mode != "":
 		row[stateField] = draw.Warn.In(draw.Clean(x.Mode))
@@ -156,21 +191,24 @@ func workerRow(c *view.Context, n api.Node, x api.Worker, w int) []string {
 	if x.Calls != nil {
 		row[callsField] = strconv.Itoa(*x.Calls)
 	}
-	row[standbyField] = " " + standby(x, w)
+	row[standbyField] = " " + standby(x, w, words)
 	row[loadField] = draw.Series(0).In(draw.Spark(c.Loads[x.ID], view.History, 10))
 	return row
 }
 
-func standby(x api.Worker, w int) string {
-	partner := draw.Cut(draw.Clean(x.Standby), w/3)
+func standby(x api.Worker, w int, words wording) string {
+	partner := shortID(x.Standby, w)
+	if words == least {
+		partner = ""
+	}
 	switch state := x.StandbyState(); {
 	case x.Kind == "pn": // the ring has the replicas
 		return ""
 	case state == api.StateInSync:
 		return draw.Dim.In("⇄ ") + partner
 	case state == api.StateNoStandby:
-		return draw.Warn.In(string(state))
-	case w < 34:
+		return draw.Warn.In([...]string{full: string(state), short: "✗ none", least: "none"}[words])
+	case w < 34 || words > full:
 		return draw.Warn.In("✗ " + partner)
 	default:
 		return draw.Warn.In("✗ " + partner + " " + string(state))

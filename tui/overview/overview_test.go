@@ -181,3 +181,47 @@ func TestACardNamesTheFaultOfItsNode(t *testing.T) {
 		t.Errorf("one card should say link down:\n%s", got)
 	}
 }
+
+// troubledAs is the troubled cluster with its nodes renamed, and the default IDs of their workers.
+func troubledAs(prefix string) view.Context {
+	c := viewtest.Troubled()
+	node := func(name *string) { *name = strings.Replace(*name, "n", prefix, 1) }
+	worker := func(id *string) {
+		if *id != "" {
+			*id = prefix + (*id)[1:] + "-" + (*id)[:1]
+		}
+	}
+	for i := range c.Status.Nodes {
+		node(&c.Status.Nodes[i].Name)
+		node(&c.Status.Nodes[i].Holder)
+	}
+	for i := range c.Status.Workers {
+		w := &c.Status.Workers[i]
+		node(&w.Node)
+		worker(&w.ID)
+		worker(&w.Serving)
+		worker(&w.Standby)
+	}
+	return c
+}
+
+func TestACardCutsNoStateOff(t *testing.T) {
+	for _, prefix := range []string{"n", "pbx", "pbx-berlin-"} {
+		c := troubledAs(prefix)
+		for w := minCardWidth; w <= 60; w++ {
+			rows := map[string]bool{}
+			for _, n := range c.Status.Nodes {
+				for _, line := range card(&c, n, w-4, 20)[2:] {
+					line = strings.TrimSpace(draw.Plain(line))
+					if strings.HasSuffix(line, "…") || line != "" && rows[n.Name+line] {
+						t.Errorf("the card of %s in %d columns has %q, cut off or twice", n.Name, w, line)
+					}
+					rows[n.Name+line] = true
+				}
+			}
+		}
+	}
+	if c := troubledAs("n"); !strings.Contains(draw.Plain(strings.Join(New(nil).View(&c, 80, 21), "\n")), "n3-p  failed over → n1 ") {
+		t.Errorf("80 columns do not say where n3-p is served:\n%s", strings.Join(New(nil).View(&c, 80, 21), "\n"))
+	}
+}
