@@ -374,8 +374,8 @@ func (a *app) backupRestore() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if b.Damaged != nil {
-				fmt.Fprintln(a.err, "warning: the backup is damaged; what cannot be read of it is named under Lacks")
+			if warning := b.Warning(); warning != "" {
+				fmt.Fprintln(a.err, "warning:", clean(warning))
 			}
 			if b.Ring != nil || a.pnHome() != "" {
 				return a.restoreRing(cmd.Context(), b, nodeOnly, to, f)

@@ -91,6 +91,8 @@ type Manifest struct {
 	Ring bool `json:"ring,omitempty"`
 	// Incremental says that some of its objects are only in later backups of its folder.
 	Incremental bool `json:"incremental,omitempty"`
+	// Serial orders the backups of a node, whatever its clock said. Releases up to 0.2.0 wrote none.
+	Serial uint64 `json:"serial,omitempty"`
 }
 
 // Part is one file in a backup.
@@ -127,6 +129,7 @@ func createFile(ctx context.Context, path, dataDir string, key Key, m *Manifest,
 	if err := os.MkdirAll(Dir(dataDir), 0o750); err != nil {
 		return err
 	}
+	m.Serial = nextSerial(Dir(dataDir))
 	fill := func(w *archiveWriter) error {
 		if err := cmp.Or(
 			w.addPart(first, key, write),
@@ -175,6 +178,7 @@ type Backup struct {
 	Unresolved error // says what an incremental backup has not found in its folder
 	Damaged    error // says what is wrong with a file that can be restored all the same
 
+	lossy    bool // Damaged names losses
 	contents contents
 	files    openFiles
 }

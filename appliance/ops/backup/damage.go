@@ -66,6 +66,17 @@ func (b *Backup) checkManifest() error {
 	return nil
 }
 
+// Warning says what the damage of a backup costs; "" if it has none.
+func (b *Backup) Warning() string {
+	switch {
+	case b.Damaged == nil:
+		return ""
+	case b.lossy || b.Unresolved != nil:
+		return b.Damaged.Error()
+	}
+	return b.Damaged.Error() + "; no mailbox, recording or call record is lost by that"
+}
+
 // writeObject writes the content of an object, and then its line of the index, which a
 // truncated backup lacks. Releases up to 0.2.0 neither write nor read that line.
 func writeObject(w io.Writer, o object, data []byte) error {

@@ -89,6 +89,18 @@ func (s sample) wantLoaded(b Backup) {
 	}
 }
 
+// wantWarning checks that the warning names each loss, or says that there is none.
+func (s sample) wantWarning(b Backup, err error) {
+	s.t.Helper()
+	lacks, warning := b.Manifest.Contents.Lacks, b.Warning()
+	if err != nil || slices.Contains(lacks, LacksInFormat2) {
+		return
+	}
+	if !strings.Contains(warning, strings.Join(lacks, "; ")) || strings.Contains(warning, "no mailbox, recording or call record is lost") != (len(lacks) == 0) {
+		s.t.Errorf("it lacks %q, and the warning is %q", lacks, warning)
+	}
+}
+
 // wantFlip flips a bit in the header or the content of a part.
 func (s sample) wantFlip(p samplePart, at int) {
 	s.t.Helper()
@@ -96,6 +108,7 @@ func (s sample) wantFlip(p samplePart, at int) {
 	data[at] ^= 1 << (at % 8)
 	b, err := s.verify(data)
 	s.t.Cleanup(func() { b.Close() })
+	s.wantWarning(b, err)
 	c := b.Manifest.Contents
 	switch harmless := err == nil && len(c.Lacks) == 0 && held(c) == 5; {
 	case err == nil && b.Damaged == nil:
@@ -128,6 +141,7 @@ func (s sample) wantCut(at int) {
 	}
 	b, err := s.verify(s.data[:at])
 	s.t.Cleanup(func() { b.Close() })
+	s.wantWarning(b, err)
 	switch c := b.Manifest.Contents; {
 	case !usable && errors.Is(err, ErrDamaged):
 	case err != nil || b.Damaged == nil || held(c) != objects || objects < 5 && len(c.Lacks) == 0:

@@ -139,9 +139,9 @@ func (k *Keeper) Automatic(ctx context.Context, occasion string) error {
 	defer k.unlock()
 	k.removeTemp()
 	var previous Listed
-	all, _ := List(k.dir())
+	all, _ := listOf(k.dir(), occasion)
 	for _, b := range all {
-		if strings.HasSuffix(b.File, "-"+occasion+".tar") && (len(b.Contents.Lacks) == 0 || b.Bytes > previous.Bytes) {
+		if len(b.Contents.Lacks) == 0 || b.Bytes > previous.Bytes {
 			previous = b
 		}
 	}

@@ -7,8 +7,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"bellwether/appliance/sys/durable"
@@ -18,11 +16,10 @@ import (
 // the objects that newest has. So a backup depends only on later ones, which outlast it.
 // The last complete backup stays as it is, and so does the file inUse.
 func prune(ctx context.Context, disk Disk, occasion, newest, inUse string) error {
-	all, failed := List(filepath.Dir(newest))
-	all = slices.DeleteFunc(all, func(b Listed) bool { return !strings.HasSuffix(b.File, "-"+occasion+".tar") })
+	all, failed := listOf(filepath.Dir(newest), occasion)
 	complete := ""
 	for _, b := range all {
-		if b.Error == "" && len(b.Contents.Lacks) == 0 && !b.Incremental && b.File <= newest {
+		if b.Error == "" && len(b.Contents.Lacks) == 0 && !b.Incremental {
 			complete = b.File
 		}
 	}
@@ -37,7 +34,7 @@ func prune(ctx context.Context, disk Disk, occasion, newest, inUse string) error
 		case b.File == newest, b.File == complete, b.File == inUse:
 		case i < len(all)-kept:
 			failed = cmp.Or(failed, os.Remove(b.File))
-		case b.File < newest && b.Error == "":
+		case b.Error == "":
 			failed = cmp.Or(failed, makeIncremental(ctx, disk, b, later))
 		}
 	}

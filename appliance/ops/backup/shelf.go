@@ -2,6 +2,7 @@ package backup
 
 import (
 	"archive/tar"
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -27,7 +28,7 @@ func Name(cfg *config.Config, occasion string, now time.Time) string {
 	return filepath.Join(Dir(cfg.Node.DataDir), strings.TrimSuffix(now.UTC().Format("20060102T150405.000-")+occasion, "-")+".tar")
 }
 
-// files lists those of a folder that end so, the oldest first.
+// files lists those of a folder that end so, by name.
 func files(dir string, suffixes ...string) (all []string, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
@@ -41,12 +42,13 @@ func files(dir string, suffixes ...string) (all []string, err error) {
 	return all, err
 }
 
-// Due reports whether there has been no nightly backup since it was last three o'clock.
+// Due reports whether the last readable nightly backup lies outside the time since three o'clock.
 func Due(cfg *config.Config, now time.Time) bool {
 	y, m, d := now.Add(-3 * time.Hour).Date()
 	from, to := Name(cfg, Nightly, time.Date(y, m, d, 3, 0, 0, 0, now.Location())), Name(cfg, Nightly, now.Add(time.Hour))
-	all, _ := files(Dir(cfg.Node.DataDir), "-"+Nightly+".tar") // making one says what is wrong
-	return !slices.ContainsFunc(all, func(name string) bool { return from <= name && name <= to })
+	all, _ := listOf(Dir(cfg.Node.DataDir), Nightly) // making one says what is wrong
+	all = slices.DeleteFunc(all, func(b Listed) bool { return b.Error != "" })
+	return len(all) == 0 || all[len(all)-1].File < from || all[len(all)-1].File > to
 }
 
 // Listed is a file and what it says of itself.
@@ -57,7 +59,8 @@ type Listed struct {
 	Error string `json:"error,omitempty"`
 }
 
-// List lists the backups of a folder. It takes no key, and verifies nothing.
+// List lists the backups of a folder, in the order in which they were made. It takes no key,
+// and verifies nothing.
 func List(dir string) ([]Listed, error) {
 	names, err := files(dir, backupSuffixes...)
 	all := make([]Listed, len(names))
@@ -67,7 +70,34 @@ func List(dir string) ([]Listed, error) {
 			all[i].Error = err.Error()
 		}
 	}
+	sortAsMade(all)
 	return all, err
+}
+
+// sortAsMade sorts backups that are in the order of their names. One whose manifest cannot be
+// read stays behind its neighbour.
+func sortAsMade(all []Listed) {
+	place := map[string]uint64{}
+	for i, b := range all {
+		if place[b.File] = b.Serial; b.Error != "" && b.Serial == 0 && i > 0 {
+			place[b.File] = place[all[i-1].File]
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Listed) int { return cmp.Compare(place[a.File], place[b.File]) })
+}
+
+// listOf is List for the automatic backups of one occasion.
+func listOf(dir, occasion string) ([]Listed, error) {
+	all, err := List(dir)
+	return slices.DeleteFunc(all, func(b Listed) bool { return !strings.HasSuffix(b.File, "-"+occasion+".tar") }), err
+}
+
+func nextSerial(dir string) (serial uint64) {
+	all, _ := List(dir) // writing there says what is wrong
+	for _, b := range all {
+		serial = max(serial, b.Serial)
+	}
+	return serial + 1
 }
 
 func readListed(name string) (Listed, error) {

@@ -48,7 +48,7 @@ func (b *Backup) verifyContents(ctx context.Context, path string, progress Progr
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}
-	if len(losses) > 0 {
+	if b.lossy = len(losses) > 0; b.lossy {
 		b.Damaged = fmt.Errorf("%w: it lacks %s", ErrDamaged, strings.Join(losses, "; "))
 	}
 	lacks := slices.Concat(m.Contents.Lacks, losses)
