@@ -26,7 +26,7 @@ const countWithin = time.Second
 // view is what plans are made from.
 func (s *Backend) view(ctx context.Context, who string) plan.View {
 	seen := s.cfg.Hub.Picture()
-	v := plan.View{State: s.cfg.Controller.State(), Up: seen.Nodes, By: who, At: time.Now().UnixMilli()}
+	v := plan.View{State: s.cfg.Controller.State(), Up: seen.Nodes, Processes: seen.Processes, By: who, At: time.Now().UnixMilli()}
 	v.Workers, v.Fitness = map[string]bool{}, s.cfg.Monitor.Fitness(seen)
 	for node := range seen.Processes {
 		v.Workers[node] = true

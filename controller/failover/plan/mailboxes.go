@@ -17,6 +17,8 @@ type mailboxes struct {
 	home, active, standby state.Worker
 }
 
+const lackedMessages = "the voice messages and mailbox changes that %s lacks"
+
 // mailboxes returns false if the cluster has no mailbox or attendant.
 func (m *maker) mailboxes() (b mailboxes, ok bool) {
 	st := m.v.State
@@ -121,7 +123,7 @@ func (m *maker) abandonActive(b mailboxes) error {
 		return nil
 	}
 	if !b.Synced {
-		m.lose("the voice messages and mailbox changes that %s lacks", b.standby.ID)
+		m.lose(lackedMessages, b.standby.ID)
 	}
 	if !m.v.Workers[b.standby.Node] {
 		return nil

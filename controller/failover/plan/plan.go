@@ -46,6 +46,7 @@ type View struct {
 	Controllers map[string]bool   // the members of the Raft group, and whether each has a vote
 	Up          map[string]bool   // nodes that are linked to who makes the plan
 	Workers     map[string]bool   // nodes whose worker process is
+	Processes   map[string]uint64 // the instances of those processes
 	Calls       [][]state.GroupID // the groups that each call in progress runs through
 	Silent      int               // worker processes that did not say which calls they have
 	Self        string            // the node that makes the plan
@@ -145,6 +146,11 @@ func (m *maker) calls(groups ...state.GroupID) (n int) {
 	return n
 }
 
+func (m *maker) replicated(id state.GroupID) bool {
+	g, _ := m.v.State.Group(id)
+	return g.Kind.Is(state.Replicated)
+}
+
 // Make computes the plan for a request. A request that cannot be carried out is
 // an *api.Error.
 func Make(v View, r api.PlanRequest) (*Plan, error) {
@@ -201,6 +207,9 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 	}
 	p.Effects.Users, p.Effects.Exposed = countUsers(v.State, m.moved), countUsers(v.State, m.unsafe)+m.cutOff
 	p.Effects.Calls, p.Effects.Lost = m.calls(m.moved...), m.calls(m.exposed...)
+	if e := &p.Effects; e.Exposed+e.Lost+len(e.Data) == 0 && slices.ContainsFunc(m.exposed, m.replicated) {
+		e.Data = []string{"records that were not replicated"}
+	}
 	if len(m.moved)+len(m.exposed) > 0 && m.v.Silent > 0 {
 		m.warn("%s did not answer, so the call counts may be too low", Plural(m.v.Silent, "worker process"))
 	}

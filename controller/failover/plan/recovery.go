@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -53,6 +54,13 @@ func (m *maker) situation() Situation {
 		}
 	}
 	maps.Copy(s.Answers, v.Answers)
+	for _, node := range s.down() {
+		n, _ := v.State.Node(node)
+		member, _ := v.Membership.Member(node)
+		if _, replicates := v.Controllers[node]; member.Replaced || n.Controller && !replicates {
+			s.Outdated = append(s.Outdated, node)
+		}
+	}
 	if v.NoLog {
 		s.Log = LogEmpty
 	}
@@ -66,7 +74,7 @@ func (m *maker) situation() Situation {
 	s.Alone = s.Active && !slices.ContainsFunc(active, func(w state.Worker) bool { return !v.Alone[w.ID] })
 	for g := range v.State.Groups() {
 		if last, standby := m.pair(g); m.lacksService(g) {
-			s.Outages = append(s.Outages, Outage{Group: g.Home, Node: last.Node, Standby: standby.Node, StandbyUp: v.Workers[standby.Node]})
+			s.Outages = append(s.Outages, Outage{Group: g.Home, Node: last.Node, StandbyUp: v.Workers[standby.Node], Mailboxes: v.State.HasMailboxes(g.ID)})
 		}
 	}
 	return s
@@ -87,7 +95,8 @@ func (m *maker) lacksService(g state.Group) bool {
 		return !m.v.Workers[m.v.State.ActiveNode(g.ID)]
 	}
 	trunks, _ := m.v.State.TrunkGroup()
-	if g.MayHaveRecords() || g.ID == trunks.ID && len(m.v.State.Trunks()) > 0 {
+	boxes, _ := m.v.State.VoicemailGroup()
+	if g.MayHaveRecords() && g.Kind != state.Voicemail || g.ID == boxes.ID || g.ID == trunks.ID && len(m.v.State.Trunks()) > 0 {
 		return true
 	}
 	for o := range m.v.State.Groups() {
@@ -109,7 +118,9 @@ func (m *maker) forceFailovers(off []string) error {
 			return err
 		}
 	}
-	m.warn("if you can, start %s instead: records that only %s are set aside", list(off), are(off, "has", "have"))
+	if off = slices.DeleteFunc(slices.Clone(off), func(node string) bool { return slices.Contains(m.p.situation.Outdated, node) }); len(off) > 0 {
+		m.warn("if you can, start %s instead: records that only %s are set aside", list(off), are(off, "has", "have"))
+	}
 	return nil
 }
 
@@ -121,7 +132,20 @@ func (m *maker) groupName(g state.Group) string {
 	return "the group of " + g.Home
 }
 
-func (m *maker) warnOutOfSync(g state.Group, standby string) {
+// complete reports whether a worker has all records of a group. One that has restarted since it
+// was found in sync may not.
+func (m *maker) complete(g state.Group, w state.Worker) bool {
+	process, known := m.v.Processes[w.Node]
+	return g.Standby() == w.ID && g.Synced && (!known || g.InSync(process))
+}
+
+// expose counts what a group may lose at a worker whose copy is not complete.
+func (m *maker) expose(g state.Group, standby string) {
+	m.unsafe, m.exposed = append(m.unsafe, g.ID), append(m.exposed, g.ID)
+	// It is no fact of the basis, which is compared between versions and has the group's state.
+	if text := fmt.Sprintf(lackedMessages, standby); m.v.State.HasMailboxes(g.ID) && !slices.Contains(m.p.Effects.Data, text) {
+		m.p.Effects.Data = append(m.p.Effects.Data, text)
+	}
 	who := "worker " + standby + " is"
 	if m.p.Recovery != nil {
 		who = "some standbys are"
@@ -142,6 +166,9 @@ func Admit(r api.PlanRun, now *Plan) error {
 func (s Situation) CheckNames(off []string) error {
 	for _, node := range off {
 		switch {
+		case node == s.Self:
+			return api.Errorf(api.Conflict, "--off names other nodes, and %s is this one", node).
+				Advise("nothing was changed; to go on without " + node + ", run 'bellwether recover' on another node")
 		case s.isUp(node):
 			return api.Errorf(api.Conflict, "node %s answers, so it is not off", node).Advise("nothing was changed; " + again)
 		case !slices.Contains(s.Others, node):

@@ -29,6 +29,7 @@ type Situation struct {
 	Active   bool     // it has active workers
 	Alone    bool     // all of them serve alone
 	Outages  []Outage // with a leader
+	Outdated []string // with a leader: the nodes without which the cluster has gone on, so they would not start
 }
 
 // Process is the state of a node's processes.
@@ -56,8 +57,8 @@ const (
 type Outage struct {
 	Group     string // its own worker
 	Node      string // of the worker that was active last
-	Standby   string // node of the other worker; "": there is none
-	StandbyUp bool   // the worker process there
+	StandbyUp bool   // the worker process of the other worker
+	Mailboxes bool   // the group has them
 }
 
 const (
@@ -127,15 +128,17 @@ func (s Situation) stopped() api.Recovery {
 }
 
 func (s Situation) withLeader() api.Recovery {
-	var forced, off, stuck, resuming, lost, start []string
+	var forced, off, stuck, resuming, stranded, start, lost []string
 	for _, o := range s.Outages {
 		switch {
 		case s.isUp(o.Node):
 			resuming, stuck = append(resuming, o.Group), append(stuck, o.Node)
 		case o.StandbyUp:
 			forced, off = append(forced, o.Group), append(off, o.Node)
+		case slices.Contains(s.Outdated, o.Node):
+			lost = append(lost, o.Group)
 		default:
-			lost, start = append(lost, o.Group), append(start, o.Node)
+			stranded, start = append(stranded, o.Group), append(start, o.Node)
 		}
 	}
 	var r api.Recovery
@@ -143,23 +146,35 @@ func (s Situation) withLeader() api.Recovery {
 	case len(forced) > 0:
 		r = api.Recovery{Action: api.RecoverByFailover, Off: sorted(off)}
 		r.Reason = fmt.Sprintf("%s down, and %s", are(r.Off, "is", "are"), withoutService(forced))
-	case len(lost) > 0:
-		r = advise(api.RecoverByStart, withoutService(lost)+", and no standby that is up")
-	case len(resuming) > 0:
-		r = advise(api.RecoverByWaiting, withoutService(resuming))
+	case len(stranded) > 0:
+		r = advise(api.RecoverByStart, withoutService(stranded)+", and no standby that is up")
+	case len(resuming)+len(lost) > 0:
+		r = advise(api.RecoverByWaiting, withoutService(slices.Concat(resuming, lost)))
 	default:
 		r = advise(api.RecoverNothing, "the cluster has a leader, and all users have service")
-		if down := s.down(); len(down) > 0 {
-			r.Next = []string{fmt.Sprintf("%s down: run 'sudo bellwether recover' there, or 'bellwether node replace NAME' for a lost machine", are(down, "is", "are"))}
-		}
+	}
+	if len(stranded) > 0 {
+		r.Next = append(r.Next, fmt.Sprintf("start %s for %s; if that is impossible, %s", list(start), list(stranded), s.without(stranded)))
 	}
 	if len(lost) > 0 {
-		r.Next = append(r.Next, fmt.Sprintf("start %s for %s; if that is impossible, users get other workers when they register again, and mailboxes need a backup", list(start), list(lost)))
+		r.Next = append(r.Next, fmt.Sprintf("no copy of %s is left, so %s", list(lost), s.without(lost)))
 	}
 	if len(resuming) > 0 {
 		r.Next = append(r.Next, fmt.Sprintf("wait for the worker process of %s; if the log there shows that it cannot start, stop that node and %s", list(stuck), again))
 	}
+	if down := s.down(); len(down) > 0 && (len(s.Outages) == 0 || len(s.Outdated) > 0) {
+		r.Next = append(r.Next, fmt.Sprintf("%s down: run 'sudo bellwether recover' there, or 'bellwether node replace NAME' for a lost machine", are(down, "is", "are")))
+	}
 	return r
+}
+
+// without says what follows if the records of some groups do not return.
+func (s Situation) without(groups []string) string {
+	const users = "users get other workers when they register again"
+	if slices.ContainsFunc(s.Outages, func(o Outage) bool { return o.Mailboxes && slices.Contains(groups, o.Group) }) {
+		return users + ", and the mailboxes need a backup"
+	}
+	return users
 }
 
 func (s Situation) withoutLeader() api.Recovery {

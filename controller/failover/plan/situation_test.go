@@ -22,12 +22,15 @@ func TestEachSituationHasItsWayBack(t *testing.T) {
 	}{
 		{"all is well", Situation{Others: two, Answers: answers{"n2": up, "n3": up}, Leader: "n1"}, api.RecoverNothing, "", "all users have service"},
 		{"a node is down, and has failed over", Situation{Others: two, Answers: answers{"n2": up}, Leader: "n1"}, api.RecoverNothing, "", "n3 is down"},
-		{"standbys were not promoted", Situation{Others: two, Leader: "n1", Outages: []Outage{{"p3", "n3", "n1", true}, {"s2", "n2", "n1", true}, {"s3", "n3", "n1", true}}},
+		{"standbys were not promoted", Situation{Others: two, Leader: "n1", Outages: []Outage{{"p3", "n3", true, false}, {"s2", "n2", true, false}, {"s3", "n3", true, false}}},
 			api.RecoverByFailover, "n2 n3", "p3, s2 and s3 have no service"},
-		{"one of the groups has no copy", Situation{Others: two, Leader: "n1", Outages: []Outage{{"p3", "n3", "n1", true}, {"p2", "n2", "n3", false}}},
+		{"one of the groups has no copy", Situation{Others: two, Leader: "n1", Outages: []Outage{{"p3", "n3", true, false}, {"p2", "n2", false, false}}},
 			api.RecoverByFailover, "n3", "start n2 for p2"},
-		{"both workers of a group are down", Situation{Others: two, Leader: "n1", Outages: []Outage{{"p2", "n2", "n3", false}}}, api.RecoverByStart, "", "start n2"},
-		{"the node of a group answers", Situation{Others: two, Answers: answers{"n3": up}, Leader: "n1", Outages: []Outage{{"p3", "n3", "n1", true}}},
+		{"both workers of a group are down", Situation{Others: two, Leader: "n1", Outages: []Outage{{"p2", "n2", false, false}}}, api.RecoverByStart, "", "start n2"},
+		{"so are those of the mailboxes", Situation{Others: two, Leader: "n1", Outages: []Outage{{"v2", "n2", false, true}}}, api.RecoverByStart, "", "mailboxes need a backup"},
+		{"the cluster has gone on without both", Situation{Others: two, Leader: "n1", Outdated: two, Outages: []Outage{{"p2", "n2", false, false}}},
+			api.RecoverByWaiting, "", "register again n2 and n3 are down: run 'sudo bellwether recover' there"},
+		{"the node of a group answers", Situation{Others: two, Answers: answers{"n3": up}, Leader: "n1", Outages: []Outage{{"p3", "n3", true, false}}},
 			api.RecoverByWaiting, "", "worker process of n3"},
 
 		{"the voter of two is down", Situation{Others: one, Voters: one}, api.RecoverByTakeover, "n2", "when n2 is back"},
@@ -80,7 +83,7 @@ func TestARecoveryRunsOnlyWithTheNamesOfTheNodesThatAreOff(t *testing.T) {
 		off     string
 		answers bool
 		want    string
-	}{{"n3", false, "<nil>"}, {"", false, "give --off n3"}, {"n3 n2", false, "n2 answers"}, {"n4", false, "no node is called"}, {"n3", true, "n3 answers"}} {
+	}{{"n3", false, "<nil>"}, {"", false, "give --off n3"}, {"n3 n2", false, "n2 answers"}, {"n3 n1", false, "n1 is this one"}, {"n4", false, "no node is called"}, {"n3", true, "n3 answers"}} {
 		if tt.answers {
 			v.Answers = map[string]membership.Answer{"n3": {}}
 		}
@@ -90,6 +93,40 @@ func TestARecoveryRunsOnlyWithTheNamesOfTheNodesThatAreOff(t *testing.T) {
 		}
 		if !strings.Contains(fmt.Sprint(err), tt.want) {
 			t.Errorf("%+v: got %v", tt, err)
+		}
+	}
+}
+
+func TestAPlanThatPromotesAnIncompleteCopyNamesALoss(t *testing.T) {
+	type commands = []state.Command
+	synced := func(in bool) state.Command {
+		return state.Command{SetSynced: &state.SetSynced{Group: 7, Epoch: 1, Standby: "x1", Synced: in, Process: 11}}
+	}
+	for _, kind := range []state.Kind{state.SCSCF, state.Voicemail, state.WebCall} {
+		for _, tt := range []struct {
+			name    string
+			state   commands
+			process uint64
+			loses   bool
+		}{
+			{"in sync", commands{synced(true)}, 11, false},
+			{"restarted since", commands{synced(true)}, 12, true},
+			{"out of sync", commands{synced(false)}, 11, true},
+		} {
+			v := view(three(t, append(commands{
+				{PutWorker: &state.Worker{ID: "x3", Kind: kind, Node: "n3"}}, {PutWorker: &state.Worker{ID: "x1", Kind: kind, Node: "n1"}},
+				{SetPartner: &state.SetPartner{Worker: "x3", Partner: "x1"}},
+			}, tt.state...)...))
+			v.Self, v.Membership = "n1", membership.Initial([]state.Member{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}})
+			v.Processes = map[string]uint64{"n1": tt.process}
+			delete(v.Up, "n3")
+			p, err := Make(v, api.PlanRequest{Kind: api.Recover})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if e := p.Effects; (e.Lost+e.Exposed+len(e.Data) > 0) != tt.loses {
+				t.Errorf("a standby of kind %s that is %s: %+v", kind, tt.name, e)
+			}
 		}
 	}
 }

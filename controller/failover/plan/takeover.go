@@ -35,7 +35,7 @@ func (m *maker) takeover(target string) error {
 			return err
 		}
 	}
-	if b, ok := m.mailboxes(); ok && b.active.Node == peer && !b.Synced {
+	if b, ok := m.mailboxes(); ok && b.active.Node == peer && b.standby.Node != self {
 		m.lose("the mailboxes and voice messages that only %s has", peer)
 	}
 	if !m.callRecordsKept(peer) {

@@ -37,10 +37,8 @@ func (m *maker) leave(g state.Group, to string, force bool) error {
 	}
 	m.moved = append(m.moved, g.ID)
 	m.warnOfUnfit(target.Node)
-	if !safe {
-		m.unsafe = append(m.unsafe, g.ID)
-		m.exposed = append(m.exposed, g.ID)
-		m.warnOutOfSync(g, to)
+	if !m.complete(g, target) {
+		m.expose(g, to)
 	}
 	move := &api.Move{What: g.Home, Kind: string(g.Kind), From: g.Serving, To: to, Users: g.Users, Calls: count}
 	m.step(Step{Switch: &Switch{Group: g.ID, From: g.Serving, To: to, Epoch: g.Epoch, Forced: force}, move: move},
