@@ -1,6 +1,9 @@
 package api
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // RootCause is an alarm with those that follow from it. Where the cause is no alarm, such as
 // maintenance, Code is empty.
@@ -21,16 +24,17 @@ func RootCauses(alarms []Alarm) []RootCause {
 		if a.Cause == "" {
 			continue
 		}
+		since := cmp.Or(a.CauseSince, a.Since)
 		i := slices.IndexFunc(roots, func(r RootCause) bool { return r.Key == a.Cause })
 		if i < 0 {
 			i = len(roots)
 			roots = append(roots, RootCause{Alarm: Alarm{
-				Key: a.Cause, Text: a.CauseText, WhatToDo: a.CauseWhatToDo, Severity: "warning", Since: a.Since, Planned: a.Planned, Suppressed: true,
+				Key: a.Cause, Text: a.CauseText, WhatToDo: a.CauseWhatToDo, Severity: "warning", Since: since, Planned: a.Planned, Suppressed: true,
 			}})
 		}
 		r := &roots[i]
-		if r.Consequences = append(r.Consequences, a); r.Code == "" && a.Since.Before(r.Since) {
-			r.Since = a.Since
+		if r.Consequences = append(r.Consequences, a); r.Code == "" && since.Before(r.Since) {
+			r.Since = since
 		}
 	}
 	planned := slices.DeleteFunc(slices.Clone(roots), func(r RootCause) bool { return !r.Planned })

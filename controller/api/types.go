@@ -231,6 +231,8 @@ type Alarm struct {
 	CauseText     string `json:"cause_text,omitempty"`       // the same for an operator
 	CauseWhatToDo string `json:"cause_what_to_do,omitempty"` // the remedy of the cause
 	Planned       bool   `json:"planned,omitempty"`          // it follows from maintenance
+	// CauseSince is when a cause began that is younger than its consequences: a recovery.
+	CauseSince time.Time `json:"cause_since,omitzero"`
 	// Suppressed says that it pages nobody: it has a cause, or waits some seconds for one.
 	Suppressed bool `json:"suppressed,omitempty"`
 }

@@ -300,7 +300,7 @@ func pairAlarms(f cause.Facts) []api.Alarm {
 			say(alarm.Frozen, w, "the group of %s failed over %d times within an hour", w.ID, n)
 		}
 		switch {
-		case g.Serving == "":
+		case f.Unserved(g):
 			say(alarm.Unserved, w, "the group of %s has no service (%s)", w.ID, users(g.Users))
 			if cause.Empty(st, g.ID) {
 				out[len(out)-1].Severity = alarm.Warning

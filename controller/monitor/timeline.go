@@ -27,6 +27,7 @@ type timeline struct {
 	front    incident.Front
 	blocked  time.Time         // when Raft may last have been unable to commit
 	workers  map[string]uint64 // the worker processes that are linked, by node
+	led      bool
 }
 
 type nodeEvents struct {
@@ -38,7 +39,6 @@ type nodeEvents struct {
 	fitness           fitness.Report
 	unfitSince, unfit time.Time // its last time with a finding that counts as an incident
 	finding           uint64    // the span of that finding, while it lasts
-	outdated          bool
 }
 
 func (n *nodeEvents) stopping() bool { return n.Stop != "" && !n.Back }
@@ -125,7 +125,7 @@ func (mon *Monitor) observe(st *state.State, now time.Time) {
 			r := seen.Reports[node.Name]
 			n.Up, n.Started, n.fitness = seen.Nodes[node.Name], time.Time{}, reports[node.Name]
 			// A takeover, a recovery and a restore leave only one node in the Raft configuration.
-			n.outdated = led && !n.Up && !replicates && node.Controller
+			n.Outdated = led && !n.Up && !replicates && node.Controller
 			n.Reports = n.Reports || node.Name == mon.cfg.Node
 			t.noteFinding(node.Name, n, findingOf(n.fitness), n.Up && node.Name != mon.cfg.Node && !slices.Contains(fronts, node.Name), now)
 			if r.Uptime > 0 {
@@ -141,6 +141,7 @@ func (mon *Monitor) observe(st *state.State, now time.Time) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.led = led
 	t.forget(st, led, now)
 	maps.DeleteFunc(t.switched, func(_ state.GroupID, at time.Time) bool { return now.Sub(at) > time.Minute })
 	maps.DeleteFunc(t.nodes, func(name string, _ *nodeEvents) bool { _, ok := st.Node(name); return led && !ok && !seen.Nodes[name] })
@@ -167,10 +168,10 @@ func (t *timeline) recall(st *state.State, up map[string]bool, now time.Time) {
 func (t *timeline) facts(st *state.State, now time.Time) cause.Facts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := cause.Facts{Now: now, State: st, Processes: t.workers, Nodes: make(map[string]cause.Node, len(t.nodes))}
+	f := cause.Facts{Now: now, State: st, Led: t.led, Processes: t.workers, Nodes: make(map[string]cause.Node, len(t.nodes))}
 	for name, n := range t.nodes {
 		node := cause.Node{
-			Up: n.Up, Down: n.down, Planned: n.planned, Crashed: n.crashed, Outdated: n.outdated,
+			Up: n.Up, Down: n.down, Planned: n.planned, Crashed: n.crashed, Outdated: n.Outdated,
 			Fitness: n.fitness, UnfitSince: n.unfitSince, Unfit: n.unfit,
 		}
 		if n.stopping() {

@@ -2927,6 +2927,9 @@ components:
       properties:
         cause:
           type: string
+        cause_since:
+          format: date-time
+          type: string
         cause_text:
           type: string
         cause_what_to_do:

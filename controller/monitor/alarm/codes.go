@@ -163,7 +163,7 @@ var (
 		Do:    "add a witness or a third controller (see 'bellwether cluster token --help'); until then, if NODE fails, the other node of two needs 'bellwether recover'"})
 	StoreDamaged = define(Definition{Code: "store_damaged", About: "node", Severity: Warning,
 		Means: "a node's journal was damaged, cut short or replaced by an older one, and its partners' copies are used; the alarm clears after an hour",
-		Do:    "start any node that is down, and check the disk of node NODE; what was replaced is set aside in the store directory of its node.data_dir"})
+		Do:    "start any node that is down; check the disk of node NODE; what was replaced is set aside in the store directory of its node.data_dir"})
 	StoreFailed = define(Definition{Code: "store_failed", About: "node", Severity: Critical,
 		Means: "a node's disk fails writes: groups fail over to a standby that is better off, the others serve registered phones and emergency calls from memory",
 		Do:    "repair the disk of node.data_dir on node NODE; the node then recovers by itself"})
@@ -185,8 +185,8 @@ var (
 	Unpaired = define(Definition{Code: "unpaired", About: "worker", Severity: Critical, After: 30 * time.Second,
 		Means: "a worker's group has no standby, although another node has a worker of this kind",
 		Do:    "check with 'bellwether worker list' that the other workers of this kind are up and in service"})
-	Unserved = define(Definition{Code: "unserved", About: "worker", Severity: Critical,
-		Means: "a worker's group has no service: the worker and its standby are down. Its users are reassigned when they re-register. Only a warning for a group without users and data",
+	Unserved = define(Definition{Code: "unserved", About: "worker", Severity: Critical, After: 2 * time.Second,
+		Means: "a worker's group has no service: its active worker is down, and no standby has taken over. Its users are reassigned when they re-register. Only a warning for a group without users and data",
 		Do:    "start the node of the last active worker; if it stays down, run 'bellwether recover'"})
 	UnstableLeader = define(Definition{Code: "unstable_leader", Severity: Warning,
 		Means: "more than three leader elections took place within a minute",

@@ -2,6 +2,7 @@ package cause
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,17 @@ import (
 )
 
 const orRecover = "; if it stays down, run 'bellwether recover'"
+
+// startNodes matches the part of an advice that is to start whichever nodes are down.
+var startNodes = regexp.MustCompile(`^start (the nodes that are down|any node that is down|the other nodes)[^;]*`)
+
+// Unserved reports whether a group has no service: it has no active worker, or the node of that
+// worker is down. A node without a leader may itself be cut off, and cannot tell the latter.
+func (f Facts) Unserved(g state.Group) bool {
+	node := f.State.ActiveNode(g.ID)
+	_, up := f.Processes[node]
+	return g.Serving == "" || f.Led && !up && !f.Nodes[node].Up
+}
 
 // Empty reports whether a group has neither users nor data, so nobody misses its service.
 func Empty(st *state.State, id state.GroupID) bool {
@@ -45,6 +57,12 @@ func advise(alarms []api.Alarm, f Facts) []api.Alarm {
 		case alarm.Frozen.Code:
 			_, do := f.obstacle(w)
 			a.WhatToDo = cmp.Or(do, a.WhatToDo)
+		case alarm.SinglePointOfFailure.Code:
+			a.WhatToDo = f.singlePoint(*a)
+		default:
+			if start := startNodes.FindString(a.WhatToDo); start != "" {
+				a.WhatToDo = cmp.Or(f.bringBackOutdated(), start) + a.WhatToDo[len(start):]
+			}
 		}
 	}
 	return out
@@ -81,16 +99,60 @@ func (f Facts) bringBack(node string) string {
 	return "start node " + node + " or restore connectivity"
 }
 
+// bringBackOutdated is bringBack for the first node that would not start; "" if all would.
+func (f Facts) bringBackOutdated() string {
+	for n := range f.State.Nodes() {
+		if f.cannotStart(n.Name) {
+			return f.bringBack(n.Name)
+		}
+	}
+	return ""
+}
+
 func (f Facts) nodeDown(a api.Alarm) string {
-	if f.cannotStart(a.Node) {
+	switch {
+	case f.replaced(a.Node):
 		return f.bringBack(a.Node)
+	case f.cannotStart(a.Node):
+		return f.bringBack(a.Node) + "; if its machine is lost, " + f.replace(a.Node)
 	}
 	return a.WhatToDo
 }
 
+// replace needs force while a node has groups that have not failed over.
+func (f Facts) replace(node string) string {
+	for g := range f.State.Groups() {
+		if last, _ := f.State.Worker(cmp.Or(g.Serving, g.Last)); last.Node == node && g.MayHaveRecords() {
+			return "run 'bellwether node replace " + node + " --force'"
+		}
+	}
+	return "run 'bellwether node replace " + node + "'"
+}
+
+// wantsThreeVoters reports whether the cluster has enough members that vote once they are up.
+func (f Facts) wantsThreeVoters() bool {
+	controllers := 0
+	for n := range f.State.Nodes() {
+		if n.Controller {
+			controllers++
+		}
+	}
+	return min(controllers, cmp.Or(f.State.Membership().Voters, controllers)) >= 3
+}
+
+func (f Facts) singlePoint(a api.Alarm) string {
+	switch {
+	case f.wantsThreeVoters():
+		return cmp.Or(f.bringBackOutdated(), "start the nodes that are down; each gets its vote when it has caught up")
+	case len(slices.Collect(f.State.Nodes())) > 2:
+		return "add controllers until three vote (see 'bellwether cluster token --help')"
+	}
+	return cmp.Or(f.bringBackOutdated(), a.WhatToDo)
+}
+
 func (f Facts) unserved(home state.Worker) string {
 	g, _ := f.State.Group(home.Group)
-	last, _ := f.State.Worker(cmp.Or(g.Last, g.Home))
+	last, _ := f.State.Worker(cmp.Or(g.Serving, g.Last, g.Home))
 	g.Serving = last.ID
 	other, _ := f.State.Worker(g.Standby())
 	_, otherUp := f.Processes[other.Node]
@@ -101,6 +163,8 @@ func (f Facts) unserved(home state.Worker) string {
 		return "run 'bellwether recover'"
 	case otherUp:
 		return f.bringBack(last.Node) + orRecover
+	case f.State.HasMailboxes(g.ID):
+		return f.bringBack(last.Node) + "; if its disk and the standby's are lost, restore a backup for the mailboxes"
 	}
 	return f.bringBack(last.Node) + "; if it is permanently lost, its users are reassigned to other workers when their phones re-register"
 }

@@ -2,6 +2,7 @@ package cause
 
 import (
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +19,7 @@ func pairFacts(t *testing.T, n1 Node, cmds ...state.Command) Facts {
 	t.Helper()
 	var pair []state.Command
 	for _, n := range []string{"1", "2"} {
-		pair = append(pair, state.Command{PutNode: &state.Node{Name: "n" + n, Service: netip.MustParseAddr("192.0.2." + n)}},
+		pair = append(pair, state.Command{PutNode: &state.Node{Name: "n" + n, Controller: true, Service: netip.MustParseAddr("192.0.2." + n)}},
 			state.Command{PutWorker: &state.Worker{ID: "s" + n, Kind: state.SCSCF, Node: "n" + n}})
 	}
 	pair = append(pair, state.Command{SetPartner: &state.SetPartner{Worker: "s1", Partner: "s2"}})
@@ -59,6 +60,8 @@ func TestTheAdviceIsTheNextStep(t *testing.T) {
 	replace := state.Command{PutMembership: &state.Membership{Revision: 1, Voters: 1, Members: []state.Member{
 		{Name: "n1", Addr: "192.0.2.1:7400", Replaced: true}, {Name: "n2", Addr: "192.0.2.2:7400"},
 	}}}
+	third := state.Command{PutNode: &state.Node{Name: "n3", Controller: true, Service: netip.MustParseAddr("192.0.2.3")}}
+	nonVoter := state.Command{PutNode: &state.Node{Name: "n3", Service: netip.MustParseAddr("192.0.2.3")}}
 	for _, tt := range []struct {
 		name              string
 		state             commands
@@ -74,6 +77,9 @@ func TestTheAdviceIsTheNextStep(t *testing.T) {
 		{"nor does an unfit one", commands{takenOver}, unfitNode(fitness.Link, "link_down"), "taken_over:s1", "check the cable", "giveback"},
 		{"nor one that has failed too often", commands{takenOver}, Node{}, "frozen:s1", "start node n1", "giveback"},
 		{"users without service", commands{user, unserve}, Node{}, "unserved:s1", "'bellwether recover'", "--force"},
+		{"two nodes need a witness", nil, Node{}, "single_point_of_failure:n2", "add a witness", "rejoin"},
+		{"three need their votes back", commands{third}, Node{Outdated: true}, "single_point_of_failure:n2", "has to rejoin", "witness"},
+		{"or more controllers", commands{nonVoter}, Node{}, "single_point_of_failure:n2", "add controllers", "of two"},
 		{"nobody misses an empty group", commands{unserve}, Node{Outdated: true}, "unserved:s1", "has to rejoin", "--force"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -82,6 +88,28 @@ func TestTheAdviceIsTheNextStep(t *testing.T) {
 				t.Errorf("got %q, want %q and not %q", got, tt.want, tt.not)
 			}
 		})
+	}
+}
+
+func TestNoAlarmAdvisesToStartANodeThatWouldExit(t *testing.T) {
+	start := regexp.MustCompile(`(^|[;,] )start (node|(the|any) (other )?(node|controller))`)
+	// These end with a leader, and no node is outdated without one. A joining node has no old data.
+	others := []string{alarm.NoQuorum.Code, alarm.Silenced.Code, alarm.ControllersWaiting.Code, alarm.NodeJoining.Code}
+	for _, d := range alarm.All() {
+		a := Correlate([]api.Alarm{d.Alarm("s1", "n1", "")}, pairFacts(t, Node{Outdated: true}))[0]
+		if start.MatchString(a.WhatToDo) && !slices.Contains(others, d.Code) {
+			t.Errorf("%s: %s", d.Code, a.WhatToDo)
+		}
+	}
+}
+
+func TestARecoveryIsDatedByItsOwnBeginning(t *testing.T) {
+	back := time.Unix(1e9, 0).Add(-time.Minute)
+	for _, n1 := range []Node{{Up: true, Down: back}, {Up: true, Unfit: back}} {
+		got := api.RootCauses(Correlate(raised("taken_over:s1"), pairFacts(t, n1, takenOver)))[0]
+		if got.Key != "recovery:n1" || !got.Since.Equal(back) {
+			t.Errorf("got %s since %v, want the recovery since %v", got.Key, got.Since, back)
+		}
 	}
 }
 

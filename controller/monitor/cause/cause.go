@@ -51,6 +51,7 @@ type Facts struct {
 	Now   time.Time
 	State *state.State
 	Nodes map[string]Node
+	Led   bool // the cluster has a leader
 	// Processes are the instances of the worker processes that are up, by node.
 	Processes map[string]uint64
 }
@@ -102,6 +103,7 @@ func Ordered(st *state.State, id state.GroupID) bool {
 // root is a cause; the zero value is none.
 type root struct {
 	key, text, do string
+	since         time.Time // of a recovery
 	planned       bool
 	minor         bool // it is only a warning, so its consequence pages too
 }
@@ -129,10 +131,10 @@ func Correlate(alarms []api.Alarm, f Facts) []api.Alarm {
 			}
 		}
 		a.Key = alarm.Key(*a)
-		a.Cause, a.CauseText, a.CauseWhatToDo, a.Planned = r.key, r.text, r.do, r.planned
+		a.Cause, a.CauseText, a.CauseWhatToDo, a.CauseSince, a.Planned = r.key, r.text, r.do, r.since, r.planned
 		a.Suppressed = r.key != "" && !r.minor || waits && f.Now.Sub(a.Since).Abs() < Settle
 		if d, _ := alarm.Find(a.Code); d.Moves {
-			a.Suppressed = c.restarts(Recovery).planned
+			a.Suppressed = r.key != "" || c.restarts(Recovery).planned
 		}
 	}
 	for i := range out { // an I-CSCF follows the other groups, but never hides one
@@ -206,6 +208,12 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 	case alarm.TooFewVoters.Code:
 		for n := range c.State.Nodes() {
 			r = cmp.Or(r, c.down(n.Name), c.drained(n.Name))
+		}
+	case alarm.SinglePointOfFailure.Code:
+		for n := range c.State.Nodes() {
+			if c.wantsThreeVoters() {
+				r = cmp.Or(r, c.down(n.Name))
+			}
 		}
 	case alarm.UnstableLeader.Code: // each restart of a leader is an election
 		return cmp.Or(c.restarts(time.Minute), c.anyUnfit(fitness.Disk)), false
@@ -296,13 +304,17 @@ func (c correlation) drained(node string) root {
 func (c correlation) recovery(node string) root {
 	switch n := c.Nodes[node]; {
 	case !c.recent(n.Down, Recovery) && c.recent(n.Unfit, Recovery):
-		return fitAgain(node)
+		return c.fitAgain(node)
 	case !c.recent(n.Down, Recovery):
 		return root{}
 	case n.Planned:
 		return c.maintenance(node)
 	}
-	return root{key: "recovery:" + node, text: "node " + node + " is up again and recovering", do: "wait for its workers to sync and get their groups back"}
+	return recovering(node, "up", c.Nodes[node].Down)
+}
+
+func recovering(node, again string, since time.Time) root {
+	return root{key: "recovery:" + node, text: "node " + node + " is " + again + " again and recovering", do: "wait for its workers to sync and get their groups back", since: since}
 }
 
 func (c correlation) movedByPlan(w state.Worker) root {

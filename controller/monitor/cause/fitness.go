@@ -33,12 +33,10 @@ func (c correlation) crash(node string) root {
 	if n.Unfit.IsZero() || n.Crashed.Before(n.UnfitSince.Add(-Settle)) || n.Crashed.After(n.Unfit.Add(Settle)) {
 		return root{}
 	}
-	return cmp.Or(c.find(alarm.DiskFull.Code, node), c.unfit(node), fitAgain(node))
+	return cmp.Or(c.find(alarm.DiskFull.Code, node), c.unfit(node), c.fitAgain(node))
 }
 
-func fitAgain(node string) root {
-	return root{key: "recovery:" + node, text: "node " + node + " is fit again and recovering", do: "wait for its workers to sync and get their groups back"}
-}
+func (c correlation) fitAgain(node string) root { return recovering(node, "fit", c.Nodes[node].Unfit) }
 
 // crashOf is the recent crash of a node's process. It is only a warning, so its consequences page.
 func (c correlation) crashOf(process fitness.Part, node string) root {

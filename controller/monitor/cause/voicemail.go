@@ -45,8 +45,8 @@ func (c correlation) underPair(out []api.Alarm) {
 		g, _ := c.State.VoicemailGroup()
 		for _, pair := range out {
 			if pair.Code == alarm.OutOfSync.Code+":"+g.Home || pair.Code == alarm.Unpaired.Code+":"+g.Home {
-				r := cmp.Or(root{key: pair.Cause, text: pair.CauseText, do: pair.CauseWhatToDo}, rootOf(pair))
-				a.Cause, a.CauseText, a.CauseWhatToDo, a.Suppressed = r.key, r.text, r.do, true
+				r := cmp.Or(root{key: pair.Cause, text: pair.CauseText, do: pair.CauseWhatToDo, since: pair.CauseSince}, rootOf(pair))
+				a.Cause, a.CauseText, a.CauseWhatToDo, a.CauseSince, a.Suppressed = r.key, r.text, r.do, r.since, true
 			}
 		}
 	}

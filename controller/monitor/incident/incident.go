@@ -42,6 +42,7 @@ type Node struct {
 
 	WorkerExit time.Time
 	Reports    bool // its front tells its Past
+	Outdated   bool // a takeover, a recovery or a restore has gone on without it
 }
 
 // Lead is how this front came to lead.
@@ -52,6 +53,18 @@ type Lead struct {
 	Vacant   time.Time
 	Previous string // that leader; "": the front has started since
 	Stop     string // Stop or Upgrade, if the node was stopped in order before that start
+	NoQuorum bool   // LostQuorum held before that start
+}
+
+// LostQuorum reports whether the cluster has been without a leader since a time, for longer than
+// an election, and no orderly stop explains that.
+func (v View) LostQuorum(since time.Time) bool {
+	for _, n := range v.Nodes {
+		if n.Stop != "" && n.Stopped.After(since.Add(-2*election)) && n.Stopped.Before(since.Add(election)) {
+			return false
+		}
+	}
+	return v.Now.Sub(since) > election
 }
 
 // Tracker is the memory of a front between two views. The zero value is ready.
