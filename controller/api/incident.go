@@ -16,7 +16,7 @@ type Incident struct {
 	End   time.Time `json:"end,omitzero"`   // absent while it goes on
 	Node  string    `json:"node,omitempty"` // absent: the whole cluster
 	// Cause is node_down, worker_crashed, front_crashed, lease_expired, stalled, no_quorum, handed_over,
-	// cluster_down, failover, drain, stop, upgrade, or the alarm code of an unfit node, such as disk_full.
+	// cluster_down, restored, failover, drain, stop, upgrade, or the alarm code of an unfit node, such as disk_full.
 	Cause   string `json:"cause"`
 	Text    string `json:"text"` // the same for an operator
 	Planned bool   `json:"planned"`

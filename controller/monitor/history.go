@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -16,7 +17,7 @@ import (
 const (
 	archiveFile = "graphs"
 	// The time of heartbeatFile is when the node last knew a leader. It is empty, but after
-	// an orderly stop it has the cause.
+	// a loss of the quorum, or else an orderly stop, it has that cause.
 	heartbeatFile = "heartbeat"
 	saveEvery     = time.Minute
 )
@@ -39,6 +40,7 @@ type history struct {
 	archives *archive.Set
 	sampled  bool      // since the start
 	led      time.Time // when a leader was last known
+	lost     string    // incident.NoQuorum, if that has been lost since
 	stopped  string
 }
 
@@ -67,15 +69,18 @@ func (h *history) load() (last incident.Lead) {
 		if last.Vacant = at; string(b) == incident.Stop || string(b) == incident.Upgrade {
 			last.Stop = string(b)
 		}
+		last.NoQuorum = string(b) == incident.NoQuorum
 	}
 	return last
 }
 
-func (h *history) add(s api.Sample, interrupted, led bool) {
+func (h *history) add(s api.Sample, v incident.View, led bool) {
 	h.change(func() {
-		h.archives.Add(s, interrupted || !h.sampled)
+		h.archives.Add(s, lacksService(v) || !h.sampled)
 		if h.sampled = true; led {
-			h.led = s.Time
+			h.led, h.lost = s.Time, ""
+		} else if v.LostQuorum(h.led) {
+			h.lost = incident.NoQuorum
 		}
 	})
 }
@@ -104,7 +109,7 @@ func (h *history) keep(ctx context.Context) {
 		}
 		var graphs []byte
 		h.mu.Lock()
-		led, stopped := h.led, h.stopped
+		led, stopped := h.led, cmp.Or(h.lost, h.stopped)
 		if h.sampled && (last || time.Since(saved) >= saveEvery) {
 			graphs, saved = h.archives.Encode(), time.Now()
 		}

@@ -83,7 +83,7 @@ func (mon *Monitor) record(ctx context.Context) {
 			if own := v.Nodes[self]; own.Stop != "" && !own.Back {
 				v.Lead = nil // the next leader records it
 			}
-			mon.history.add(sample, lacksService(v), led)
+			mon.history.add(sample, v, led)
 			if changed := tracker.Step(v); len(changed) > 0 {
 				select {
 				case changes <- changed:

@@ -5,6 +5,8 @@ package sim
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover/plan"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
 )
 
@@ -68,15 +71,70 @@ func (c *cluster) awaitRegistrations() {
 	c.await("the phones are back", func() error { return c.crowd.Refresh(c.t.Context()) })
 }
 
+var (
+	advisesStart = regexp.MustCompile(`\bstart (n\d|(the |any |the other )?nodes?\b)`)
+	advisesPlan  = regexp.MustCompile(`'bellwether ((?:node|worker) \w+) ([a-z]\d)( --force)?'`)
+	// advisesRecover does not match where the advice names another machine or a later time.
+	advisesRecover = regexp.MustCompile(`run 'bellwether recover'($|;)`)
+)
+
+// adviceHolds checks what the alarms and bellwether recover advise at a node that has gone on
+// without the others, and that has the mailboxes.
+func (c *cluster) adviceHolds(n *node) {
+	c.t.Helper()
+	st, err := n.status()
+	c.must(err)
+	p, err := n.admin.Plan(c.t.Context(), api.PlanRequest{Kind: api.Recover})
+	c.must(err)
+	all := slices.Concat(p.Recovery.Next, p.Warnings)
+	for _, a := range st.Alarms {
+		all = append(all, a.WhatToDo, a.CauseWhatToDo)
+	}
+	for _, do := range slices.Compact(slices.Sorted(slices.Values(all))) {
+		if advisesStart.MatchString(do) || strings.Contains(do, "backup") || strings.Contains(do, "of two") && len(c.all) != 2 ||
+			advisesRecover.MatchString(do) && len(p.Steps) == 0 {
+			c.t.Errorf("%v advises %q", n, do)
+		}
+		for _, m := range advisesPlan.FindAllStringSubmatch(do, -1) {
+			if _, err := n.admin.Plan(c.t.Context(), api.PlanRequest{Kind: m[1], Target: m[2], Force: m[3] != ""}); err != nil {
+				c.t.Errorf("%v advises %q, and refuses it: %v", n, do, err)
+			}
+		}
+	}
+}
+
+// wantOnlyAlarms checks the alarms that remain when the advice has been followed.
+func (c *cluster) wantOnlyAlarms(codes ...string) {
+	c.t.Helper()
+	c.await("the alarms have ended", func() error {
+		for _, n := range c.all {
+			st, err := n.status()
+			if left := slices.DeleteFunc(st.Alarms, func(a api.Alarm) bool { return slices.Contains(codes, alarmCode(a)) }); err != nil || len(left) > 0 {
+				return fmt.Errorf("%v still shows%s: %w", n, listAlarms(left), err)
+			}
+		}
+		return nil
+	})
+}
+
 //test:long
 func TestTheSurvivorOfATakeoverServesAfterItsRestart(t *testing.T) {
 	simulateTwo(t, "two, survivor restarts", 1, func(s *scene) {
 		s.awaitRecovery(s.b, api.RecoverNothing, "")
 		s.a.powerOff()
+		died := time.Now()
+		time.Sleep(40 * time.Second) // an operator takes longer than a front keeps its measurements
 		s.recoverBy(s.b, api.RecoverByTakeover, s.a.name)
 		s.voters = 1
 		s.servesAll(s.b)
 		s.awaitRegistrations()
+		time.Sleep(recordedAfter)
+		s.adviceHolds(s.b)
+		all, err := s.b.admin.Incidents(s.t.Context())
+		if len(all) != 1 || all[0].Text != s.a.name+" went down" || all[0].Start.Sub(died).Abs() > linkEnd {
+			s.t.Fatalf("got %+v, %v; want one incident, from %v", all, err, died)
+		}
+		s.cost(all[0], 40*time.Second, 45*time.Second, "0 registrations, calls unknown")
 
 		s.b.powerOff()
 		s.cut(s.a.host, s.b.host)
@@ -109,28 +167,51 @@ func TestTheSurvivorOfATakeoverServesAfterItsRestart(t *testing.T) {
 func TestRecoverLeadsFromALostQuorumBackToThreeNodes(t *testing.T) {
 	simulate(t, "quorum lost", setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
 		n1, n2, n3 := c.all[0], c.all[1], c.all[2]
+		n1.addWithMailbox(api.MailboxChange{PIN: "4711"})
+		time.Sleep(5 * time.Second)
 		n2.powerOff()
 		n3.powerOff()
-		time.Sleep(5 * time.Second)
+		time.Sleep(recordedAfter)
 		c.recoverBy(n1, api.RecoverAlone, "n2 n3")
 		if time.Sleep(time.Second); !n1.answersSIP() {
 			c.t.Fatal("n1 does not serve alone")
 		}
 		c.awaitRecovery(n1, api.RecoverByStart, "")
 
+		_ = n1.askFront(c.t.Context(), rpc.Leave, nil) // nobody can take anything over
+		time.Sleep(pace)
 		n1.powerOff()
 		c.recoverStopped(n1, api.RecoverFromLog, "n2 n3")
 		c.recoverStopped(n1, api.RecoverByStart, "")
 		n1.boot()
-		c.recoverBy(n1, api.RecoverByFailover, "n3")
+		time.Sleep(recordedAfter)
+		n1.advises("unserved:s3", "'bellwether recover'", "start")
+		c.adviceHolds(n1)
+		p, err := n1.admin.Plan(c.t.Context(), api.PlanRequest{Kind: api.Recover})
+		if err != nil || p.Effects.Exposed == 0 {
+			c.t.Fatalf("got %+v, %v; want the risk of standbys that have restarted", p, err)
+		}
+		c.recoverBy(n1, api.RecoverByFailover, strings.Join(p.Recovery.Off, " ")) // n1 may be the standby of v2 too
+		c.adviceHolds(n1)
 		c.awaitRegistrations()
+		c.adviceHolds(n1)
 
+		rejoined := time.Now()
 		for _, n := range []*node{n2, n3} {
 			c.recoverStopped(n, api.RecoverByRejoin, "")
 			n.boot()
 		}
-		c.await("all nodes are back", c.healthy)
+		time.Sleep(3 * time.Second)
+		st, err := n1.status()
+		causes := api.RootCauses(st.Alarms)
+		if i := slices.IndexFunc(causes, func(r api.RootCause) bool { return r.Key == "recovery:n3" }); i < 0 || causes[i].Since.Before(rejoined.Add(-time.Second)) {
+			c.t.Errorf("got %+v, %v; want the recovery of n3 since %v", causes, err, rejoined)
+		}
+		c.giveBack()
 		c.awaitRecovery(n2, api.RecoverNothing, "")
+		time.Sleep(recordedAfter)
+		c.wantOnlyAlarms("registrations_lost")
+		c.incidents("quorum was lost")
 
 		n3.powerOff()
 		c.recoverStopped(n3, api.RecoverByStart, "")

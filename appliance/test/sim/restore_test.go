@@ -83,6 +83,7 @@ func TestARestoreKeepsRegistrationsAndLaterMailboxes(t *testing.T) {
 				}
 			}
 			check()
+			c.adviceHolds(n)
 			if r, _ := o.newcomer.Call(ctx, "sip:alice@"+domain, phone.CallOptions{}); r.Status != 403 {
 				c.t.Errorf("the phone of a later subscriber calls as the restored one: %d", r.Status)
 			}
@@ -96,6 +97,9 @@ func TestARestoreKeepsRegistrationsAndLaterMailboxes(t *testing.T) {
 			c.giveBack()
 			check()
 			c.wantDiskAlarms(c.all, "")
+			if in := c.incidents("cluster was restored from a backup")[0]; in.RegistrationsLost != nil {
+				c.t.Errorf("%s; the phone of the later subscriber has lost its registration", in.Summary())
+			}
 		})
 	}
 }

@@ -22,6 +22,7 @@ const (
 	HandedOver    = "handed_over"
 	NoQuorum      = "no_quorum"
 	ClusterDown   = "cluster_down"
+	Restored      = "restored"
 
 	Failover = "failover"
 	Drain    = "drain"
@@ -40,6 +41,7 @@ var texts = map[string]string{
 	HandedOver:    "NODE handed its groups over",
 	NoQuorum:      "quorum was lost",
 	ClusterDown:   "all nodes went down",
+	Restored:      "cluster was restored from a backup",
 	Failover:      "failover from NODE",
 	Drain:         "drain of NODE",
 	Stop:          "stop of NODE",
@@ -113,7 +115,9 @@ func describe(in state.Incident) api.Incident {
 	}
 	// A user is registered at a P-CSCF and at an S-CSCF, and counts once.
 	out.OutageMS, out.RegistrationsLost = new(float64(longest)/1000), new(max(lost[state.PCSCF], lost[state.SCSCF]))
-	if inSync {
+	if in.Cause == Restored { // the state no longer says who was registered
+		out.RegistrationsLost = nil
+	} else if inSync {
 		out.CallsLost = new(0)
 	}
 	if len(last) > 0 {

@@ -15,7 +15,7 @@ const atOnce = 1500 * time.Millisecond
 // fitness finding.
 func rank(why string) int {
 	switch why {
-	case NodeDown, LeaseExpired, HandedOver, NoQuorum, ClusterDown, Failover, Drain, Stop, Upgrade:
+	case NodeDown, LeaseExpired, HandedOver, NoQuorum, ClusterDown, Restored, Failover, Drain, Stop, Upgrade:
 		return 0
 	case Stalled:
 		return 1
@@ -86,7 +86,7 @@ func (l *ledger) openFault(f Span) {
 			in.End = f.End.UnixMilli() // or the next finding would join it
 		}
 	}
-	if in.Planned || in.Cause == ClusterDown {
+	if in.Planned || in.Cause == ClusterDown || in.Cause == Restored {
 		return
 	}
 	if rank(f.Subject) > rank(in.Cause) && beganNear(in, f.Start, cause.Settle) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/failover"
 	"bellwether/controller/state"
 )
 
@@ -58,5 +59,43 @@ func TestFaultsBecomeIncidentsAfterwards(t *testing.T) {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestTheCauseOfARestartOfAllNodes(t *testing.T) {
+	vacant := time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
+	restore := []state.Command{failover.Restored("n1", vacant.Add(time.Minute))}
+	for _, tt := range []struct {
+		name  string
+		lead  Lead
+		n2    Node
+		state []state.Command
+		want  string
+	}{
+		{"a stop", Lead{Vacant: vacant, Stop: Stop}, Node{Up: true}, nil, "planned: stop of all nodes"},
+		{"a stop after the quorum was lost", Lead{Vacant: vacant, Stop: Stop, NoQuorum: true}, Node{Outdated: true}, nil, "quorum was lost"},
+		{"a stop that needed a recovery", Lead{Vacant: vacant, Stop: Stop}, Node{Outdated: true}, nil, "all nodes went down"},
+		{"a stop for a restore", Lead{Vacant: vacant, Stop: Stop}, Node{Outdated: true}, restore, "cluster was restored from a backup"},
+		{"a restore on a new machine", Lead{}, Node{Outdated: true}, restore, "cluster was restored from a backup"},
+		{"a stop after a restore", Lead{Vacant: vacant.Add(2 * time.Minute), Stop: Stop}, Node{Up: true}, restore, "planned: stop of all nodes"},
+	} {
+		st, _ := state.New().Apply(1, append(tt.state,
+			state.Command{PutNode: &state.Node{Name: "n1", Service: netip.MustParseAddr("192.0.2.1")}},
+			state.Command{PutNode: &state.Node{Name: "n2", Service: netip.MustParseAddr("192.0.2.2")}}))
+		tt.lead.Elected = vacant.Add(time.Hour)
+		got := new(Tracker).Step(View{Self: "n1", Now: tt.lead.Elected.Add(gather), State: st, Lead: &tt.lead, Nodes: map[string]Node{"n1": {Up: true}, "n2": tt.n2}})
+		if len(got) != 1 || describe(got[0]).Title() != tt.want {
+			t.Errorf("%s: got %+v, want only %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestAnOrderlyStopExplainsALossOfTheQuorum(t *testing.T) {
+	since := time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
+	for stopped, want := range map[time.Duration]bool{-time.Minute: true, -2 * time.Second: false, time.Second: false, time.Minute: true} {
+		v := View{Now: since.Add(2 * time.Minute), Nodes: map[string]Node{"n2": {Stop: Stop, Stopped: since.Add(stopped)}}}
+		if got := v.LostQuorum(since); got != want {
+			t.Errorf("with a stop %v after the last leader: got %v", stopped, got)
+		}
 	}
 }

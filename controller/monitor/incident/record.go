@@ -105,7 +105,14 @@ func (l *ledger) recent(t time.Time) bool { return l.Now.Sub(t).Abs() < keepFor 
 // openCluster records the time before this leader, if all nodes were down or it was long.
 func (l *ledger) openCluster(vacancy bool) {
 	lead := l.Lead
-	if lead.Vacant.IsZero() || !l.recent(lead.Elected) {
+	if !l.recent(lead.Elected) {
+		return
+	}
+	if at := l.restoredAt(); lead.Previous == "" && at != 0 {
+		l.open("", Restored, cmp.Or(lead.Vacant, time.UnixMilli(at)), l.Now) // a new machine knows no earlier time
+		return
+	}
+	if lead.Vacant.IsZero() {
 		return
 	}
 	restarted := lead.Previous == ""
@@ -114,15 +121,44 @@ func (l *ledger) openCluster(vacancy bool) {
 	}
 	switch {
 	case restarted:
-		l.open("", cmp.Or(lead.Stop, ClusterDown), lead.Vacant, l.Now)
+		l.open("", l.whyRestarted(), lead.Vacant, l.Now)
 	case len(l.Nodes) == 1 && slices.ContainsFunc(l.Faults, func(f Span) bool { return f.overlaps(lead.Vacant, lead.Elected) }):
 	case vacancy:
 		l.open("", NoQuorum, lead.Vacant, l.Now)
 	}
 }
 
+// restoredAt returns the Unix ms of a restore since this node last knew a leader, or 0.
+func (l *ledger) restoredAt() int64 {
+	restore := failover.Restored(l.Self, l.Now).PutAudit.Entry.What
+	for e := range l.State.RecentAudit() {
+		if e.At < l.Lead.Vacant.UnixMilli() {
+			break
+		}
+		if e.What == restore {
+			return e.At
+		}
+	}
+	return 0
+}
+
+// whyRestarted returns the cause of a time in which all nodes were down. A stop is not the cause
+// if it came after a loss of the quorum, or if a node has not come back from it.
+func (l *ledger) whyRestarted() string {
+	if l.Lead.NoQuorum {
+		return NoQuorum
+	}
+	for _, n := range l.Nodes {
+		if n.Outdated {
+			return ClusterDown
+		}
+	}
+	return cmp.Or(l.Lead.Stop, ClusterDown)
+}
+
 // followCluster measures the groups that another process serves, and ends the incident when
-// every group is in service or given up.
+// every group is in service or given up. One that somebody misses is not given up while its node
+// is outdated, since that node has no incident of its own.
 func (l *ledger) followCluster(in *state.Incident) {
 	start, end := time.UnixMilli(in.Start), l.Lead.Elected
 	for _, p := range l.pending {
@@ -130,12 +166,14 @@ func (l *ledger) followCluster(in *state.Incident) {
 			add(in, p.Outage)
 		}
 	}
-	waits, whole := false, true
+	waits, missed, whole := false, false, true
 	for g := range l.State.Groups() {
 		now, served := l.Services[g.ID]
 		switch {
 		case !g.Kind.Is(state.Replicated):
 		case !served:
+			last, _ := l.State.Worker(cmp.Or(g.Serving, g.Last))
+			missed = missed || l.Nodes[last.Node].Outdated && !cause.Empty(l.State, g.ID)
 			waits, whole = waits || g.Serving != "", false
 		case l.Nodes[now.Node].Started.After(start) || g.Changed > in.Start:
 			back := latest(now.Since, l.Lead.Elected)
@@ -144,8 +182,11 @@ func (l *ledger) followCluster(in *state.Incident) {
 			}
 		}
 	}
-	if !waits || l.Now.Sub(l.Lead.Elected) > 2*failover.UnserveAfter {
-		in.End, in.Measured = max(in.Start, end.UnixMilli()), whole && len(in.Outages) > 0
+	if !whole {
+		end = l.Now
+	}
+	if !missed && (!waits || l.Now.Sub(l.Lead.Elected) > 2*failover.UnserveAfter) {
+		in.End, in.Measured = max(in.Start, end.UnixMilli()), whole && len(in.Outages) > 0 && !l.Lead.Vacant.IsZero()
 	}
 }
 
@@ -165,6 +206,7 @@ func intent(v View, name string) string {
 func (l *ledger) openNode(name string) {
 	n, why := l.Nodes[name], intent(l.View, name)
 	switch {
+	case n.Outdated && l.find("", n.Seen, l.Now, leaderless) != nil: // its failure is that incident
 	case !n.Up && (why == "" || why == Failover):
 		if in := l.find("", l.Now, l.Now, leaderless); in == nil || in.End != 0 {
 			l.openDown(name, n)
@@ -178,7 +220,7 @@ func (l *ledger) openNode(name string) {
 
 func (l *ledger) openDown(name string, n Node) {
 	start := l.Now
-	if l.recent(n.Seen) {
+	if l.recent(n.Seen) || n.Outdated && !n.Seen.IsZero() { // a takeover may come long after
 		start = n.Seen
 	}
 	for _, p := range l.pending {
@@ -232,6 +274,11 @@ func (l *ledger) incidentOf(p interruption) *state.Incident {
 	}
 	if in := cmp.Or(during(p.node, explains), during("", explains)); in != nil || l.Now.Sub(p.end) < linkTimeout {
 		return in
+	}
+	for o := range l.State.Nodes() { // nobody had a lease until the takeover
+		if in := during(o.Name, explains); in != nil && l.Nodes[o.Name].Outdated && p.start.Before(l.Lead.Elected) {
+			return in
+		}
 	}
 	switch {
 	case p.reason == state.Planned || p.reason == state.Yield:
