@@ -134,6 +134,7 @@ type maker struct {
 	moved, exposed []state.GroupID // groups whose calls are moved; of which some may be lost
 	unsafe         []state.GroupID // groups whose users may have to register again
 	cutOff         int             // phones that lose their proxy
+	incomplete     bool            // a copy that may lack records is promoted
 }
 
 // calls counts the calls that run through any of the groups.
@@ -144,11 +145,6 @@ func (m *maker) calls(groups ...state.GroupID) (n int) {
 		}
 	}
 	return n
-}
-
-func (m *maker) replicated(id state.GroupID) bool {
-	g, _ := m.v.State.Group(id)
-	return g.Kind.Is(state.Replicated)
 }
 
 // Make computes the plan for a request. A request that cannot be carried out is
@@ -207,7 +203,7 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 	}
 	p.Effects.Users, p.Effects.Exposed = countUsers(v.State, m.moved), countUsers(v.State, m.unsafe)+m.cutOff
 	p.Effects.Calls, p.Effects.Lost = m.calls(m.moved...), m.calls(m.exposed...)
-	if e := &p.Effects; e.Exposed+e.Lost+len(e.Data) == 0 && slices.ContainsFunc(m.exposed, m.replicated) {
+	if e := &p.Effects; e.Exposed+e.Lost+len(e.Data) == 0 && m.incomplete {
 		e.Data = []string{"records that were not replicated"}
 	}
 	if len(m.moved)+len(m.exposed) > 0 && m.v.Silent > 0 {

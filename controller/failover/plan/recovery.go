@@ -142,6 +142,7 @@ func (m *maker) complete(g state.Group, w state.Worker) bool {
 // expose counts what a group may lose at a worker whose copy is not complete.
 func (m *maker) expose(g state.Group, standby string) {
 	m.unsafe, m.exposed = append(m.unsafe, g.ID), append(m.exposed, g.ID)
+	m.incomplete = m.incomplete || g.Kind.Is(state.Replicated)
 	// It is no fact of the basis, which is compared between versions and has the group's state.
 	if text := fmt.Sprintf(lackedMessages, standby); m.v.State.HasMailboxes(g.ID) && !slices.Contains(m.p.Effects.Data, text) {
 		m.p.Effects.Data = append(m.p.Effects.Data, text)
