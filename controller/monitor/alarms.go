@@ -201,7 +201,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	for id, l := range seen.Loads {
 		if g, ok := mon.cfg.Controller.State().Group(id); ok && l.Lost > 0 && l.LostAgo < lostFor {
 			w, _ := mon.cfg.Controller.State().Worker(g.Serving)
-			say(alarm.RegistrationsLost, w.ID, w.Node, "worker %s lost the registrations of %s: its disk was lost, or they expired while it was down", w.ID, users(l.Lost))
+			say(alarm.RegistrationsLost, w.ID, w.Node, "worker %s lost the registrations of %s: its disk was lost, or they were under way or expired when it was down", w.ID, users(l.Lost))
 		}
 	}
 	for node, r := range seen.Reports {

@@ -229,7 +229,7 @@ func (c *cluster) followAdvice(roots []api.Alarm, all damages) {
 	}
 	limit := recoverWithin
 	if waitsOut {
-		limit += 10 * time.Minute
+		limit += time.Hour + time.Minute // the longest that an advice names
 	}
 	err := left()
 	for until := time.Now().Add(limit); err != nil && time.Now().Before(until); err = left() {

@@ -147,7 +147,7 @@ var (
 		Means: "a node serves from a journal that lost acknowledged writes, and no standby was in sync: voice messages, mailboxes, attendants and calls may be missing; the alarm clears after a day",
 		Do:    "start any node that is down, since a later copy is merged; check the disk of node NODE, the mailboxes and the attendants"})
 	RegistrationsLost = define(Definition{Code: "registrations_lost", About: "worker", Severity: Warning,
-		Means: "a worker lacks registrations that it had acknowledged: they were lost with a disk, or expired while it was down",
+		Means: "a worker lacks the registrations of users who are assigned to it: they were lost with a disk, were under way when it crashed, or expired while it was down",
 		Do:    "no action needed: calls to these users fail until their phones re-register; the alarm clears after an hour"})
 	ServiceUntaken = define(Definition{Code: "service_untaken", About: "service", Severity: Warning,
 		Means: "every i-cscf is restricted to other services; they handle this service too, so no request fails, but the services are not isolated",
