@@ -62,7 +62,8 @@ func (r DiskReading) judge(node string) (_ Part, faults []fault) {
 		add(Degraded, "store_failed", diskAfter, "cannot be written (%v)", r.Err)
 	case r.Stalled:
 		add(Degraded, "disk_slow", diskAfter, "is slow (a sync has taken more than %v)", StalledSync)
-	case r.SyncTime >= SlowSync:
+	}
+	if r.SyncTime >= SlowSync {
 		add(Warning, "disk_slow", slowAfter, "is slow (a sync takes %v)", r.SyncTime.Round(100*time.Millisecond))
 	}
 	if r.Low {

@@ -91,9 +91,12 @@ func (r Report) Suspected(parts ...Part) (level Level) {
 	return level
 }
 
-// HandsOver reports whether the node of r is to give its work to the node of to: r cannot
-// serve everybody, and to is better off. It judges by the given parts, or else by all.
-func (r Report) HandsOver(to Report, parts ...Part) bool {
+// HandsOver reports whether the node of r is to give its groups to the node of to: r cannot
+// serve everybody, and to is better off. A worker process that comes and goes is never that.
+func (r Report) HandsOver(to Report) bool { return r.worseOff(to) && to.Suspected(Worker) == OK }
+
+// worseOff judges by the given parts, or else by all.
+func (r Report) worseOff(to Report, parts ...Part) bool {
 	worst := r.Worst(parts...)
 	return worst.Level >= Degraded && !worst.Ending && to.Suspected(parts...) < worst.Level
 }

@@ -106,3 +106,12 @@ func TestAPartHasOneFinding(t *testing.T) {
 		t.Errorf("with a pending one: %+v", all)
 	}
 }
+
+func TestNoGroupGoesToAWorkerProcessThatHangs(t *testing.T) {
+	hangs := Report{Findings: []Finding{{Part: Worker, Level: Warning, Ending: true}}}
+	for _, fault := range []Finding{NoCarrier("n1", "eth1"), {Part: Disk, Level: Degraded}} {
+		if r := (Report{Findings: []Finding{fault}}); r.HandsOver(hangs) || !r.HandsOver(Report{}) || r.ShedsAddresses(hangs) != (fault.Part == Link) {
+			t.Errorf("for its %s, a node hands over to the wrong ones", fault.Part)
+		}
+	}
+}

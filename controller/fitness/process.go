@@ -42,5 +42,5 @@ func (r ProcessReading) judge(node string) (_ Part, faults []fault) {
 // to, because its link has failed or its front keeps failing, and to is better off.
 func (r Report) ShedsAddresses(to Report) bool {
 	front := r.Worst(Front)
-	return r.HandsOver(to, Link) || front.Level > OK && !front.Ending && to.Suspected(Front) == OK && to.Suspected(Link) < Degraded
+	return r.worseOff(to, Link) || front.Level > OK && !front.Ending && to.Suspected(Front) == OK && to.Suspected(Link) < Degraded
 }
