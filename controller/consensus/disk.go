@@ -21,6 +21,8 @@ import (
 // probeSize is what has to find room before a member takes part.
 const probeSize = 1 << 20
 
+const maxSlowFor = 2 * time.Second
+
 // probe tries whether the disk takes so many bytes.
 func probe(dir string, size int) error {
 	f, err := os.Create(filepath.Join(dir, "probe"))
@@ -55,6 +57,10 @@ type disk struct {
 	err      error                // of the last attempt
 	took     time.Duration        // by that
 	finished time.Time
+
+	// A slow attempt counts for as long again, or the next quick one would hide a disk that stalls now and then.
+	slowest      time.Duration
+	slowestUntil time.Time
 }
 
 func newDisk(ctx context.Context, logs raft.LogStore, votes raft.StableStore) *disk {
@@ -102,6 +108,9 @@ func (d *disk) attempt(do func() error) error {
 	defer d.mu.Unlock()
 	delete(d.under, id)
 	d.err, d.took, d.finished = err, time.Since(began), time.Now()
+	if d.took > d.slowest || d.finished.After(d.slowestUntil) {
+		d.slowest, d.slowestUntil = d.took, d.finished.Add(min(d.took, maxSlowFor))
+	}
 	return err
 }
 
@@ -125,6 +134,7 @@ type writes struct {
 	took    time.Duration // by the last one
 	idle    time.Duration // since that
 	err     error         // of that
+	slowest time.Duration // of the last few
 	blocked bool          // one has failed, and is being repeated
 }
 
@@ -132,6 +142,9 @@ func (d *disk) writes() writes {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	w := writes{took: d.took, idle: time.Since(d.finished), err: d.err, blocked: d.blocked > 0}
+	if time.Now().Before(d.slowestUntil) {
+		w.slowest = d.slowest
+	}
 	for id, began := range d.under {
 		if w.oldest == 0 || id < w.oldest {
 			w.oldest, w.waiting = id, time.Since(began)

@@ -160,7 +160,7 @@ func (s Space) next(w writes, waited time.Duration) Space {
 
 func (s Space) reading(w writes) fitness.DiskReading {
 	r := fitness.DiskReading{
-		Low: s.Level != diskspace.OK, Full: s.Fault == isFull, Usage: s.Usage.String(), SyncTime: s.syncTime, Stalled: s.Fault == isSlow, Err: w.err,
+		Low: s.Level != diskspace.OK, Full: s.Fault == isFull, Usage: s.Usage.String(), SyncTime: max(s.syncTime, w.slowest), Stalled: s.Fault == isSlow, Err: w.err,
 	}
 	if s.Needed {
 		r.Effects = fitness.Refusing
