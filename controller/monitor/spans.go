@@ -87,9 +87,6 @@ func (t *timeline) noteFinding(node string, n *nodeEvents, code string, withoutF
 	case span != nil && (code == span.Subject || code == "" && withoutFront):
 		span.End, n.unfit = now, now
 	case code != "":
-		if span == nil {
-			n.unfitSince = now
-		}
 		n.finding, n.unfit = rand.Uint64(), now
 		t.past.Faults.Put(incident.Span{ID: n.finding, Node: node, Subject: code, Start: now, End: now})
 	default:

@@ -36,9 +36,9 @@ type nodeEvents struct {
 	planned bool // the node was down for maintenance
 	crashed time.Time
 
-	fitness           fitness.Report
-	unfitSince, unfit time.Time // its last time with a finding that counts as an incident
-	finding           uint64    // the span of that finding, while it lasts
+	fitness fitness.Report
+	unfit   time.Time // its last time with a finding that counts as an incident
+	finding uint64    // the span of that finding, while it lasts
 }
 
 func (n *nodeEvents) stopping() bool { return n.Stop != "" && !n.Back }
@@ -172,7 +172,7 @@ func (t *timeline) facts(st *state.State, now time.Time) cause.Facts {
 	for name, n := range t.nodes {
 		node := cause.Node{
 			Up: n.Up, Down: n.down, Planned: n.planned, Crashed: n.crashed, Outdated: n.Outdated,
-			Fitness: n.fitness, UnfitSince: n.unfitSince, Unfit: n.unfit,
+			Fitness: n.fitness, Unfit: n.unfit,
 		}
 		if n.stopping() {
 			node.Stopped, node.Upgrade = n.Stopped, n.Stop == incident.Upgrade

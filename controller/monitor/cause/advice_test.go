@@ -116,7 +116,7 @@ func TestARecoveryIsDatedByItsOwnBeginning(t *testing.T) {
 func TestAnUnfitNodePagesOnce(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	crashed := func(n Node, ago time.Duration) Node {
-		n.UnfitSince, n.Unfit, n.Crashed = now.Add(-6*time.Minute), now.Add(-4*time.Minute), now.Add(-ago)
+		n.Crashed = now.Add(-ago)
 		return n
 	}
 	disk := unfitNode(fitness.Disk, "store_failed")
@@ -126,10 +126,9 @@ func TestAnUnfitNodePagesOnce(t *testing.T) {
 		alarms, want string
 	}{
 		{"its link", unfitNode(fitness.Link, "link_down"), "link_down:n1 taken_over:s1 out_of_sync:s1 worker_down:s2 address_unreachable:192.0.2.1", "link_down:n1 worker_down:s2"},
-		{"its disk", crashed(disk, 5*time.Minute), "store_failed:n1 child_crashed:front taken_over:s1 no_leader call_records_failed:n1", "store_failed:n1"},
+		{"its disk", disk, "store_failed:n1 taken_over:s1 no_leader call_records_failed:n1", "store_failed:n1"},
 		{"a disk explains no address", disk, "store_failed:n1 address_unreachable:192.0.2.1", "store_failed:n1 address_unreachable:192.0.2.1"},
-		{"its crashes do not page afterwards", crashed(Node{}, 5*time.Minute), "child_crashed:front", ""},
-		{"a later crash does", crashed(Node{}, time.Minute), "child_crashed:front", "child_crashed:front"},
+		{"a crash is a fault of its own", crashed(disk, time.Minute), "store_failed:n1 child_crashed:front", "store_failed:n1 child_crashed:front"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var pages []string

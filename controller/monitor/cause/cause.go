@@ -42,8 +42,8 @@ type Node struct {
 	// Outdated says that a takeover, a recovery or a restore has gone on without it, so it would not start.
 	Outdated bool
 
-	Fitness           fitness.Report
-	UnfitSince, Unfit time.Time // the beginning and the end of its last time as degraded or failed
+	Fitness fitness.Report
+	Unfit   time.Time // when it was last degraded or failed
 }
 
 // Facts are what alarms are explained by, beside each other.
@@ -185,8 +185,6 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		}
 		node := cmp.Or(c.State.ActiveNode(w.Group), w.Node)
 		return cmp.Or(r, c.unfit(node), c.find(alarm.NoQuorum.Code, ""), c.crashOf(fitness.Worker, node), c.hung(node)), true
-	case alarm.ChildCrashed.Code:
-		return c.crash(a.Node), false
 	case alarm.FrontUnresponsive.Code:
 		return cmp.Or(c.down(a.Node), c.crashOf(fitness.Front, a.Node)), true
 	case alarm.WorkerUnresponsive.Code:
@@ -270,7 +268,7 @@ func (c correlation) fault(node string) root {
 		return root{}
 	}
 	r := cmp.Or(c.down(node), c.find(alarm.DiskFull.Code, node), c.unfit(node), c.find(alarm.StoreFailed.Code, node))
-	if r.key == "" && c.recent(c.Nodes[node].Crashed, Recovery) && c.crash(node).key == "" {
+	if r.key == "" && c.recent(c.Nodes[node].Crashed, Recovery) {
 		r = cmp.Or(c.find(alarm.ChildCrashed.Code+":worker", node), c.find(alarm.ChildCrashed.Code+":front", node))
 	}
 	return cmp.Or(r, c.hung(node))

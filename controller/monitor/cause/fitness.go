@@ -27,22 +27,13 @@ func (c correlation) anyUnfit(part fitness.Part) (r root) {
 	return r
 }
 
-// crash is the cause of the last exit of a node's process, if the node was unfit then.
-func (c correlation) crash(node string) root {
-	n := c.Nodes[node]
-	if n.Unfit.IsZero() || n.Crashed.Before(n.UnfitSince.Add(-Settle)) || n.Crashed.After(n.Unfit.Add(Settle)) {
-		return root{}
-	}
-	return cmp.Or(c.find(alarm.DiskFull.Code, node), c.unfit(node), c.fitAgain(node))
-}
-
 func (c correlation) fitAgain(node string) root { return recovering(node, "fit", c.Nodes[node].Unfit) }
 
 // crashOf is the recent crash of a node's process. It is only a warning, so its consequences page.
 func (c correlation) crashOf(process fitness.Part, node string) root {
 	r := c.find(alarm.ChildCrashed.Code+":"+string(process), node)
 	crashed := c.Nodes[node].Crashed // zero if only another node was told
-	if r.key == "" || !crashed.IsZero() && !c.recent(crashed, Recovery) || c.crash(node).key != "" {
+	if r.key == "" || !crashed.IsZero() && !c.recent(crashed, Recovery) {
 		return root{}
 	}
 	r.minor = true
