@@ -163,7 +163,7 @@ func (c *cluster) checkAlarms(p promise, all damages) (roots []api.Alarm) {
 		roots = append(roots, rootAlarms(st)...)
 		for _, wrong := range p.wrongAlarms(all, rootAlarms(st)) {
 			if !reported[wrong] {
-				c.t.Errorf("alarms: at %v, %s", n, wrong)
+				c.t.Errorf("alarms: at %v, %s; the roots are%s", n, wrong, listAlarms(rootAlarms(st)))
 			}
 			reported[wrong] = true
 		}

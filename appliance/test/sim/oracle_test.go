@@ -29,9 +29,9 @@ type promise struct {
 	steady time.Duration // from then on every call is answered promptly; 0: not before the repair
 	still  bool          // no group and no address moves
 	quorum bool
-	// blind says that a lone node's link has a carrier and passes nothing. No node can tell that
-	// from phones and trunks that are off, so only the trunk's alarm is due.
-	blind bool
+	// blind are links that have a carrier and pass nothing, while no other node could answer. No
+	// node can tell that from phones and trunks that are off, so only the trunk's alarm is due.
+	blind damages
 }
 
 func (c *cluster) promise(all damages, workers []api.Worker) (p promise) {
@@ -59,8 +59,13 @@ func (c *cluster) promise(all damages, workers []api.Worker) (p promise) {
 		}
 	}
 	p.still = alike
-	link := all.of(c.all[0], linkPart)
-	p.blind = len(c.all) == 1 && link != nil && (link.name == "silent" || link.name == "slow")
+	hasCarrier := func(link *broken) bool { return link == nil || link.name == "silent" || link.name == "slow" }
+	for _, b := range all {
+		couldAnswer := func(n *node) bool { return n != b.at && hasCarrier(all.of(n, linkPart)) && all.of(n, front) == nil }
+		if b.part == linkPart && hasCarrier(b) && !slices.ContainsFunc(c.servers(), couldAnswer) {
+			p.blind = append(p.blind, b)
+		}
+	}
 
 	relief := slices.ContainsFunc(c.servers(), func(n *node) bool { return all.of(n, linkPart, front, worker) == nil })
 	noCopy := slices.ContainsFunc(workers, func(w api.Worker) bool {
@@ -105,19 +110,26 @@ func rootAlarms(st api.Status) []api.Alarm {
 	return slices.DeleteFunc(slices.Clone(st.Alarms), func(a api.Alarm) bool { return a.Cause != "" || alarmCode(a) == "emergency_call" })
 }
 
+// isDown reports whether an alarm calls a node down of which neither process works.
+func (all damages) isDown(a api.Alarm) bool {
+	return slices.ContainsFunc(all, func(b *broken) bool {
+		return a.Code == "node_down:"+b.at.name && b.part == front && all.of(b.at, worker) != nil
+	})
+}
+
 // wrongAlarms compares the root alarms at a node with the defects.
 func (p promise) wrongAlarms(all damages, roots []api.Alarm) (wrong []string) {
 	for _, b := range all {
 		naming := slices.DeleteFunc(slices.Clone(roots), func(a api.Alarm) bool { return !b.namedBy(a) })
 		hidden := b.part != front && all.of(b.at, front) != nil // a node reports by its front
-		hidden = hidden || b.part == linkPart && p.blind
+		hidden = hidden || slices.Contains(p.blind, b) || slices.ContainsFunc(roots, func(a api.Alarm) bool { return a.Node == b.at.name && all.isDown(a) })
 		if len(naming) > 1 || len(naming) == 0 && !hidden {
 			wrong = append(wrong, fmt.Sprintf("%d root alarms name the %s of %v%s", len(naming), b.part, b.at, listAlarms(naming)))
 		}
 	}
 	for _, a := range roots {
 		lossOfQuorum := !p.quorum && (a.Code == "no_quorum" || a.Code == "no_leader")
-		if !lossOfQuorum && (!p.blind || alarmCode(a) != "trunk_down") && !slices.ContainsFunc(all, func(b *broken) bool { return b.namedBy(a) }) {
+		if !lossOfQuorum && !all.isDown(a) && (len(p.blind) == 0 || alarmCode(a) != "trunk_down") && !slices.ContainsFunc(all, func(b *broken) bool { return b.namedBy(a) }) {
 			wrong = append(wrong, "a root alarm names no broken part"+listAlarms([]api.Alarm{a}))
 		}
 	}
