@@ -101,7 +101,7 @@ func (r *Replicated) merge(m *member, f *fetch, changes []entry, superseded int)
 		return
 	}
 	r.o.Log.Warn("merged another node's later copy", "group", m.Group, "from", f.from, "changes", len(changes), "superseded", superseded, "full", full)
-	if full || f.lost && len(changes) > 0 {
+	if full || f.lost && len(changes) > 0 && r.j.recovery.LastSeq > 0 { // a new journal had no writes to lose
 		r.j.updateLoss(func(l *Loss) {
 			l.At, l.Cause = time.Now(), fmt.Sprintf("it was older than the copy on node %s", f.from)
 			if full {

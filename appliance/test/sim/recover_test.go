@@ -234,3 +234,29 @@ func TestRecoverForcesAllGroupsOfALostNodeBesideAWitness(t *testing.T) {
 		c.awaitRegistrations()
 	})
 }
+
+// Their groups resume with empty stores, and fetch what the standbys have.
+//
+//test:long
+func TestNodesThatRejoinBeforeAForcedFailoverHaveLostNoWrites(t *testing.T) {
+	simulate(t, "early rejoin", setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
+		time.Sleep(2 * time.Second) // the standbys note how far the active workers have synced
+		c.all[0].holdSupervisor(time.Minute)
+		c.all[0].kill(worker) // with standbys in sync, a race decides who serves first
+		time.Sleep(3 * time.Second)
+		for _, n := range c.all {
+			n.powerOff()
+		}
+		c.recoverStopped(c.all[0], api.RecoverFromLog, "n2 n3")
+		c.all[0].holdSupervisor(0)
+		c.all[0].boot()
+		time.Sleep(recordedAfter)
+		for _, n := range c.all[1:] {
+			c.recoverStopped(n, api.RecoverByRejoin, "")
+			n.boot()
+		}
+		c.giveBack()
+		time.Sleep(2 * time.Second)
+		c.wantOnlyAlarms("registrations_lost") // of the groups whose two copies are set aside
+	})
+}
