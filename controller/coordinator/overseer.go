@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover"
 	"bellwether/controller/fitness"
@@ -72,6 +74,8 @@ type process struct {
 
 // reign is what this leader knows. It is guarded by the coordinator's mu.
 type reign struct {
+	uncommitted rate.Sometimes // limits the log of decisions that are not committed
+
 	ctx      context.Context
 	term     uint64
 	voters   []string // at the election
@@ -122,6 +126,8 @@ func (o *Coordinator) lead(ctx context.Context, l consensus.Leadership) {
 	elected := now - time.Since(l.Elected)
 	cold := l.Contact.IsZero() && o.ended == 0
 	r := &reign{
+		uncommitted: rate.Sometimes{Interval: 10 * time.Second},
+
 		ctx: ctx, term: l.Term, voters: l.Voters, elected: elected, cold: cold, judged: map[string]bool{}, workers: lease.Begin(len(l.Voters), elected, o.ended), fronts: lease.Begin(len(l.Voters), elected, o.ended),
 		machine: failover.Begin(now, cold), sight: sight{last: now}, returns: map[string]time.Duration{},
 		heard: map[string]hearing{}, measured: map[string]hearing{}, fenced: map[string]int{}, silenced: map[string]int{}, busy: map[state.GroupID]bool{}, leaving: map[string]leaver{},
@@ -256,7 +262,7 @@ func (o *Coordinator) step(r *reign) {
 		}
 		if err != nil {
 			if r.ctx.Err() == nil {
-				o.log.Error("commit a takeover", "err", err)
+				r.uncommitted.Do(func() { o.log.Error("commit a takeover", "err", err) })
 			}
 			return
 		}

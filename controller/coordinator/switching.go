@@ -92,9 +92,10 @@ func (o *Coordinator) switchHere(ctx context.Context, q switchRequest) (plan.Swi
 }
 
 // checkLog returns why no takeover would be committed: a group that has yielded is silent until
-// then. Only a write shows whether a log on a full disk has any reserve left.
-func (o *Coordinator) checkLog(ctx context.Context) error {
-	if err := o.ctl.Writable(); err != nil || !o.ctl.Strained() || o.ctl.Slow() {
+// then. Only a write shows whether a log on a full disk has any reserve left, and whether
+// further disks have the fault of an unfit node.
+func (o *Coordinator) checkLog(ctx context.Context, unfit bool) error {
+	if err := o.ctl.Writable(); err != nil || !unfit && (!o.ctl.Strained() || o.ctl.Slow()) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, letGoWithin)
@@ -108,7 +109,7 @@ func unheard(api.Outcome) {}
 
 // force is called with the group busy.
 func (o *Coordinator) force(ctx context.Context, r *reign, q switchRequest) (done plan.Switched, err error) {
-	if err := o.checkLog(ctx); err != nil {
+	if err := o.checkLog(ctx, false); err != nil {
 		return plan.Switched{}, err
 	}
 	began := o.now()
@@ -184,7 +185,7 @@ func (o *Coordinator) unfence(r *reign, node string) {
 // from then on.
 func (o *Coordinator) change(ctx context.Context, sw failover.Switch, now func(api.Outcome)) (done plan.Switched, err error) {
 	id, to := sw.Group, sw.To
-	if err := o.checkLog(ctx); err != nil {
+	if err := o.checkLog(ctx, sw.Unfit); err != nil {
 		return plan.Switched{}, err
 	}
 	st := o.ctl.State()

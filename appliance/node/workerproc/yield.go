@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"bellwether/controller/link"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
@@ -171,7 +173,7 @@ func (p *Process) takeBack(e *engine, epoch uint64) {
 	for p.epoch(e.group.ID) == epoch && p.state.await(ctx, p.State().Index()+1) == nil {
 	}
 	cancel()
-	id := ""
+	id, log := "", rate.Sometimes{Interval: 10 * time.Second}
 	for p.ctx.Err() == nil && p.epoch(e.group.ID) == epoch {
 		ctx, cancel := context.WithTimeout(p.ctx, commitWithin)
 		cmd := state.Command{RequestID: id, Takeover: &state.Takeover{
@@ -181,7 +183,7 @@ func (p *Process) takeBack(e *engine, epoch uint64) {
 		_, err := p.propose(ctx, cmd)
 		cancel()
 		if err != nil && p.ctx.Err() == nil {
-			p.log.Warn("resume a yielded group", "group", e.group.ID, "err", err)
+			log.Do(func() { p.log.Warn("resume a yielded group", "group", e.group.ID, "err", err) })
 			select {
 			case <-p.ctx.Done():
 			case <-time.After(resumeAgain):
