@@ -326,7 +326,7 @@ func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 	case s.relieves(g):
 		delete(s.ready, g.ID)
 		s.act.Switches = append(s.act.Switches, Switch{Group: g.ID, To: standby.ID, Reason: from.Fitness.Worst().Text, Unfit: true})
-	case !s.recovered(standby.Node) || to.Fitness.Suspected() >= fitness.Degraded:
+	case to.Fitness.Suspected() >= fitness.Degraded:
 		delete(s.ready, g.ID)
 	case g.Serving == g.Home || standby.ID != home.ID || giveBack == "manual" || Manual(s.State, home.Node):
 		delete(s.ready, g.ID)
@@ -336,6 +336,9 @@ func (s *step) planned(g state.Group, home state.Worker, paused bool) {
 		case !ok && s.limited(g.ID): // its home would only fail again
 		case !ok:
 			s.ready[g.ID] = s.Now - s.back(g, home)
+			if at, was := s.unfit[home.Node]; was {
+				s.ready[g.ID] = max(s.ready[g.ID], at)
+			}
 		case s.Now-since >= HoldDown:
 			s.change(g, home, fmt.Sprintf("worker %s has been up for %v", home.ID, HoldDown))
 		}
