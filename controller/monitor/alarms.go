@@ -184,9 +184,12 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	}
 	down := map[string]bool{}
 	for _, n := range mon.members() {
-		if !up[n] {
+		switch {
+		case !up[n]:
 			down[n] = true
 			say(alarm.NodeDown, n, n, "%s", cmp.Or(mon.cfg.Mesh.Refused()[n], "node "+n+" is down"))
+		case mon.timeline.flaps(n, time.Now()):
+			say(alarm.NodeDown, n, n, "node %s keeps going down", n)
 		}
 	}
 	for w := range mon.cfg.Controller.State().Workers() {

@@ -109,10 +109,10 @@ func (mon *Monitor) secondNetwork(l *serviceLink) bool {
 	return err == nil && cluster.Interface != own.Interface
 }
 
-// peerEntries returns the SIP ports, in the family of a, at which other fronts should answer now.
-func (mon *Monitor) peerEntries(a netip.Addr) (entries []netip.AddrPort) {
-	if _, led := mon.cfg.Controller.Leader(); !led {
-		return nil // the holders may be outdated
+// peerEntries returns the SIP ports, in the family of a link, at which other fronts should answer now.
+func (mon *Monitor) peerEntries(l *serviceLink) (entries []netip.AddrPort) {
+	if _, led := mon.cfg.Controller.Leader(); !led && l.said.Load() == nil {
+		return nil // the holders may be outdated, which is no reason to doubt the link, nor to trust it again
 	}
 	st, now := mon.cfg.Controller.State(), time.Now()
 	reports := mon.fronts.recent(now)
@@ -122,7 +122,7 @@ func (mon *Monitor) peerEntries(a netip.Addr) (entries []netip.AddrPort) {
 			continue
 		}
 		for _, service := range []netip.Addr{n.Service, n.Service6} {
-			if service.IsValid() && service.Is4() == a.Is4() {
+			if service.IsValid() && service.Is4() == l.addr.Is4() {
 				entries = append(entries, netip.AddrPortFrom(service, n.P))
 			}
 		}
@@ -133,7 +133,7 @@ func (mon *Monitor) peerEntries(a netip.Addr) (entries []netip.AddrPort) {
 // askFronts reports whether there is no reason to doubt a link. It asks one front in each
 // round. A node that holds all addresses has none to ask, and learns from the others.
 func (mon *Monitor) askFronts(ctx context.Context, l *serviceLink, round int) bool {
-	entries := mon.peerEntries(l.addr)
+	entries := mon.peerEntries(l)
 	if len(entries) == 0 {
 		return !slices.ContainsFunc(mon.peerLinks(l.addr), func(r rpc.LinkReport) bool { return r.Answered })
 	}
@@ -160,7 +160,7 @@ func (mon *Monitor) askAll(ctx context.Context, l *serviceLink) bool {
 		place, err := mon.cfg.Interfaces.Find(a, "")
 		return err != nil || place.Present || place.Interface != int(l.index.Load())
 	})
-	report.Answered = mon.answers(ctx, mon.peerEntries(l.addr), hosts)
+	report.Answered = mon.answers(ctx, mon.peerEntries(l), hosts)
 	l.said.Store(&report)
 	return report.Answered
 }

@@ -35,6 +35,7 @@ type nodeEvents struct {
 	down    time.Time
 	planned bool // the node was down for maintenance
 	crashed time.Time
+	falls   [3]time.Time // when it last went down, the latest first
 
 	fitness fitness.Report
 	unfit   time.Time // its last time with a finding that counts as an incident
@@ -42,6 +43,15 @@ type nodeEvents struct {
 }
 
 func (n *nodeEvents) stopping() bool { return n.Stop != "" && !n.Back }
+
+// flaps reports whether a node keeps going down, as when neither of its processes runs for long.
+func (t *timeline) flaps(node string, now time.Time) bool {
+	const within = 10 * time.Second
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	n := t.nodes[node]
+	return n != nil && now.Sub(n.falls[len(n.falls)-1]) < within
+}
 
 func (t *timeline) note(node string, change func(*nodeEvents)) {
 	t.mu.Lock()
@@ -123,6 +133,9 @@ func (mon *Monitor) observe(st *state.State, now time.Time) {
 		_, replicates := voting[node.Name]
 		t.note(node.Name, func(n *nodeEvents) {
 			r := seen.Reports[node.Name]
+			if n.Up && !seen.Nodes[node.Name] {
+				n.falls = [...]time.Time{now, n.falls[0], n.falls[1]}
+			}
 			n.Up, n.Started, n.fitness = seen.Nodes[node.Name], time.Time{}, reports[node.Name]
 			// A takeover, a recovery and a restore leave only one node in the Raft configuration.
 			n.Outdated = led && !n.Up && !replicates && node.Controller

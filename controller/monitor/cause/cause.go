@@ -184,14 +184,16 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 			r = cmp.Or(c.fault(c.State.ActiveNode(w.Group)), c.absence(w.Node))
 		}
 		node := cmp.Or(c.State.ActiveNode(w.Group), w.Node)
-		return cmp.Or(r, c.unfit(node), c.find(alarm.NoQuorum.Code, ""), c.crashOf(fitness.Worker, node), c.hung(node)), true
+		return cmp.Or(r, c.unfit(node), c.find(alarm.NoQuorum.Code, ""), c.processOf(fitness.Worker, node), c.standbyProcess(w)), true
 	case alarm.FrontUnresponsive.Code:
 		return cmp.Or(c.down(a.Node), c.crashOf(fitness.Front, a.Node)), true
 	case alarm.WorkerUnresponsive.Code:
 		return cmp.Or(c.down(a.Node), c.crashOf(fitness.Worker, a.Node)), true
 	case alarm.TrunkDown.Code:
 		g, _ := c.State.TrunkGroup()
-		return c.unfit(c.State.ActiveNode(g.ID), fitness.Link), false
+		node := c.State.ActiveNode(g.ID)
+		holder := c.State.Holder(node) // of the trunks' address
+		return cmp.Or(c.unfit(node, fitness.Link), c.unfit(holder, fitness.Link), c.processOf(fitness.Front, holder)), false
 	case alarm.Silenced.Code:
 		return cmp.Or(c.find(alarm.NoQuorum.Code, ""), c.anyUnfit(fitness.Disk), c.find(alarm.NoLeader.Code, "")), false
 	case alarm.NoLeader.Code: // also raised during an election
@@ -202,7 +204,7 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		one, other, _ := strings.Cut(subject, "/")
 		return cmp.Or(c.down(one), c.down(other), c.hung(one), c.hung(other), c.recovery(one), c.recovery(other)), false
 	case alarm.AddressUnreachable.Code:
-		return cmp.Or(c.find(alarm.AddressFailed.Code, a.Node), c.find(alarm.AddressHookFailed.Code, a.Node), c.unfit(a.Node, fitness.Link), c.hung(a.Node)), false
+		return cmp.Or(c.find(alarm.AddressFailed.Code, a.Node), c.find(alarm.AddressHookFailed.Code, a.Node), c.unfit(a.Node, fitness.Link), c.processOf(fitness.Front, a.Node)), false
 	case alarm.TooFewVoters.Code:
 		for n := range c.State.Nodes() {
 			r = cmp.Or(r, c.down(n.Name), c.drained(n.Name))
@@ -214,7 +216,10 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 			}
 		}
 	case alarm.UnstableLeader.Code: // each restart of a leader is an election
-		return cmp.Or(c.restarts(time.Minute), c.anyUnfit(fitness.Disk)), false
+		r = cmp.Or(c.restarts(time.Minute), c.anyUnfit(fitness.Disk))
+		for n := range c.State.Nodes() {
+			r = cmp.Or(r, c.crashOf(fitness.Front, n.Name))
+		}
 	case alarm.StoreFailed.Code, alarm.CallRecordsFailed.Code, alarm.BackupFailed.Code, alarm.DiskLow.Code:
 		if r = cmp.Or(c.find(alarm.DiskFull.Code, a.Node), c.unfit(a.Node, fitness.Disk)); r.key == alarm.Key(a) {
 			r = root{}

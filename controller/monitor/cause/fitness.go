@@ -5,6 +5,7 @@ import (
 
 	"bellwether/controller/fitness"
 	"bellwether/controller/monitor/alarm"
+	"bellwether/controller/state"
 )
 
 // unfit returns the alarm of what makes a node degraded or failed, in the given parts or else in any.
@@ -47,5 +48,22 @@ func (c correlation) hung(node string) (r root) {
 			r = cmp.Or(r, c.find(code, node))
 		}
 	}
+	return r
+}
+
+// processOf is the crash of a node's process, or else a hang at that node.
+func (c correlation) processOf(process fitness.Part, node string) root {
+	return cmp.Or(c.crashOf(process, node), c.hung(node))
+}
+
+// standbyProcess is what keeps the standby of a worker's group from taking over. It hides no loss of service.
+func (c correlation) standbyProcess(w state.Worker) root {
+	g, _ := c.State.Group(w.Group)
+	standby, _ := c.State.Worker(g.Standby())
+	if standby.Node == "" {
+		return root{}
+	}
+	r := c.processOf(fitness.Worker, standby.Node)
+	r.minor = r.key != ""
 	return r
 }
