@@ -41,7 +41,7 @@ func (c *cluster) openDesks() *desks {
 	open := func(aor string, at *node, host *virtual.Host, ip netip.Addr) *phone.Phone {
 		p, err := phone.New(phone.Config{
 			Machine: machine.Machine{Virtual: host.Start(aor)}, AOR: aor, Password: "simulated", Domain: domain,
-			LocalIP: ip, Proxy: at.proxy(), Quiet: true, MaxCalls: testcall.MaxCalls, Expires: time.Hour,
+			LocalIP: ip, Proxy: at.proxy(), Quiet: true, MaxCalls: testcall.MaxCalls, Expires: 2 * time.Hour, // outlasts the longest alarm
 		})
 		c.must(err)
 		c.t.Cleanup(p.Close)

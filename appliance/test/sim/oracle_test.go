@@ -122,7 +122,9 @@ func (p promise) wrongAlarms(all damages, roots []api.Alarm) (wrong []string) {
 	for _, b := range all {
 		naming := slices.DeleteFunc(slices.Clone(roots), func(a api.Alarm) bool { return !b.namedBy(a) })
 		hidden := b.part != front && all.of(b.at, front) != nil // a node reports by its front
-		hidden = hidden || slices.Contains(p.blind, b) || slices.ContainsFunc(roots, func(a api.Alarm) bool { return a.Node == b.at.name && all.isDown(a) })
+		// Each process is watched by the other. If neither works, one alarm about the machine will do.
+		told := slices.ContainsFunc(roots, func(a api.Alarm) bool { return a.Node == b.at.name })
+		hidden = hidden || slices.Contains(p.blind, b) || b.part == front && all.of(b.at, worker) != nil && told
 		if len(naming) > 1 || len(naming) == 0 && !hidden {
 			wrong = append(wrong, fmt.Sprintf("%d root alarms name the %s of %v%s", len(naming), b.part, b.at, listAlarms(naming)))
 		}

@@ -12,8 +12,7 @@ import (
 func TestRandomPairs(t *testing.T) {
 	first := number(t, "SIM_SEED", rand.Uint64N(1e9))
 	for i := range number(t, "SIM_PAIRS", 100) {
-		shape, a, b := drawPair(rand.New(rand.NewPCG(first+i, 2)))
-		simulateShape(t, fmt.Sprintf("%v,%v", a, b), shape, first+i, func(c *cluster) { c.endure(a, b) })
+		playPair(t, first+i)
 	}
 }
 
@@ -28,4 +27,18 @@ func drawPair(random *rand.Rand) (shape string, a, b placed) {
 			return shape, a, b
 		}
 	}
+}
+
+// TestKnownPairs plays the seeds that have found a fault.
+func TestKnownPairs(t *testing.T) {
+	for _, seed := range []uint64{
+		70744505, 70744443, 70744501, 70744460, 209704547, 209704554, 209704558, 926969158, 151784236, 151784231, 795372675, 795372674, 795372656,
+	} {
+		playPair(t, seed)
+	}
+}
+
+func playPair(t *testing.T, seed uint64) {
+	shape, a, b := drawPair(rand.New(rand.NewPCG(seed, 2)))
+	simulateShape(t, fmt.Sprintf("%v,%v", a, b), shape, seed, func(c *cluster) { c.endure(a, b) })
 }
