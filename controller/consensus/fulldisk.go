@@ -34,6 +34,8 @@ const (
 
 	diskEvery = 250 * time.Millisecond  // between readings of the disk
 	idleAfter = 1250 * time.Millisecond // without a write, until the disk is probed
+	// suspectFor is for how long after a slow sync the disk is probed at each reading.
+	suspectFor = 3 * time.Second
 	// blockedAfter is how long a write may take before no further one is proposed.
 	blockedAfter = 2 * rpcTimeout
 )
@@ -171,7 +173,7 @@ func (s Space) reading(w writes) fitness.DiskReading {
 // watchDisk keeps Space up to date, and has the member step aside and return. It never waits for the disk.
 func (c *Controller) watchDisk() {
 	h := hanging{limit: 2 * fitness.StalledSync}
-	var asked time.Time
+	var asked, slow time.Time
 	for {
 		w, before := c.disk.writes(), c.Space()
 		s := before.next(w, h.look(time.Now(), w.oldest))
@@ -181,7 +183,10 @@ func (c *Controller) watchDisk() {
 		if w.lags() {
 			offer(c.lagging, struct{}{})
 		}
-		if w.oldest == 0 && !w.blocked && w.idle >= idleAfter {
+		if w.slowest >= fitness.SlowSync {
+			slow = time.Now()
+		}
+		if w.oldest == 0 && !w.blocked && (w.idle >= idleAfter || time.Since(slow) < suspectFor) {
 			c.probeDisk()
 		}
 		if s.Fault == "" {
