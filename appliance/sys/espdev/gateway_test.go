@@ -28,15 +28,18 @@ func TestUDPAndTCPPassBothWays(t *testing.T) {
 		if got, want := accepted.RemoteAddr().String(), up.LocalAddr().String(); got != want {
 			t.Errorf("accepted from %s, want %s", got, want)
 		}
-		for range 3 {
-			down, _ := b.node.connect(t, b.phone, first)
-			must(t, down.Close())
-		}
-		b.node.listen(t, b.node.addr)
-		exchange(t, up, accepted)
+		down, _ := b.node.connect(t, b.phone, first)
 		if s := b.node.Stats(); s.Dropped[ipsec.ClearText] != 0 || s.Sent == 0 || s.Received == 0 {
 			t.Errorf("%+v", s)
 		}
+		// From here on the handset's kernel may acknowledge in clear: during an IPv4 handshake,
+		// its answer to a segment of the last connection ignores the interface of the listener.
+		for range 3 {
+			must(t, down.Close())
+			down, _ = b.node.connect(t, b.phone, first)
+		}
+		b.node.listen(t, b.node.addr)
+		exchange(t, up, accepted)
 	})
 }
 
