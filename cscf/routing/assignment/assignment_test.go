@@ -284,7 +284,9 @@ func TestAUserReturnsWhileADiskStalls(t *testing.T) {
 					t.Fatalf("held by %v, want only the returning user", got)
 				}
 				if errors.Is(unassignEnds, timeout) {
+					table.mu.Lock() // the retry reads the state
 					c.apply(state.Command{Unassign: &state.Unassign{Kind: state.SCSCF, User: "u", Group: 2}})
+					table.mu.Unlock()
 				}
 				for _, err := range []error{blocked, timeout, nil} {
 					time.Sleep(retryAfter)
