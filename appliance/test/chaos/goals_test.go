@@ -39,10 +39,11 @@ type meter struct {
 	*site
 	desks []*phone.Phone
 	paths []testcall.Path
+	pace  time.Duration
 }
 
 func newMeter(s *site) *meter {
-	m := &meter{site: s}
+	m := &meter{site: s, pace: *callPace}
 	for i, n := range s.servers {
 		desk := s.desk(fmt.Sprint("desk", i), n)
 		eventually.NoError(s, callTimeout, func() error { return desk.Register(s.Context()) })
@@ -60,8 +61,8 @@ func newMeter(s *site) *meter {
 func (m *meter) outage(least time.Duration, inject func() (repair func())) time.Duration {
 	serves := func(calls *testcall.Calls, least time.Duration) bool {
 		for began := time.Now(); time.Since(began) < time.Minute; {
-			calls.Dial(*callPace, *callPace)
-			if time.Since(began) > least && calls.Answered(time.Now().Add(-5**callPace)) {
+			calls.Dial(m.pace, m.pace)
+			if time.Since(began) > least && calls.Answered(time.Now().Add(-5*m.pace)) {
 				return true
 			}
 		}
@@ -77,7 +78,7 @@ func (m *meter) outage(least time.Duration, inject func() (repair func())) time.
 	calls := testcall.New(m.Context(), m.paths)
 	defer calls.Close()
 	repair := inject()
-	serves(calls, max(least, 10**callPace))
+	serves(calls, max(least, 10*m.pace))
 	outage, which := calls.Outage()
 	m.Logf("outage %v: %s", outage.Round(time.Millisecond), which)
 	repair()
@@ -117,6 +118,7 @@ var goals = []goal{
 		return func(n int) func() { return m.slowDown(m.desks[n%nodes], newcomers[n]) }
 	}},
 	{"killed front", time.Second, siteOptions{nodes: 3}, false, func(m *meter) func(int) func() {
+		m.pace /= 2 // the goal leaves only 0.2 s beyond the lease
 		users := make([]string, 50_000)
 		for i := range users {
 			users[i] = fmt.Sprintf("user%05d", i)
