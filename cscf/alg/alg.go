@@ -31,6 +31,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 	"bellwether/media/codec"
@@ -145,8 +146,8 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	switch method {
 	case "BYE", "INVITE":
 		if !e.Transit {
-			e.callersRelay = announcedRelay(m)
-			m.RemoveNamed(QualityHeader)
+			e.callersRelay = private.MediaOf(m).Relay
+			private.SetMedia(m, private.Media{})
 		}
 	case "ACK", "PRACK", "UPDATE":
 	default:
@@ -173,7 +174,7 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 		return 0
 	}
 	if from == access && !e.Transit && (wanted || g != nil && method == "INVITE" && m.Status()/100 == 2) {
-		m.AddNamed(QualityHeader, relayed)
+		private.SetMedia(m, private.Media{Relayed: true})
 	}
 	switch {
 	case initial && (g == nil || g.ended || g.HoldOnly):
@@ -298,7 +299,7 @@ func (a *ALG) bye(g *leg, tag string, m *sipmsg.Message, from Direction) {
 		return
 	}
 	if from == access && !g.Transit && g.Active == tag && g.report.ID != "" {
-		m.AddNamed(QualityHeader, formatQuality(g.report))
+		setQuality(m, g.report)
 	}
 	if !d.Confirmed || d.Closed {
 		return

@@ -23,10 +23,10 @@ func TestAPartyThatIsNotRelayedNamesAPrivateAddress(t *testing.T) {
 			w.pass(core, 0, "1 INVITE", sdpAt(source, audio))
 			w.pass(access, 200, "1 INVITE", near(audio))
 			m := w.message(core, 0, "2 INVITE", sdpAt(source, audio, "a=rtcp:5000 IN IP4 10.0.0.5", fax, "c=IN IP4 10.0.0.5"))
-			m.AddNamed(sdp.SourceHeader, "10.0.0.1;sdp=10.0.0.5")
+			m.AddNamed("Bellwether-Source", "10.0.0.1;sdp=10.0.0.5")
 			w.equal(w.alg.Pass(nil, m, access, Edge{ID: 2, Flow: sipmsg.Flow{Remote: netip.MustParseAddrPort(source + ":5060")}}), 0)
 			w.equal(w.alg.Pass(nil, m, core, w.edge), 0)
-			w.has(string(m.Bytes()), "!"+sdp.SourceHeader)
+			w.has(string(m.Bytes()), "!Bellwether-Source")
 			w.failOver()
 			w.pass(access, 200, "2 INVITE", near(audio, fax))
 			w.equal(w.stream(0).Core.RemoteRTCP, want+":5000")
@@ -36,7 +36,7 @@ func TestAPartyThatIsNotRelayedNamesAPrivateAddress(t *testing.T) {
 }
 
 func TestOnlyAWebCallProxyIsToldWhereSDPComesFrom(t *testing.T) {
-	for to, want := range map[string]string{"192.0.2.80": sdp.SourceHeader + ": 203.0.113.9", "192.0.2.81": "!" + sdp.SourceHeader} {
+	for to, want := range map[string]string{"192.0.2.80": "Bellwether-Source: 203.0.113.9", "192.0.2.81": "!Bellwether-Source"} {
 		run(t, to, func(w *world) {
 			w.Apply(state.Command{Set: &state.Set{Name: state.WebCallNodeSetting + "a", Value: `{"address": "192.0.2.80"}`}})
 			m := w.message(core, 200, "1 INVITE", sdpAt("10.0.0.5", audio))
@@ -131,7 +131,7 @@ func TestTheGatewayIsToldWhoHasSentSDPThatNamesItsMachine(t *testing.T) {
 				m := w.message(Direction(from), status, "1 INVITE", sdpAt(own, audio))
 				sdp.SetSource(m, netip.MustParseAddr(first))
 				w.equal(w.alg.Pass(nil, m, Direction(from), w.edge), 0)
-				w.has(string(m.Bytes()), "!"+sdp.SourceHeader)
+				w.has(string(m.Bytes()), "!Bellwether-Source")
 			}
 			w.equal(w.stream(0).Access.Sender, want)
 			w.equal(w.stream(0).Core.Sender, first)

@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 	"bellwether/media/relay/session"
@@ -21,12 +22,8 @@ import (
 // session and passes unchanged, so a conversation never depends on the relay. That SDP has
 // another direction, so its sender has raised the version, and no o= line needs a change.
 
-const (
-	// holdHeader asks for music, from the holder's edge to the other phone's.
-	holdHeader = "Bellwether-Hold"
-	// noMusic is a URI parameter in the route set of an emergency call, or of one that began one-way.
-	noMusic = ";nomoh"
-)
+// noMusic is a URI parameter in the route set of an emergency call, or of one that began one-way.
+const noMusic = ";nomoh"
 
 // MusicAllowed returns Edge.Music for a phone's request, which still has its whole Route.
 func MusicAllowed(m *sipmsg.Message) bool {
@@ -81,17 +78,15 @@ func markRoute(m *sipmsg.Message, e Edge) {
 	}
 }
 
-// wantsMusic removes holdHeader, and reports whether a message is a hold that can have music. A
+// wantsMusic removes the holder's request for it, and reports whether a message is a hold that can have music. A
 // ring's hub relays the whole call, and plays the music itself.
 func (a *ALG) wantsMusic(m *sipmsg.Message, from Direction, e Edge) bool {
 	if !mayOffer(m) {
 		return false
 	}
-	asked := from == access && e.Music
-	for range m.Named(holdHeader) {
-		asked = asked || from == core && e.Policy != state.RelayNever
-	}
-	if m.RemoveNamed(holdHeader); !asked || !e.isPhone() || !mayBeOneWay(m.Body()) {
+	marked := private.TakeMusic(m)
+	asked := from == access && e.Music || marked && from == core && e.Policy != state.RelayNever
+	if !asked || !e.isPhone() || !mayBeOneWay(m.Body()) {
 		return false
 	}
 	st := a.cfg.State()
@@ -117,7 +112,7 @@ func (a *ALG) passDirect(l *transaction.Layer, g *leg, m *sipmsg.Message, from D
 	}
 	switch {
 	case holds && from == access:
-		m.AddNamed(holdHeader, "music")
+		private.AskForMusic(m)
 	case holds:
 		if g != nil {
 			a.forget(g)

@@ -8,7 +8,7 @@ import (
 
 func TestTheHoldOfADirectCall(t *testing.T) {
 	offer, answer := far(audio, "a=sendonly"), sdpAt("203.0.113.7", audio, "a=recvonly")
-	hold := func(w *world) string { return w.passWith(core, 0, "7 INVITE", offer, holdHeader, "music") }
+	hold := func(w *world) string { return w.passWith(core, 0, "7 INVITE", offer, "Bellwether-Hold", "music") }
 	run(t, "has music until the resume, whatever comes late", func(w *world) {
 		w.has(hold(w), "c=IN IP4 198.51.100.1")
 		w.pass(access, 200, "7 INVITE", answer)
@@ -22,7 +22,7 @@ func TestTheHoldOfADirectCall(t *testing.T) {
 		w.installed(0)
 	})
 	run(t, "ends when an early dialog fails", func(w *world) {
-		w.passWith(core, 0, "7 UPDATE", offer, holdHeader, "music")
+		w.passWith(core, 0, "7 UPDATE", offer, "Bellwether-Hold", "music")
 		w.pass(access, 200, "7 UPDATE", answer)
 		w.installed(1)
 		w.pass(core, 486, "1 INVITE", "")

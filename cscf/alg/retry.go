@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 )
@@ -28,11 +29,7 @@ type Offer struct {
 
 // OfferOf reads an INVITE as it comes from the core.
 func OfferOf(m *sipmsg.Message) Offer {
-	o := Offer{body: m.Body(), source: sdp.Source(m), relayed: Relayed(m)}
-	for range m.Named(sipmsg.TrunkHeader) {
-		o.trunk = true
-	}
-	return o
+	return Offer{body: m.Body(), source: sdp.Source(m), relayed: Relayed(m), trunk: private.TrunkOf(m) != private.Trunk{}}
 }
 
 // Retry is transaction.Forward.Again for an initial INVITE that was sent to a phone. If the relay

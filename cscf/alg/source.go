@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 	rtpstream "bellwether/media/stream"
@@ -14,11 +15,11 @@ import (
 // as it arrived. All messages of a call must have the same Call-ID, tags and CSeq
 // numbering here. The result is 0, or the status with which to refuse a request.
 //
-// SDP that enters the core unchanged gets sdp.SourceHeader, for the other party's relay or
+// SDP that enters the core unchanged gets a private.Source, for the other party's relay or
 // the media server.
 func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
 	if from == access && !e.Transit {
-		m.RemoveNamed(sdp.SourceHeader)
+		private.SetSource(m, private.Source{})
 	}
 	body, peer := m.Body(), e.Flow.Remote.Addr().Unmap()
 	refusal = a.pass(l, m, from, e)
@@ -26,11 +27,11 @@ func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	case from == access && unchanged:
 		sdp.SetSource(m, peer)
 	case unchanged && e.Trunk != "":
-		m.RemoveNamed(sdp.SourceHeader)
+		private.SetSource(m, private.Source{})
 		a.noteShown(m, e)
 	case unchanged && sdp.Source(m).IsValid() && (rtpstream.IsNode(a.cfg.State(), peer) || a.cfg.State().IsWebCallAddr(peer)): // a web-call proxy needs it too
 	default:
-		m.RemoveNamed(sdp.SourceHeader)
+		private.SetSource(m, private.Source{})
 	}
 	return refusal
 }

@@ -2,14 +2,12 @@ package alg
 
 import (
 	"context"
-	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/sipmsg/sdp"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/media/relay/session"
 )
 
@@ -32,33 +30,11 @@ func (l Live) With(other Live) Live {
 // maxReportAge is how long a report counts as current.
 const maxReportAge = 5 * time.Second
 
-// relayed is the value of QualityHeader in an INVITE or its 2xx, and announces a report.
-const relayed = "relayed"
-
-// relayedAt precedes the relay's address, in an INVITE that may have no SDP to name it.
-const relayedAt = relayed + ";at="
+// Relayed reports whether an INVITE or its 2xx comes from a relayed user agent.
+func Relayed(m *sipmsg.Message) bool { return private.MediaOf(m).Relayed }
 
 func (g *leg) announce(invite *sipmsg.Message) {
-	invite.RemoveNamed(QualityHeader)
-	invite.AddNamed(QualityHeader, relayedAt+g.Local[core].String())
-}
-
-// announcedRelay returns the address that announce has written, or zero.
-func announcedRelay(m *sipmsg.Message) (relay netip.Addr) {
-	for value := range m.Named(QualityHeader) {
-		if at, ok := strings.CutPrefix(value, relayedAt); ok {
-			relay = sdp.Address(at)
-		}
-	}
-	return relay
-}
-
-// Relayed reports whether an INVITE or its 2xx comes from a relayed user agent.
-func Relayed(m *sipmsg.Message) bool {
-	for range m.Named(QualityHeader) {
-		return true
-	}
-	return false
+	private.SetMedia(invite, private.Media{Relayed: true, Relay: g.Local[core]})
 }
 
 // Summary returns the quality in a BYE or its response, or zero. byCaller says that the
@@ -94,7 +70,7 @@ func (a *ALG) Users() (users []string) {
 	return users
 }
 
-// AddQuality gives QualityHeader to a message that the IBCF sends to the core on behalf of a relayed
+// AddQuality gives private.Media to a message that the IBCF sends to the core on behalf of a relayed
 // trunk: an INVITE, or the response to a BYE.
 func (a *ALG) AddQuality(m *sipmsg.Message, e Edge) {
 	a.mu.Lock()
@@ -105,7 +81,7 @@ func (a *ALG) AddQuality(m *sipmsg.Message, e Edge) {
 		case m.IsRequest():
 			g.announce(m)
 		case g.report.ID != "":
-			m.AddNamed(QualityHeader, formatQuality(g.report))
+			setQuality(m, g.report)
 		}
 	}
 }

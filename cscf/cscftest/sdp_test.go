@@ -20,7 +20,7 @@ func inMultipart(m *sipmsg.Message) *sipmsg.Message {
 // namingPrivate gives a message SDP at 10.0.0.7, and the claim that it comes from that network.
 func namingPrivate(m *sipmsg.Message, p *Phone) *sipmsg.Message {
 	m.SetBody(sdp.ContentType, bytes.ReplaceAll(withAudio(m, p, "").Body(), []byte(p.Addr.Addr().String()), []byte("10.0.0.7")))
-	m.AddNamed(sdp.SourceHeader, "10.0.0.1;sdp=10.0.0.7")
+	m.AddNamed("Bellwether-Source", "10.0.0.1;sdp=10.0.0.7")
 	return m
 }
 
@@ -38,7 +38,7 @@ func TestAMultipartTrunkCallIsTransferred(t *testing.T) {
 		answer := inMultipart(namingPrivate(bob.Response(ringing, 200), bob))
 		bob.Send(answer)
 		bob.Expect(0, "ACK")
-		provider.Answer(wantText(t, provider.Expect(0, "INVITE"), "o=- 1 2 IN IP4 192.0.2.1\r", "c=IN IP4 10.0.0.7", "!other part", "!"+sdp.SourceHeader), 200)
+		provider.Answer(wantText(t, provider.Expect(0, "INVITE"), "o=- 1 2 IN IP4 192.0.2.1\r", "c=IN IP4 10.0.0.7", "!other part", "!Bellwether-Source"), 200)
 		provider.Expect(0, "ACK")
 		bob.Send(inMultipart(withAudio(bob.InDialog("INVITE", ringing, answer), bob, "")))
 		wantText(t, provider.Expect(0, "INVITE"), "multipart/mixed", "o=other part", "o=- 1 3 IN IP4 192.0.2.1\r")
@@ -58,7 +58,7 @@ func TestTheMediaServerLearnsTheCallersAddress(t *testing.T) {
 	withMediaServer(t, "of a phone, which no other phone sees", func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		c.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayNever}})
 		alice.Send(namingPrivate(alice.Request("INVITE", bobsNumber), alice))
-		wantText(t, rejects(bob, 486), "!"+sdp.SourceHeader)
+		wantText(t, rejects(bob, 486), "!Bellwether-Source")
 		expectSource(t, server, "INVITE", alice)
 	})
 	withMediaServer(t, "with the answer in the ACK", func(t *testing.T, _ *ims, alice, _, server *Phone) {
@@ -70,7 +70,7 @@ func TestTheMediaServerLearnsTheCallersAddress(t *testing.T) {
 	withMediaServer(t, "but not of a relayed phone", func(t *testing.T, c *ims, alice, _, server *Phone) {
 		c.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayAlways}})
 		alice.Send(namingPrivate(alice.Request("INVITE", attendant), alice))
-		wantText(t, server.Expect(0, "INVITE"), "!10.0.0.7", "!"+sdp.SourceHeader)
+		wantText(t, server.Expect(0, "INVITE"), "!10.0.0.7", "!Bellwether-Source")
 	})
 	runTrunks(t, "of a trunk, also after a transfer", func(t *testing.T, c *ims) {
 		bob, server, provider := c.bob(), c.mediaServer(t), c.trunk(1, state.Trunk{})
@@ -86,7 +86,7 @@ func TestTheMediaServerLearnsTheCallersAddress(t *testing.T) {
 		server.Send(server.InDialog("REFER", got, answer, "Refer-To: <"+attendant+">"))
 		for m := server.Next(); ; m = server.Next() {
 			if m.Method() == "INVITE" {
-				wantText(t, m, sdp.SourceHeader+": 198.51.100.1;")
+				wantText(t, m, "Bellwether-Source: 198.51.100.1;")
 				break
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/ua/dialog"
 )
 
@@ -145,9 +146,7 @@ func (b *IBCF) coreLeg(c *call, target string) leg {
 
 // enterCore adds to an initial INVITE or its response what a P-CSCF would, and the trunk's name.
 func (b *IBCF) enterCore(c *call, trunk string, m *sipmsg.Message) {
-	if m.AddNamed(sipmsg.TrunkHeader, trunk); c.Emergency {
-		emergency.Mark(m)
-	}
+	private.Trunk{Name: trunk, Emergency: c.Emergency}.AddTo(m)
 	b.addRecordData(c, m)
 	if m.Status() < 300 {
 		if b.cfg.Site == nil { // a PN records the route to its IBCF itself

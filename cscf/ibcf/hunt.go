@@ -8,6 +8,7 @@ import (
 	"bellwether/cscf/alg"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -130,7 +131,7 @@ func (h *hunt) toTrunk(a attempt, m *sipmsg.Message) []transaction.Target {
 	out, invite := h.trunkInvite(h.c, t, a, m)
 	a.CallerID = h.shownNumber(h.c, t, a, m)
 	h.c.Numbers = outgoingNumbers(invite, a)
-	copyHeaders(invite, m, alg.QualityHeader) // the ALG reads and removes it
+	private.CopyMedia(invite, m) // the ALG reads and removes it
 	if status := h.sendMedia(h.l, h.c, out, invite); status != 0 {
 		h.status, h.reason = status, ""
 		if status == 503 {

@@ -5,8 +5,8 @@ import (
 
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
-	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 )
 
 // party is who the network says is at the far end of a leg in the core. Only one field is set.
@@ -17,11 +17,8 @@ type party struct {
 
 // partyOf reads an initial INVITE from the core, or its 2xx. No phone can write these headers.
 func partyOf(m *sipmsg.Message) party {
-	for name := range m.Named(sipmsg.TrunkHeader) {
-		if !emergency.IsMark(name) {
-			name, _, _ = strings.Cut(name, ";")
-			return party{Trunk: strings.Clone(name)}
-		}
+	if name, _, _ := strings.Cut(private.TrunkOf(m).Name, ";"); name != "" {
+		return party{Trunk: strings.Clone(name)}
 	}
 	uri := firstAddress(m, sipmsg.PAssertedIdentity).URI
 	if uri == "" && m.IsRequest() && len(diversionsOf(m)) == 0 { // a PN asserts no identity that is withheld

@@ -6,6 +6,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -116,7 +117,7 @@ func (b *IBCF) relay(r *transaction.Request, c *call, in *leg) {
 		resp := in.response(r.Message, final)
 		b.sendMedia(l, c, in, resp)
 		if method == "BYE" && out.Trunk != "" && (final.Status() < 300 || final.Status() == 481) {
-			resp.AddNamed(sipmsg.TrunkHeader, out.Trunk) // else the S-CSCF sends another BYE
+			private.Trunk{Name: out.Trunk}.AddTo(resp) // else the S-CSCF sends another BYE
 		}
 		if method == "UPDATE" && final.Status() < 300 {
 			out.refreshTarget(final)

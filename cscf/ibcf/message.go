@@ -7,9 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/sipmsg/sdp"
+	"bellwether/cscf/sipmsg/private"
 )
 
 // relayed are the methods that cross the border.
@@ -50,13 +49,14 @@ func (g *leg) copyContent(to, from *sipmsg.Message) {
 	copyElements(to, from, sipmsg.Supported, extensions)
 	if g.Trunk == "" {
 		copyElements(to, from, sipmsg.Allow, relayed, "REFER", "NOTIFY")
-		copyHeaders(to, from, "Diversion", "History-Info", alg.QualityHeader)
+		copyHeaders(to, from, "Diversion", "History-Info")
+		private.CopyMedia(to, from)
 	} else {
 		copyElements(to, from, sipmsg.Allow, relayed)
 	}
 	contentType, _ := from.Value(sipmsg.ContentType)
 	to.SetBody(contentType, from.Body())
-	copyHeaders(to, from, sdp.SourceHeader) // the ALG sets and removes it at the trunk
+	private.CopySource(to, from) // the ALG sets and removes it at the trunk
 }
 
 // request is the request of the leg for one from the other side.

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
@@ -58,7 +59,7 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 func (b *IBCF) completeOwn(c *call, request, own *sipmsg.Message) {
 	copyHeaders(request, own, "Referred-By", "Replaces", "P-Served-User", "Event", "Subscription-State")
 	if own.ToTag() == "" {
-		b.enterCore(c, cmp.Or(c.caller().Trunk, c.Channel.Trunk+sipmsg.TrunkOutgoing), request)
+		b.enterCore(c, cmp.Or(c.caller().Trunk, c.Channel.Trunk+private.Outgoing), request)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 )
 
 // What only the network may say (TS 24.229 §5.2.2.1, §5.2.6.3, RFC 3325 §5,
@@ -22,7 +23,7 @@ var (
 	networkOnlyNamed = [...]string{
 		"P-Asserted-Service", "P-Profile-Key", "P-User-Database", "P-Private-Network-Indication",
 		"Feature-Caps", "Restoration-Info", "Relayed-Charge", "Service-Interact-Info", "Cellular-Network-Info",
-		"Remote-Party-ID", sipmsg.TrunkHeader,
+		"Remote-Party-ID",
 	}
 )
 
@@ -34,6 +35,7 @@ func cleanRequestFromPhone(m *sipmsg.Message) {
 	for _, name := range networkOnlyNamed {
 		m.RemoveNamed(name)
 	}
+	private.Strip(m, private.ForALG)
 	withoutNetworkProvided(m)
 	withoutSecAgree(m)
 	withLength(m)
@@ -160,7 +162,7 @@ func cleanTowardsPhone(m *sipmsg.Message) {
 	m.Remove(sipmsg.PVisitedNetworkID)
 	m.RemoveNamed("P-Profile-Key")
 	m.RemoveNamed("P-User-Database")
-	m.RemoveNamed(sipmsg.TrunkHeader)
+	private.Strip(m, private.ForALG)
 	if m.WithholdsIdentity() {
 		m.Remove(sipmsg.PAssertedIdentity)
 	}
@@ -175,6 +177,7 @@ func (c *CSCF) cleanResponseFromPhone(m *sipmsg.Message, answered string) {
 	for _, name := range networkOnlyNamed {
 		m.RemoveNamed(name)
 	}
+	private.Strip(m, private.ForALG)
 	withoutNetworkProvided(m)
 	withLength(m)
 	if s := m.Status(); answered != "" && s > 100 && s < 300 {

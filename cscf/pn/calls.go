@@ -9,6 +9,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/ha"
 )
 
@@ -108,7 +109,7 @@ func recordOf(invite, resp *sipmsg.Message, h *half, callee, pn string, now time
 		Half: "orig", Start: h.Started, Status: resp.Status(), Workers: []string{pn}, TrunkOut: trunkOf(resp),
 		Emergency: h.Emergency || emergency.IsAlternative(resp),
 	}
-	if name, transferred := strings.CutSuffix(trunkOf(invite), sipmsg.TrunkOutgoing); h.User == "" && transferred {
+	if name, transferred := strings.CutSuffix(trunkOf(invite), private.Outgoing); h.User == "" && transferred {
 		r.TrunkOut = name
 	} else if h.User == "" {
 		r.TrunkIn = name

@@ -10,6 +10,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
 )
@@ -19,8 +20,6 @@ import (
 const (
 	// clusterConn tells the flow to the gateway from the other flows in memory.
 	clusterConn = 2
-	// ClusterRouteHeader carries the cluster's part of a dialog's route set through the ring.
-	ClusterRouteHeader = "Bellwether-Route"
 	// ReasonNoGateway is the phrase of a gateway's 480 while one of its sides does not serve.
 	ReasonNoGateway = "Gateway Not Available"
 
@@ -109,10 +108,8 @@ func withClusterRoute(tokens, routeSet []string) []string {
 
 // keepClusterRoute notes the cluster's part of a request's Route, which has some tokens.
 func keepClusterRoute(m *sipmsg.Message, tokens []string) {
-	if m.RemoveNamed(ClusterRouteHeader); len(tokens) == 2 {
-		for _, route := range withClusterRoute(tokens, slices.Collect(m.Elements(sipmsg.Route)))[2:] {
-			m.AddNamed(ClusterRouteHeader, route)
-		}
+	if len(tokens) == 2 {
+		private.AddClusterRoute(m, withClusterRoute(tokens, slices.Collect(m.Elements(sipmsg.Route)))[2:])
 	}
 }
 

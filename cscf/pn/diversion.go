@@ -2,7 +2,6 @@ package pn
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
 )
@@ -19,13 +19,8 @@ import (
 // A user's reach.Hunt runs at the PN that would ring the phones, and a room's at the owner of its
 // number, where all callers meet. A group needs no owner, and so works in a branch that is cut off.
 
-const (
-	// divertedHeader tells the caller's PN, in a response, the identity that has diverted the call
-	// last, and to which Request-URI.
-	divertedHeader = "Bellwether-Diverted"
-	// divertedLeg follows the ID of a dialog for the record of the user who diverts it.
-	divertedLeg = " diverted"
-)
+// divertedLeg follows the ID of a dialog for the record of the user who diverts it.
+const divertedLeg = " diverted"
 
 // Spiral implements reach.Proxy.
 func (s serviceProxy) Spiral(m *sipmsg.Message, identity string, phones bool) (transaction.Target, bool) {
@@ -117,7 +112,7 @@ func (p *PN) transferOut(j *job, m *sipmsg.Message) bool {
 func (p *PN) routeDiverted(j *job, m *sipmsg.Message) {
 	user := uriIn(m, sipmsg.PServedUser)
 	m.Remove(sipmsg.PServedUser)
-	j.diversion = user + " " + m.RequestURI()
+	j.diversion = private.Diverted{By: user, Target: m.RequestURI()}
 	switch u, _ := sipmsg.ParseURI(m.RequestURI()); {
 	case !j.opensCall():
 	case service.IsDeposit(u):
@@ -141,17 +136,13 @@ func (p *PN) toMediaServer(j *job, m *sipmsg.Message, uri string) {
 	j.call.Send(service.Decision{Target: uri})
 }
 
-// lastDiversion returns what divertedHeader says, and leaves that in a response for another PN.
+// lastDiversion returns who has diverted the call last, and leaves that in a response for another PN.
 func (j *job) lastDiversion(resp *sipmsg.Message) (by, target string) {
-	last := cmp.Or(append(slices.Collect(resp.Named(divertedHeader)), j.diversion)...)
-	if last == "" {
-		return "", ""
+	last := cmp.Or(private.TakeDiverted(resp), j.diversion)
+	if last != (private.Diverted{}) && j.r.From.Group != 0 {
+		last.AddTo(resp)
 	}
-	if resp.RemoveNamed(divertedHeader); j.r.From.Group != 0 {
-		resp.AddNamed(divertedHeader, last)
-	}
-	by, target, _ = strings.Cut(last, " ")
-	return by, target
+	return last.By, last.Target
 }
 
 // recordDiversion corrects the caller's record of a diverted call, and adds that of an outside leg.

@@ -14,6 +14,7 @@ import (
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/ha"
@@ -164,14 +165,7 @@ func (j *job) trunkIn() string {
 	return trunkOf(j.r.Message)
 }
 
-func trunkOf(m *sipmsg.Message) string {
-	for name := range m.Named(sipmsg.TrunkHeader) {
-		if !emergency.IsMark(name) {
-			return clip(name)
-		}
-	}
-	return ""
-}
+func trunkOf(m *sipmsg.Message) string { return clip(private.TrunkOf(m).Name) }
 
 // uriIn returns the URI of a header's first element, or "".
 func uriIn(m *sipmsg.Message, h sipmsg.Header) string {
@@ -206,7 +200,7 @@ func (p *PN) trackCaller(j *job) *half {
 		h := &half{Side: callerSide, User: j.caller, From: j.caller, To: clip(cmp.Or(p.identity(m.RequestURI()), m.RequestURI()))}
 		if trunk := j.trunkIn(); trunk != "" {
 			h.User, h.From = "", clip(cmp.Or(uriIn(m, sipmsg.PAssertedIdentity), uriIn(m, sipmsg.From)))
-			h.Trunks, h.Emergency = []string{strings.TrimSuffix(trunk, sipmsg.TrunkOutgoing)}, emergency.Marked(m)
+			h.Trunks, h.Emergency = []string{strings.TrimSuffix(trunk, private.Outgoing)}, emergency.Marked(m)
 		}
 		p.halves.started++
 		p.addHalf(j, h)

@@ -10,6 +10,7 @@ import (
 	"bellwether/cscf/alg"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
 )
@@ -62,10 +63,8 @@ func namesOther(uri string, f sipmsg.Flow) bool {
 
 // sdpFrom notes, for a relay or the media server, from where a request enters the ring.
 func (p *PN) sdpFrom(m *sipmsg.Message, f sipmsg.Flow) {
-	m.RemoveNamed(transitHeader)
 	if !isMedia(f) {
 		sdp.SetSource(m, f.Remote.Addr())
-		m.RemoveNamed(alg.QualityHeader)
 		p.lan.noteRequest(m, f.Remote.Addr())
 	}
 }
@@ -109,8 +108,7 @@ func (p *PN) mediaTarget(j *job, t transaction.Target) (refusal int) {
 	if refusal != 0 || !isPhone(t.To) {
 		return refusal
 	}
-	defer m.RemoveNamed(sdp.SourceHeader)
-	defer m.RemoveNamed(sipmsg.TrunkHeader)
+	defer private.Strip(m, private.Nothing)
 	if j.r == nil || !isInitial(m) {
 		return p.alg.Pass(p.layer, m, alg.FromCore, p.dialogEdge(m, alg.FromCore, t.To.Flow))
 	}
@@ -206,8 +204,6 @@ func (p *PN) mediaUpstream(j *job, resp *sipmsg.Message) {
 		p.alg.Pass(p.layer, resp, alg.FromCore, *e)
 	}
 	if isPhone(j.r.From) {
-		resp.RemoveNamed(sdp.SourceHeader)
-		resp.RemoveNamed(alg.QualityHeader)
-		resp.RemoveNamed(sipmsg.TrunkHeader)
+		private.Strip(resp, private.Nothing)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
 )
@@ -60,7 +61,7 @@ func (p *PN) callOut(j *job, m *sipmsg.Message, user string, at chord.Peer) bool
 	sites.Self = string(at)
 	d, _ := p.decideAt(st, sites, user, m.RequestURI(), m.CallID())
 	switch j.emergency = j.emergency || d.Emergency; {
-	case d.Emergency && j.diversion != "":
+	case d.Emergency && j.diversion != (private.Diverted{}):
 		p.refuse(j, 403)
 	case len(d.Steps) > 0 || d.Cluster:
 		reach.Withhold(st, uriIn(m, sipmsg.PAssertedIdentity), m)

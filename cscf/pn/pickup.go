@@ -6,6 +6,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/ha/chord"
@@ -74,6 +75,6 @@ func (p *PN) forkToPicker(j *job, o pickup.Order, uri string, flow flowToken) bo
 // notePicker has the call record name the picker who answers.
 func (j *job) notePicker(t *transaction.Target, resp *sipmsg.Message) {
 	if o, picked := t.Any.(pickup.Order); picked && resp.Status()/100 == 2 {
-		j.diversion = o.Picker + " " + o.Picker
+		j.diversion = private.Diverted{By: o.Picker, Target: o.Picker}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
 )
@@ -51,7 +52,7 @@ type job struct {
 	emergency bool
 	callee    string          // whose redirection this PN follows
 	invite    *sipmsg.Message // as it was routed last, for a pickup
-	diversion string          // see divertedHeader
+	diversion private.Diverted
 }
 
 func (p *PN) refuse(j *job, status int) {

@@ -18,6 +18,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -177,12 +178,12 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 	if _, ok := m.Value(sipmsg.ContentLength); !ok {
 		m.Set(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))
 	}
-	if m.RemoveNamed(sipmsg.TrunkHeader); p.receiveFromTrunk(m, f, source.Trunk) {
+	private.Strip(m, private.Nothing)
+	if p.receiveFromTrunk(m, f, source.Trunk) {
 		return
 	}
 	m.Remove(sipmsg.PAssertedIdentity) // no phone is trusted (RFC 3325 §5)
 	m.RemoveNamed("Remote-Party-ID")
-	m.RemoveNamed(divertedHeader)
 	p.sipMu.Lock()
 	defer p.sipMu.Unlock()
 	p.layer.Receive(m, transaction.Peer{Flow: f})

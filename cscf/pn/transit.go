@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
 )
@@ -24,8 +25,6 @@ import (
 // it makes hubs of the other two PNs as well.
 
 const (
-	// transitHeader has a hubPath.
-	transitHeader = "Bellwether-Transit"
 	// hubParameter has a MAC and the hubs, the caller's side first.
 	hubParameter = ";hub="
 	hubSeparator = "+"
@@ -60,20 +59,16 @@ func splitHubs(list string) (hubs []chord.Peer) {
 func joinHubs(hubs []chord.Peer) string { return strings.Join(names(hubs), hubSeparator) }
 
 func hubPathOf(m *sipmsg.Message) hubPath {
-	for value := range m.Named(transitHeader) {
-		step, rest, _ := strings.Cut(value, " ")
-		number, list, _ := strings.Cut(rest, " ")
-		passed, err := strconv.ParseUint(number, 10, 8)
-		if h := (hubPath{step, int(passed), splitHubs(list)}); err == nil && (h.passed < len(h.hubs) || step != toHub && step != atHub) {
-			return h
-		}
+	t := private.TransitOf(m)
+	if h := (hubPath{t.Step, t.Passed, splitHubs(t.Hubs)}); h.passed < len(h.hubs) || h.step != toHub && h.step != atHub {
+		return h
 	}
 	return hubPath{}
 }
 
+// set with the zero value removes the path.
 func (h hubPath) set(m *sipmsg.Message) {
-	m.RemoveNamed(transitHeader)
-	m.AddNamed(transitHeader, strings.TrimSpace(fmt.Sprint(h.step, " ", h.passed, " ", joinHubs(h.hubs))))
+	private.SetTransit(m, private.Transit{Step: h.step, Passed: h.passed, Hubs: joinHubs(h.hubs)})
 }
 
 // next returns the path behind the present hub.
@@ -118,7 +113,8 @@ func (p *PN) spiral(m *sipmsg.Message, t flowToken) {
 // passedHubs takes from a request the hubs that it has passed. Only those of an initial INVITE count.
 func passedHubs(m *sipmsg.Message) []chord.Peer {
 	h := hubPathOf(m)
-	if m.RemoveNamed(transitHeader); h.step != pastHubs || !isInitial(m) {
+	hubPath{}.set(m)
+	if h.step != pastHubs || !isInitial(m) {
 		return nil
 	}
 	return h.hubs
@@ -162,7 +158,7 @@ func (p *PN) transit(j *job, m *sipmsg.Message) bool {
 		if caller := p.callerOf(m); !p.ring.Connect(caller) {
 			return p.awaitLink(j, m, caller)
 		}
-		m.RemoveNamed(transitHeader)
+		hubPath{}.set(m)
 	case h.step == toHub:
 		return p.sendToHub(j, m, h)
 	case h.step == atHub && isInitial(m):

@@ -11,6 +11,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/media/relay/session"
 )
 
@@ -237,7 +238,7 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 		Outcome: f.outcome, EndedBy: f.by, Reason: f.reason, Workers: e.Workers, Epoch: epoch, TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut,
 		Emergency: e.Emergency, Dialled: e.Dialled,
 	}
-	if name, transferred := strings.CutSuffix(e.TrunkIn, sipmsg.TrunkOutgoing); transferred {
+	if name, transferred := strings.CutSuffix(e.TrunkIn, private.Outgoing); transferred {
 		r.TrunkIn, r.TrunkOut = "", name
 	}
 	r.SetNumbers(e.NumbersIn, e.NumbersOut)

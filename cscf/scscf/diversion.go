@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -163,16 +164,14 @@ func (c *CSCF) transferOut(r *transaction.Request, m *sipmsg.Message) bool {
 // divertToTrunk is toTrunk for a branch of a hunt. The trunk is in the record of the user who
 // diverts, and not in the caller's.
 func (c *CSCF) divertToTrunk(r *transaction.Request, m *sipmsg.Message) {
-	m.RemoveNamed(sipmsg.TrunkHeader)
+	private.SetTrunk(m, private.Trunk{})
 	follow, done, ok := c.follow(r, m, beforeMedia, "")
 	if !ok {
 		return
 	}
-	if trunk := trunkOf(r.Message); trunk != "" { // the IBCF shows the number of an outside caller
-		m.AddNamed(sipmsg.TrunkHeader, trunk)
-	}
+	private.Trunk{Name: trunkOf(r.Message)}.AddTo(m) // the IBCF shows the number of an outside caller
 	c.send(r, m, state.PCSCF, func(r *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
-		defer resp.RemoveNamed(sipmsg.TrunkHeader)
+		defer private.SetTrunk(resp, private.Trunk{})
 		return follow(r, t, resp)
 	}, done)
 }

@@ -6,6 +6,7 @@ import (
 
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -88,7 +89,7 @@ func (t *dialogTable) silent(reports []release.Silence, now time.Time) (r releas
 	for l := range t.locked() {
 		for k, e := range l.sets {
 			for _, s := range byCallID[e.CallID] {
-				if s.Trunk && strings.HasSuffix(e.TrunkIn, sipmsg.TrunkOutgoing) { // in a transfer, the outside party calls
+				if s.Trunk && strings.HasSuffix(e.TrunkIn, private.Outgoing) { // in a transfer, the outside party calls
 					s.Callee = !s.Callee
 				}
 				if !e.Emergency && l.probeParty(k, e, s, now) {

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"bellwether/cscf/alg"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/relay/session"
@@ -15,7 +14,7 @@ func TestCallRecordsHaveTheQualityOfRelayedCalls(t *testing.T) {
 	respond := func(value string) func(*bench, *sipmsg.Message) {
 		return func(b *bench, bye *sipmsg.Message) {
 			response := bye.Response(200, "", "")
-			response.AddNamed(alg.QualityHeader, value)
+			response.AddNamed("Bellwether-Media", value)
 			b.p.Send(b.e, response)
 		}
 	}
@@ -36,12 +35,12 @@ func TestCallRecordsHaveTheQualityOfRelayedCalls(t *testing.T) {
 	} {
 		run(t, tt.name, func(t *testing.T, b *bench) {
 			f := charging(b)
-			sent := answered(b, alg.QualityHeader+": relayed")
+			sent := answered(b, "Bellwether-Media: relayed")
 			b.start()
 			bye := b.request(b.p, token.Dialog, "BYE", "sip:y@192.0.2.9", "From: "+callee, "To: "+caller, "Call-ID: "+sent.CallID())
 			bye.Add(sipmsg.Route, b.path(9))
 			if tt.inBye {
-				bye.AddNamed(alg.QualityHeader, report)
+				bye.AddNamed("Bellwether-Media", report)
 			}
 			b.p.Send(b.e, bye)
 			tt.then(b, b.p.Next())

@@ -59,6 +59,7 @@ import (
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/service/sms"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 )
@@ -388,7 +389,7 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 		}
 	}
 	if transaction.BeginsLeg(via) {
-		m.RemoveNamed(sipmsg.TrunkHeader) // see divertToTrunk
+		private.SetTrunk(m, private.Trunk{}) // see divertToTrunk
 	}
 	if ours {
 		var err error

@@ -7,8 +7,8 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/dialplan"
-	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -79,14 +79,7 @@ func (c *CSCF) fromTrunk(r *transaction.Request) {
 }
 
 // trunkOf is the trunk that a message came from; "" for none.
-func trunkOf(m *sipmsg.Message) string {
-	for name := range m.Named(sipmsg.TrunkHeader) {
-		if !emergency.IsMark(name) {
-			return text(name)
-		}
-	}
-	return ""
-}
+func trunkOf(m *sipmsg.Message) string { return text(private.TrunkOf(m).Name) }
 
 // releaseTimeout allows for three retransmissions of a BYE.
 const releaseTimeout = 4 * time.Second

@@ -1,6 +1,9 @@
 package transaction
 
-import "bellwether/cscf/sipmsg"
+import (
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
+)
 
 // Origin says how a final response came about.
 type Origin uint8
@@ -28,7 +31,7 @@ type Answer struct {
 	// sent. Both are zero for a 2xx and where no hop was involved.
 	Next     Peer
 	Received int
-	Trunk    string // see sipmsg.TrunkHeader
+	Trunk    string // see private.Trunk
 }
 
 // outcome is what a request remembers of the origin of its final response.
@@ -73,10 +76,7 @@ func (r *Request) report(m *sipmsg.Message) {
 	a := Answer{Request: r.Message, From: r.From, Status: m.Status(), Reason: m.Reason()}
 	if o := &r.outcome; a.Status >= 300 {
 		a.Origin, a.Received = o.origin, int(o.received)
-		for name := range m.Named(sipmsg.TrunkHeader) {
-			a.Trunk = name
-			break
-		}
+		a.Trunk = private.TrunkOf(m).Name
 		if o.next != nil {
 			a.Next = o.next.To
 		}

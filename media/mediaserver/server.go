@@ -2,7 +2,7 @@
 // proxy of a ring or a cluster. It is a transaction.User, and has sockets only for RTP.
 //
 // It authenticates nobody: the proxy states the caller in P-Asserted-Identity and its address
-// in sdp.SourceHeader. The user part of the Request-URI selects the service. All that lasts
+// in private.Source. The user part of the Request-URI selects the service. All that lasts
 // is in a kv.Store, so any server can take any call.
 //
 // Failure modes: with Config.Records, the next server continues the calls by a re-INVITE, and

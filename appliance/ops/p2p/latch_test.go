@@ -20,7 +20,7 @@ func TestVoicemailPlaysToThePhoneBehindANATAndNoStranger(t *testing.T) {
 	must(t, err)
 	inner, stranger := newAddress(), newAddress()
 	dial := func(uri string) {
-		m := alice.request("INVITE", uri, sdp.SourceHeader+": "+stranger.String()+";sdp="+inner.String())
+		m := alice.request("INVITE", uri, "Bellwether-Source: "+stranger.String()+";sdp="+inner.String())
 		m.SetBody(sdp.ContentType, []byte("v=0\r\nc="+sdp.Connection(inner)+"\r\nm=audio 4000 RTP/AVP 0\r\n"))
 		alice.send(alice.authorized(m))
 	}
@@ -59,7 +59,7 @@ func TestVoicemailPlaysToThePhoneBehindANATAndNoStranger(t *testing.T) {
 
 	bob.register(200)
 	dial(uriOf(bob))
-	if got := header(bob.expect("INVITE"), sdp.SourceHeader); got != "" {
+	if got := header(bob.expect("INVITE"), "Bellwether-Source"); got != "" {
 		t.Errorf("a phone gets the source %s", got)
 	}
 }

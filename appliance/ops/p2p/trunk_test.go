@@ -179,7 +179,7 @@ func TestAPNCallsOutAndIsCalled(t *testing.T) {
 	t.Run("an outgoing call has a caller id and audio, and outlives a restart", func(t *testing.T) {
 		near, offer := alice.listenRTP()
 		far, answer := acme.listenRTP()
-		m := alice.request("INVITE", number("0891234567"), sipmsg.TrunkHeader+": ;sos")
+		m := alice.request("INVITE", number("0891234567"), "Bellwether-Trunk: ;sos")
 		m.SetBody("application/sdp", []byte(offer))
 		alice.send(alice.authorized(m))
 		invite := acme.expect("INVITE")

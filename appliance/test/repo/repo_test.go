@@ -101,8 +101,8 @@ var imports = map[string][]string{
 	"cscf/routing/...":     sip("cscf/routing/..."),
 	"cscf/rx/...":          sip("cscf/diameter", "cscf/report/trace", "cscf/role", "cscf/service/release", "ha", "media/offer"),
 	"cscf/service/...":     sip("cscf/service/...", "cscf/hss", "cscf/report/...", "cscf/role", "cscf/routing/home", "ha"),
-	"cscf/sipmsg/...":      {"cscf/sipmsg"},
-	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg"},
+	"cscf/sipmsg/...":      {"cscf/sipmsg", "cscf/sipmsg/private"},
+	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg", "cscf/sipmsg/private"},
 
 	"packaging/testrun": {"packaging/tier"},
 
@@ -195,6 +195,23 @@ func TestTheProgramUsesNoTemplates(t *testing.T) {
 		if use := slices.Concat(imported.Find(text), called.Find(text)); use != nil {
 			t.Errorf("%s uses %s, for which the linker keeps megabytes of unused methods", s.name, use)
 		}
+	}
+}
+
+// Tests spell the headers out, and so pin their bytes.
+func TestOnePackageNamesThePrivateHeaders(t *testing.T) {
+	header := regexp.MustCompile(`(?i)^.bellwether-(trunk|media|hold|source|diverted|transit|route|leg)\b`)
+	for _, s := range sources(t) {
+		if s.test || s.pkg == "cscf/sipmsg/private" || strings.HasSuffix(s.pkg, "test") || strings.HasPrefix(s.pkg, "appliance/test/") {
+			continue
+		}
+		sip := strings.HasPrefix(s.pkg, "cscf/")
+		ast.Inspect(s.file, func(n ast.Node) bool {
+			if text, ok := n.(*ast.BasicLit); ok && (header.MatchString(text.Value) || sip && strings.HasPrefix(text.Value[1:], "Bellwether-")) {
+				t.Errorf("%s names the header %s; read and write it in cscf/sipmsg/private", s.name, text.Value)
+			}
+			return true
+		})
 	}
 }
 

@@ -27,6 +27,7 @@ import (
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -200,7 +201,9 @@ func (g fromRing) Request(r *transaction.Request) {
 	case 0:
 		g.recordRoute(env, m)
 		cross(r, m, cluster(env, m.CallID()), to, func(resp *sipmsg.Message) {
-			keeping(resp, pcscf.CleanTowardsPhone, sipmsg.TrunkHeader) // for the call record
+			trunk := private.TrunkOf(resp)
+			pcscf.CleanTowardsPhone(resp)
+			trunk.AddTo(resp) // for the call record
 		})
 	case 380:
 		r.Reply(380, "", emergency.SetAlternative)
@@ -230,11 +233,11 @@ func (fromRing) Stray(*transaction.Layer, *sipmsg.Message, transaction.Peer) {}
 
 // toCluster returns the next hop of a ring's request, and makes m what that is to get.
 func (g fromRing) toCluster(env *role.Env, m *sipmsg.Message) (to transaction.Peer, refusal dialplan.Decision) {
-	kind := state.SCSCF
+	kind, route := state.SCSCF, private.ClusterRouteOf(m)
 	if m.ToTag() == "" {
 		keeping(m, pcscf.CleanFromPhone, "P-Asserted-Identity", "P-Served-User")
 		kind, refusal = g.decide(env, m)
-	} else if pcscf.CleanFromPhone(m); !followRoute(env, m) {
+	} else if pcscf.CleanFromPhone(m); !followRoute(env, m, route) {
 		refusal.Status = 481
 	}
 	if refusal.Status != 0 {
@@ -249,11 +252,10 @@ func (g fromRing) toCluster(env *role.Env, m *sipmsg.Message) (to transaction.Pe
 
 // followRoute gives a request of a dialog the cluster's part of its route set, and reports whether
 // that leads to an S-CSCF or the IBCF, which check the dialog.
-func followRoute(env *role.Env, m *sipmsg.Message) bool {
-	for route := range m.Named(pn.ClusterRouteHeader) {
+func followRoute(env *role.Env, m *sipmsg.Message, entries []string) bool {
+	for _, route := range entries {
 		m.Add(sipmsg.Route, route)
 	}
-	m.RemoveNamed(pn.ClusterRouteHeader)
 	m.Pop(sipmsg.Route) // the gateway's own
 	next, _ := env.Sealer.Open(m.RouteUser())
 	group, _ := env.State().Group(next.Group)

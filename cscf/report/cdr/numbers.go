@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 )
 
 // maxNumber is how many bytes of a number a record has.
@@ -13,20 +14,16 @@ const maxNumber = 64
 // Withheld stands for a calling number that its owner withholds.
 const Withheld = "anonymous"
 
-// Numbers is what the IBCF tells the writer of a record about the trunk's leg. It is a further
-// value of sipmsg.TrunkHeader, so every border removes it in both directions. It follows the
-// trunk's name, which is all that earlier releases read.
+// Numbers is what the IBCF tells the writer of a record about the trunk's leg. It is
+// private.Trunk.Numbers.
 type Numbers string
 
-const (
-	numbersPrefix = ";numbers="
-	transferMark  = "transfer"
-)
+const transferMark = "transfer"
 
 // NewNumbers takes the calling and called numbers as the trunk has them, and the called one as the
 // dial plan reads it.
 func NewNumbers(from, to, dialled string) Numbers {
-	n := numbersPrefix
+	n := private.NumbersPrefix
 	for _, number := range []string{from, to, dialled} {
 		n += url.PathEscape(cutNumber(number)) + "/"
 	}
@@ -44,22 +41,20 @@ func (n Numbers) AddTo(m *sipmsg.Message, transfer bool) {
 	if transfer {
 		n += transferMark
 	}
-	m.AddNamed(sipmsg.TrunkHeader, string(n))
+	private.Trunk{Numbers: string(n)}.AddTo(m)
 }
 
 // NumbersOf returns the numbers in a message, or "".
 func NumbersOf(m *sipmsg.Message) Numbers {
-	for value := range m.Named(sipmsg.TrunkHeader) {
-		if strings.HasPrefix(value, numbersPrefix) && len(value) <= 10*maxNumber {
-			return Numbers(strings.Clone(strings.ToValidUTF8(value, "?")))
-		}
+	if value := private.TrunkOf(m).Numbers; len(value) <= 10*maxNumber {
+		return Numbers(strings.Clone(strings.ToValidUTF8(value, "?")))
 	}
 	return ""
 }
 
 func (n Numbers) parse() (from, to, dialled string, transfer bool) {
 	var parts [3]string
-	rest := strings.TrimPrefix(string(n), numbersPrefix)
+	rest := strings.TrimPrefix(string(n), private.NumbersPrefix)
 	for i := range parts {
 		parts[i], rest, _ = strings.Cut(rest, "/")
 		number, _ := url.PathUnescape(parts[i]) // a malformed one is left out

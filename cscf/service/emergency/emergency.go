@@ -14,30 +14,18 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/charging"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 )
-
-// mark is a further value of sipmsg.TrunkHeader, which every border removes.
-const mark = ";sos"
 
 // Mark marks an INVITE or its response, after it has got the name of its trunk, if it has one.
 func Mark(m *sipmsg.Message) {
 	if !Marked(m) {
-		m.AddNamed(sipmsg.TrunkHeader, mark)
+		private.Trunk{Emergency: true}.AddTo(m)
 	}
 }
-
-// IsMark reports whether a value of sipmsg.TrunkHeader is a mark, and so no trunk's name.
-func IsMark(value string) bool { return value == mark || strings.HasPrefix(value, callbackMark) }
 
 // Marked reports whether the IBCF or an S-CSCF has marked a message.
-func Marked(m *sipmsg.Message) bool {
-	for value := range m.Named(sipmsg.TrunkHeader) {
-		if value == mark {
-			return true
-		}
-	}
-	return false
-}
+func Marked(m *sipmsg.Message) bool { return private.TrunkOf(m).Emergency }
 
 const alternative = `<?xml version="1.0" encoding="UTF-8"?>
 <ims-3gpp version="1"><alternative-service><type>emergency</type><reason>Emergency calls are not handled here</reason></alternative-service></ims-3gpp>

@@ -3,16 +3,10 @@ package sdp
 import (
 	"iter"
 	"net/netip"
-	"strings"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 )
-
-// SourceHeader gives the address from which a party has sent SDP that names another one, as
-// in "203.0.113.7;sdp=10.0.0.7". The first proxy sets it, whatever the party has written,
-// and the last one removes it. It holds only while the SDP has the address in its parameter,
-// so a server that anchors the media need not know it.
-const SourceHeader = "Bellwether-Source"
 
 // Addresses yields those of c= and a=rtcp in a message's description, but for host names and
 // the unspecified address.
@@ -28,29 +22,27 @@ func Addresses(m *sipmsg.Message) iter.Seq[netip.Addr] {
 	}
 }
 
-// SetSource replaces SourceHeader. The zero address removes it.
+// SetSource replaces a message's private.Source. The zero address removes it.
 func SetSource(m *sipmsg.Message, source netip.Addr) {
-	if m.RemoveNamed(SourceHeader); !source.IsValid() || len(m.Body()) == 0 {
-		return
-	}
-	source = source.Unmap().WithZone("")
-	for named := range Addresses(m) {
-		if named != source {
-			m.AddNamed(SourceHeader, source.String()+";sdp="+named.String())
-			return
+	var s private.Source
+	if source = source.Unmap().WithZone(""); source.IsValid() && len(m.Body()) > 0 {
+		for named := range Addresses(m) {
+			if named != source {
+				s = private.Source{From: source, Named: named}
+				break
+			}
 		}
 	}
+	private.SetSource(m, s)
 }
 
-// Source reads SourceHeader. The result is zero if the SDP names only its sender, or is
+// Source reads a message's private.Source. The result is zero if the SDP names only its sender, or is
 // that of a relay or a trusted server.
 func Source(m *sipmsg.Message) netip.Addr {
-	for value := range m.Named(SourceHeader) {
-		source, named, _ := strings.Cut(value, ";sdp=")
-		want := Address(named)
+	if s := private.SourceOf(m); s.From.IsValid() {
 		for a := range Addresses(m) {
-			if a == want {
-				return Address(source)
+			if a == s.Named {
+				return s.From
 			}
 		}
 	}

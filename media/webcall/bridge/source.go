@@ -15,7 +15,7 @@ import (
 // addresses in the description count.
 type Source struct {
 	Hop      netip.Addr // has sent the message: the SIP server, or the phone
-	Asserted netip.Addr // of sdp.SourceHeader
+	Asserted netip.Addr // of private.Source
 	Contact  netip.Addr
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 )
 
 // Call is what is known of a call at a time.
@@ -32,7 +33,7 @@ func Report(log *slog.Logger, r cdr.Record) Call {
 
 func parts(r cdr.Record) (caller, result string) {
 	caller, result = cmp.Or(r.Caller, r.From), resultOf(r)
-	if trunk, transferred := strings.CutSuffix(r.TrunkIn, sipmsg.TrunkOutgoing); transferred {
+	if trunk, transferred := strings.CutSuffix(r.TrunkIn, private.Outgoing); transferred {
 		result = "transfer " + result
 	} else if trunk != "" {
 		caller += " at trunk " + trunk

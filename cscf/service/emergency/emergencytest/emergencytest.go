@@ -144,7 +144,7 @@ func (n Network) try(t *testing.T, c condition, w way) {
 	if c.services.BlockAnonymous != nil {
 		dispatcher = append(dispatcher, "Privacy: id")
 	}
-	n.Refused(shown, append(dispatcher, "Priority: psap-callback", sipmsg.TrunkHeader+": ;callback=")...)
+	n.Refused(shown, append(dispatcher, "Priority: psap-callback", "Bellwether-Trunk: ;callback=")...)
 
 	var headers []string
 	if w.header != "" {
@@ -158,7 +158,7 @@ func (n Network) try(t *testing.T, c condition, w way) {
 	hangUp()
 
 	invite, hangUp = n.CallIn(shown, dispatcher...)
-	if text := string(invite.Bytes()); !strings.Contains(text, "Priority: psap-callback") || strings.Contains(text, sipmsg.TrunkHeader) {
+	if text := string(invite.Bytes()); !strings.Contains(text, "Priority: psap-callback") || strings.Contains(text, "Bellwether-Trunk") {
 		t.Errorf("%s: the phone gets\n%s", name, text)
 	}
 	hangUp()

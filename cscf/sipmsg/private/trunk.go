@@ -1,0 +1,86 @@
+package private
+
+import (
+	"net/url"
+	"strconv"
+	"strings"
+
+	"bellwether/cscf/sipmsg"
+)
+
+// Trunk is what an INVITE or its response says about the outside party. Each field is one value of
+// Bellwether-Trunk.
+type Trunk struct {
+	Name      string // of the trunk that the message came from; it may end in Outgoing
+	Emergency bool
+	Numbers   string // begins with NumbersPrefix; see cdr.Numbers
+	Callback  bool   // of a PSAP (RFC 7090)
+	Phone     Phone  // that is called back
+}
+
+// Phone is the one that has made an emergency call. The zero value stands for all of its user's.
+type Phone struct {
+	Contact string // of that call
+	Called  int64  // when, in Unix milliseconds
+}
+
+const (
+	// Outgoing follows the trunk's name in the INVITE that continues an outgoing call after a transfer.
+	Outgoing = ";outgoing"
+	// NumbersPrefix begins Trunk.Numbers.
+	NumbersPrefix = ";numbers="
+
+	emergencyMark  = ";sos"
+	callbackPrefix = ";callback="
+)
+
+// TrunkOf reads a message. Name and Numbers share its memory.
+func TrunkOf(m *sipmsg.Message) (t Trunk) {
+	for value := range m.Named(trunkHeader) {
+		switch {
+		case value == emergencyMark:
+			t.Emergency = true
+		case strings.HasPrefix(value, NumbersPrefix):
+			if t.Numbers == "" {
+				t.Numbers = value
+			}
+		case strings.HasPrefix(value, callbackPrefix):
+			if !t.Callback {
+				t.Callback, t.Phone = true, parsePhone(value[len(callbackPrefix):])
+			}
+		case t.Name == "":
+			t.Name = value
+		}
+	}
+	return t
+}
+
+func parsePhone(value string) (p Phone) {
+	called, escaped, _ := strings.Cut(value, "/")
+	p.Called, _ = strconv.ParseInt(called, 10, 64) // without either, all phones ring
+	p.Contact, _ = url.QueryUnescape(escaped)
+	return p
+}
+
+// AddTo adds the fields that are set. A message must get the name first, where earlier releases
+// look for it.
+func (t Trunk) AddTo(m *sipmsg.Message) {
+	if t.Name != "" {
+		m.AddNamed(trunkHeader, t.Name)
+	}
+	if t.Emergency {
+		m.AddNamed(trunkHeader, emergencyMark)
+	}
+	if t.Numbers != "" {
+		m.AddNamed(trunkHeader, t.Numbers)
+	}
+	if t.Callback {
+		m.AddNamed(trunkHeader, callbackPrefix+strconv.FormatInt(t.Phone.Called, 10)+"/"+url.QueryEscape(t.Phone.Contact))
+	}
+}
+
+// SetTrunk replaces all that a message says. The zero value removes it.
+func SetTrunk(m *sipmsg.Message, t Trunk) {
+	m.RemoveNamed(trunkHeader)
+	t.AddTo(m)
+}
