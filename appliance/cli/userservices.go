@@ -23,7 +23,7 @@ func (a *app) userServices() *cobra.Command {
 		Long: "List the users that have a service, or show one user. With flags, change those services and keep the others.\n\n" +
 			targetHelp + " The word mailbox is the user's own, and off removes the target. A call to an outside number has the user's class and limits.\n\n" +
 			"Users set these with feature codes, on and off: forward always *72NUMBER *73, when busy *90NUMBER *91, without an answer *52NUMBER *53, " +
-			"when unreachable *62NUMBER *63, also ring *21NUMBER *22, do not disturb *78 *79, withhold *36 *37, block *30NUMBER *31NUMBER, block anonymous *77 *87.",
+			"when unreachable *62NUMBER *63, also ring *21NUMBER *22, do not disturb *78 *79, withhold *36 *37, block *30NUMBER *31NUMBER, block anonymous *77 *87, call waiting *70 *71.",
 		Example: "  bellwether user services 21 --forward-no-answer '0171 2345678' --ring 15s\n" +
 			"  bellwether user services 21 --forward-busy mailbox --dnd on\n  bellwether user services 21 --block '0900*' --forward off",
 		SuggestFor: []string{"set", "forward", "dnd", "block"}, ValidArgsFunction: a.completed(impis),
@@ -51,6 +51,8 @@ func (a *app) userServices() *cobra.Command {
 	changeFlag(cmd, &change.DoNotDisturb, parseSwitch, "dnd", "do not disturb: `on|off`", "on", "off")
 	changeFlag(cmd, &change.Withhold, parseSwitch, "withhold", "hide the number from outside parties: `on|off`", "on", "off")
 	changeFlag(cmd, &change.BlockAnonymous, parseSwitch, "block-anonymous", "refuse callers without a number: `on|off`", "on", "off")
+	changeFlag(cmd, &change.NoCallWaiting, parseSwitchOff, "call-waiting", "ring during a call; off counts as busy: `on|off`", "on", "off")
+	changeFlag(cmd, &change.PickupGroup, parseText, "pickup-group", "users with this `NAME` pick up each other's calls; off: none", api.TargetOff)
 	cmd.Flags().StringSliceVar(&change.Block, "block", nil, "refuse these `CALLERS`; a final * makes a prefix")
 	cmd.Flags().StringSliceVar(&change.Unblock, "unblock", nil, "accept these `CALLERS` again, or all")
 	offerWords(cmd, "block")
@@ -131,6 +133,11 @@ func parseSwitch(text string) (bool, error) {
 		return false, nil
 	}
 	return false, errors.New("write on or off")
+}
+
+func parseSwitchOff(text string) (bool, error) {
+	on, err := parseSwitch(text)
+	return !on, err
 }
 
 // parseSeconds reads 20, 20s or 1m.

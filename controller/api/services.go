@@ -54,6 +54,8 @@ type UserServices struct {
 	Withhold           bool       `json:"withhold"`
 	Blocked            []string   `json:"blocked,omitempty"`
 	BlockAnonymous     bool       `json:"block_anonymous"`
+	NoCallWaiting      bool       `json:"no_call_waiting,omitempty"` // the user is busy while in a call
+	PickupGroup        string     `json:"pickup_group,omitempty"`
 
 	Line *UserLine `json:"line,omitempty"` // only if one user was asked for
 }
@@ -84,6 +86,8 @@ type ServicesChange struct {
 	Unblock            []string `json:"unblock,omitempty"` // before Block; "all" empties the list
 	Block              []string `json:"block,omitempty"`
 	BlockAnonymous     *bool    `json:"block_anonymous,omitempty"`
+	NoCallWaiting      *bool    `json:"no_call_waiting,omitempty"`
+	PickupGroup        *string  `json:"pickup_group,omitempty"` // a name, in any letter case; removed like a target
 }
 
 // RouteHop is one line of the way of a call through forwardings, groups and opening hours.

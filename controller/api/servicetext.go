@@ -35,6 +35,8 @@ func (u UserServices) Texts() (all []ServiceText) {
 	add(u.Withhold, "Withhold", "the own number")
 	add(len(u.Blocked) > 0, "Block", strings.Join(u.Blocked, ", "))
 	add(u.BlockAnonymous, "Block", "anonymous callers")
+	add(u.NoCallWaiting, "Refuse", "a second call (call waiting is off)")
+	add(u.PickupGroup != "", "Pick up", "in the group "+u.PickupGroup)
 	return all
 }
 

@@ -12,14 +12,18 @@ const MMTelVersion = 4
 // InternalTargetsVersion is the first Version that has MMTel.Internal and Extension.Internal.
 const InternalTargetsVersion = 5
 
+// CallWaitingVersion is the first Version that has MMTel.NoCallWaiting and MMTel.PickupGroup.
+const CallWaitingVersion = 5
+
 // The limits and defaults of MMTel and Extension.
 const (
 	MaxBlocked         = 200
 	MaxRingSeconds     = 170 // below Timer C (RFC 3261 §16.6)
 	DefaultRingSeconds = 20
 
-	maxTarget   = 128
-	maxInternal = 4 * MaxGroupMembers // leaves room for concurrent edits
+	maxPickupGroup = 32
+	maxTarget      = 128
+	maxInternal    = 4 * MaxGroupMembers // leaves room for concurrent edits
 )
 
 // Target is where a call goes on: what a phone would dial, such as 22, alice or +4930123456, or
@@ -66,6 +70,9 @@ type MMTel struct {
 	Blocked        []string `cbor:"x,omitempty"` // callers: +E.164 or a user; a final * makes it a prefix
 	BlockAnonymous bool     `cbor:"a,omitempty"`
 
+	NoCallWaiting bool   `cbor:"c,omitempty"` // a user who is in a call or dials one is busy (TS 24.615)
+	PickupGroup   string `cbor:"p,omitempty"` // the users with this name pick up each other's calls
+
 	// Internal has the Targets that were numbers of the home domain when they were stored. None of
 	// them is read as an outside number once its user, group, room or attendant is gone.
 	Internal Names `cbor:"t,omitempty"`
@@ -78,7 +85,11 @@ func (u MMTel) Targets() []Target {
 
 // since is MMTelVersion for nil.
 func (u *MMTel) since() int {
-	if u != nil && len(u.Internal) > 0 {
+	switch {
+	case u == nil:
+	case u.NoCallWaiting || u.PickupGroup != "":
+		return CallWaitingVersion
+	case len(u.Internal) > 0:
 		return InternalTargetsVersion
 	}
 	return MMTelVersion
@@ -103,6 +114,9 @@ func (u MMTel) Validate() error {
 	}
 	if _, mailbox := u.AlsoRing.Mailbox(); mailbox {
 		return invalid("a mailbox cannot ring together with the phones")
+	}
+	if g := u.PickupGroup; g != "" && (!isDialable(g) || len(g) > maxPickupGroup) {
+		return invalid("%.60q is not the name of a pickup group; give up to %d letters, digits or hyphens", g, maxPickupGroup)
 	}
 	return firstError(checkText("IMPI", u.IMPI, maxName),
 		u.ForwardAlways.Validate(), u.ForwardBusy.Validate(), u.ForwardNoAnswer.Validate(), u.ForwardUnreachable.Validate(), u.AlsoRing.Validate(),

@@ -21,3 +21,18 @@ func (p *PN) keepNightRight(ctx context.Context, edited *state.Extension) error 
 	merged.Hours.NightBy, merged.Internal = edited.Hours.NightBy, edited.Internal
 	return p.storePlan(ctx, changeSet{extensionKey(merged.Number): {serviceRecord(merged.Number, merged)}})
 }
+
+// keepLaterServices is keepNightRight for call waiting and the pickup group.
+func (p *PN) keepLaterServices(ctx context.Context, edited *state.MMTel) error {
+	if edited == nil || !edited.NoCallWaiting && edited.PickupGroup == "" {
+		return nil
+	}
+	p.plan.mu.Lock()
+	merged, copied := p.plan.services(edited.IMPI)
+	p.plan.mu.Unlock()
+	if merged.NoCallWaiting || merged.PickupGroup != "" || copied.NoCallWaiting || copied.PickupGroup != "" {
+		return nil
+	}
+	merged.NoCallWaiting, merged.PickupGroup = edited.NoCallWaiting, edited.PickupGroup
+	return p.storePlan(ctx, changeSet{mmtelKey(merged.IMPI): {serviceRecord(merged.IMPI, merged)}})
+}

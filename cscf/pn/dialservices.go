@@ -3,6 +3,7 @@ package pn
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -78,7 +79,7 @@ func (p *PN) storeServices(ctx context.Context, d *state.DialPlanChange) error {
 			return fmt.Errorf("store the dial plan: %w", err)
 		}
 	}
-	return p.keepNightRight(ctx, d.PutExtension)
+	return errors.Join(p.keepNightRight(ctx, d.PutExtension), p.keepLaterServices(ctx, d.PutMMTel))
 }
 
 // merge answers a mergeOp.

@@ -6208,6 +6208,10 @@ components:
           type: string
         forward_unreachable:
           type: string
+        no_call_waiting:
+          type: boolean
+        pickup_group:
+          type: string
         ring_seconds:
           format: int64
           type: integer
@@ -7066,6 +7070,10 @@ components:
           type: string
         line:
           $ref: '#/components/schemas/UserLine'
+        no_call_waiting:
+          type: boolean
+        pickup_group:
+          type: string
         ring_seconds:
           format: int64
           type: integer

@@ -113,4 +113,7 @@ func TestAllOfAUserIsOnThePage(t *testing.T) {
 	s := p.drive()
 	s.Shows("when busy to +491712345678", "do not disturb", "alice, +49900*", "international", "bob, +49305550122", "calls go to alice")
 	viewtest.Golden(t, "user", s.Screen, s.Context)
+
+	p.submit(slices.Concat([]view.Msg{press("e")}, slices.Repeat([]view.Msg{enter}, 10), []view.Msg{right, enter, text("Office")})...)
+	p.drive().Shows("call waiting is off", "in the group office")
 }

@@ -94,10 +94,16 @@ func servicesForm(u api.UserServices) view.Ask {
 		switchField("withhold", "Withhold number", u.Withhold),
 		{Name: "blocked", Label: "Blocked callers", Value: strings.Join(u.Blocked, ", "), Hint: "none; +4930123456, +49900*", List: true},
 		switchField("anonymous", "Block anonymous", u.BlockAnonymous),
+		switchField("waiting", "Call waiting", !u.NoCallWaiting),
+		{Name: "pickup", Label: "Pickup group", Value: u.PickupGroup, Hint: "none; a name that colleagues share"},
 	}}, func(ctx context.Context, c *api.Client, e edits) (api.DialPlanResult, error) {
 		change := api.ServicesChange{
 			User: u.IMPI, Forward: e["always"], ForwardBusy: e["busy"], ForwardNoAnswer: e["no answer"], ForwardUnreachable: e["unreachable"],
 			AlsoRing: e["also"], RingSeconds: e.ring(), DoNotDisturb: e.on("dnd"), Withhold: e.on("withhold"), BlockAnonymous: e.on("anonymous"),
+			PickupGroup: e["pickup"],
+		}
+		if waiting := e.on("waiting"); waiting != nil {
+			change.NoCallWaiting = new(!*waiting)
 		}
 		if blocked := e.list("blocked"); blocked != nil {
 			change.Block, change.Unblock = without(blocked, u.Blocked), without(u.Blocked, blocked)

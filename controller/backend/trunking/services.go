@@ -56,6 +56,7 @@ func (a *Admin) services(u state.MMTel) api.UserServices {
 		ForwardNoAnswer: a.apiTarget(owner, u.ForwardNoAnswer), ForwardUnreachable: a.apiTarget(owner, u.ForwardUnreachable),
 		AlsoRing: a.apiTarget(owner, u.AlsoRing), RingSeconds: u.RingSeconds,
 		DoNotDisturb: u.DoNotDisturb, Withhold: u.Withhold, Blocked: u.Blocked, BlockAnonymous: u.BlockAnonymous,
+		NoCallWaiting: u.NoCallWaiting, PickupGroup: u.PickupGroup,
 	}
 }
 
@@ -93,6 +94,11 @@ func (a *Admin) SetUserServices(ctx context.Context, c api.ServicesChange) (resu
 	assign(&u.DoNotDisturb, c.DoNotDisturb)
 	assign(&u.Withhold, c.Withhold)
 	assign(&u.BlockAnonymous, c.BlockAnonymous)
+	assign(&u.NoCallWaiting, c.NoCallWaiting)
+	assign(&u.PickupGroup, c.PickupGroup)
+	if u.PickupGroup = strings.ToLower(strings.TrimSpace(u.PickupGroup)); u.PickupGroup == api.TargetOff {
+		u.PickupGroup = ""
+	}
 	owner := a.servedIdentity(u.IMPI)
 	if err := cmp.Or(
 		a.setTarget(&u.ForwardAlways, owner, c.Forward), a.setTarget(&u.ForwardBusy, owner, c.ForwardBusy),
