@@ -4,8 +4,8 @@
 // Replaces for the early dialog of that code (RFC 3891 §3), so the phone answers by itself. For a
 // phone without Replaces the code's call is ended, and then the phone rings.
 //
-// Invariants: only the members of a ring group pick up each other's calls. The colleague's phones
-// ring until the other one has answered, and the call stays a proxied one.
+// Invariants: only the members of a ring group or a pickup group pick up each other's calls. The
+// colleague's phones ring until the other one has answered, and the call stays a proxied one.
 //
 // Failure modes: the code is refused with 404 if nothing rings, and with 486 if somebody else was
 // first. A pickup that fails leaves the call as it was.
@@ -19,7 +19,6 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
-	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -84,29 +83,16 @@ func (o Order) Invite(ringing *sipmsg.Message, uri string) *sipmsg.Message {
 // Dialled returns the order for an INVITE of an identity; false unless that is a member of a
 // group, and has dialled a code that no subscriber or route has.
 func Dialled(st *state.State, domain, picker string, m *sipmsg.Message) (Order, bool) {
-	if !st.HasExtensions() {
-		return Order{}, false
-	}
 	dialled := reach.Unrouted(st, domain, m)
-	number, directed := strings.CutPrefix(dialled, directedCode)
 	if !IsCode(dialled) {
 		return Order{}, false
 	}
-	userOf := func(name string) string {
-		impi, _ := st.PrivateIdentity(dialplan.Identity(st, domain, name))
-		return impi
-	}
-	self, subscribed := st.PrivateIdentity(picker)
-	o, named, member := Order{Picker: picker}, userOf(number), false
-	for e := range st.Extensions() {
-		if !subscribed || e.Group == nil || !slices.ContainsFunc(e.Group.Members, func(t state.Target) bool { return userOf(string(t)) == self }) {
-			continue
-		}
-		member = true
-		for _, t := range e.Group.Members {
-			if impi := userOf(string(t)); impi != "" && impi != self && (!directed || impi == named || e.Number == number) {
-				o.Users = append(o.Users, impi)
-			}
+	number, directed := strings.CutPrefix(dialled, directedCode)
+	self, _ := st.PrivateIdentity(picker)
+	o, named, member := Order{Picker: picker}, userOf(st, domain, number), false
+	for group, impi := range fellows(st, domain, self) {
+		if member = true; impi != self && (!directed || impi == named || group != "" && group == number) {
+			o.Users = append(o.Users, impi)
 		}
 	}
 	return o, member
@@ -115,7 +101,7 @@ func Dialled(st *state.State, domain, picker string, m *sipmsg.Message) (Order, 
 // Serve answers the INVITE of a code. ask gives an order to whoever rings its users, and blocks.
 func Serve(r *transaction.Request, o Order, ask func(Order) []Ringing) {
 	if len(o.Users) == 0 {
-		r.Reply(403, "Not in Your Ring Groups", nil)
+		r.Reply(403, "Not in Your Groups", nil)
 		return
 	}
 	p := pickup{r, ask}

@@ -1,0 +1,52 @@
+package pickup
+
+import (
+	"iter"
+	"slices"
+
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
+)
+
+// fellows goes through the members of a subscriber's groups, that subscriber too. It yields the number
+// of a ring group, or "" for the pickup group, and an IMPI.
+func fellows(st *state.State, domain, self string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for e := range st.Extensions() {
+			if members := membersOf(st, domain, e.Group); slices.Contains(members, self) {
+				for _, impi := range members {
+					if !yield(e.Number, impi) {
+						return
+					}
+				}
+			}
+		}
+		own, _ := st.MMTel(self)
+		if own.PickupGroup == "" {
+			return
+		}
+		for u := range st.AllMMTel() {
+			if u.PickupGroup == own.PickupGroup && !yield("", u.IMPI) {
+				return
+			}
+		}
+	}
+}
+
+// membersOf returns the subscribers in a group, which may be nil.
+func membersOf(st *state.State, domain string, g *state.RingGroup) (impis []string) {
+	if g == nil {
+		return nil
+	}
+	for _, t := range g.Members {
+		if impi := userOf(st, domain, string(t)); impi != "" {
+			impis = append(impis, impi)
+		}
+	}
+	return impis
+}
+
+func userOf(st *state.State, domain, name string) string {
+	impi, _ := st.PrivateIdentity(dialplan.Identity(st, domain, name))
+	return impi
+}
