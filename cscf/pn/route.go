@@ -246,7 +246,11 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], hop{uri.String(), flow})
 	}
-	p.offered(j, m, a, groups, s)
+	if p.refusesSecondCall(j, m, a.aor) {
+		p.offerUnlessBusy(j, m, a, groups, s)
+	} else {
+		p.offered(j, m, a, groups, s)
+	}
 }
 
 // toFlow sends a request to one phone, and leaves its Request-URI as it is.

@@ -9,17 +9,10 @@ import (
 	"bellwether/cscf/service/notifier/document"
 )
 
-// lamps lists the calls of a subscriber as a watcher may see them. The first call of this
-// method builds the index by user, so a group without busy lamps keeps none.
+// lamps lists the calls of a subscriber as a watcher may see them.
 func (t *dialogTable) lamps(impi string) (out []notifier.Dialog) {
 	for l := range t.locked() {
-		if l.byUser == nil {
-			l.byUser = make(map[string][]*dialogSet)
-			for _, e := range l.sets {
-				l.indexUsers(e, 1)
-			}
-		}
-		for _, e := range l.byUser[impi] {
+		for _, e := range l.setsOf(impi) {
 			for half, state := range e.Halves.all() {
 				if half == Originating && e.Owner == impi || half == Terminating && e.Callee == impi {
 					out = append(out, e.lamp(half, state))
@@ -29,6 +22,18 @@ func (t *dialogTable) lamps(impi string) (out []notifier.Dialog) {
 	}
 	slices.SortFunc(out, func(a, b notifier.Dialog) int { return strings.Compare(a.ID, b.ID) })
 	return out
+}
+
+// setsOf returns the sets of a subscriber. Its first call builds the index by user, so a group that
+// never asks keeps none. mu is held.
+func (l *dialogs) setsOf(impi string) []*dialogSet {
+	if l.byUser == nil {
+		l.byUser = make(map[string][]*dialogSet)
+		for _, e := range l.sets {
+			l.indexUsers(e, 1)
+		}
+	}
+	return l.byUser[impi]
 }
 
 // lamp describes a half of a session. Its id differs between the halves, so that the lamps
@@ -63,7 +68,9 @@ func (l *dialogs) indexUsers(e *dialogSet, sign int) {
 // lampsChanged tells the notifier of a change of a set, and drops an index that nobody needs.
 func (l *dialogs) lampsChanged(e *dialogSet) {
 	if l.byUser == nil || !l.c.notifier.Watched() {
-		l.byUser = nil
+		if !l.keepsUsers {
+			l.byUser = nil
+		}
 		return
 	}
 	l.c.notifier.Changed(e.Owner)

@@ -225,6 +225,9 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call
 	case s.identity.Barred:
 		r.Reply(404, "", nil)
 		return
+	case c.isBusy(m, s.profile.IMPI):
+		r.Reply(486, "", nil)
+		return
 	case c.convertsToSMS(r, m, s):
 		return
 	}

@@ -49,6 +49,8 @@ func codeOf(dialled string) (code, bool) {
 		"*22": {service.Deactivated, func(s *setting) bool { return set(s, &s.user.AlsoRing, "") }},
 		"*78": {service.DoNotDisturbOn, func(s *setting) bool { return set(s, &s.user.DoNotDisturb, true) }},
 		"*79": {service.DoNotDisturbOff, func(s *setting) bool { return set(s, &s.user.DoNotDisturb, false) }},
+		"*70": {service.Activated, func(s *setting) bool { return set(s, &s.user.NoCallWaiting, false) }},
+		"*71": {service.Deactivated, func(s *setting) bool { return set(s, &s.user.NoCallWaiting, true) }},
 		"*36": {service.Activated, func(s *setting) bool { return set(s, &s.user.Withhold, true) }},
 		"*37": {service.Deactivated, func(s *setting) bool { return set(s, &s.user.Withhold, false) }},
 		"*77": {service.Activated, func(s *setting) bool { return set(s, &s.user.BlockAnonymous, true) }},
