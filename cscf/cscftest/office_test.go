@@ -87,6 +87,11 @@ func officeCalls() []officeCall {
 		{name: "a number that is open", set: hours(mainNumber, state.OpeningHours{Week: "sat-sun 00:00-24:00"}), dials: mainNumber, want: "bob 200"},
 		{name: "a number that is closed", set: hours(mainNumber, state.OpeningHours{Week: "wed 09:00-17:00"}), dials: mainNumber, want: "carol 200"},
 		{name: "the night switch", set: hours("bob", state.OpeningHours{Night: true}), want: "carol 200"},
+		{name: "straight to a mailbox", set: bob(state.MMTel{ForwardAlways: "carol"}), dials: "*97bob", want: "mailbox:bob 200"},
+		{name: "the same by a blocked caller", set: bob(state.MMTel{Blocked: []string{"alice"}}), dials: "%2A97bob", want: "603"},
+		{name: "the same by a redirection", set: bob(state.MMTel{RingSeconds: 10}), dials: mainNumber, does: does{"bob": "*97carol"}, want: "bob mailbox:carol 200"},
+		{name: "that code opens no mailbox", dials: "*97*98", want: "604"},
+		{name: "idle without call waiting", set: bob(state.MMTel{NoCallWaiting: true}), does: does{"bob": "rings"}, want: "bob mailbox:bob@20 200"},
 		{name: "a feature code", dials: "*78", want: "annc 200"},
 	}
 }
@@ -263,6 +268,34 @@ func TestAMemberSeesTheGroup(t *testing.T) {
 	})
 }
 
+func TestWithoutCallWaiting(t *testing.T) {
+	withMediaServer(t, "a user who dials or talks is busy, also after a failover", func(t *testing.T, c *ims, alice, bob, server *Phone) {
+		carol := c.carol()
+		registered(carol)
+		c.Apply(state.MMTel{IMPI: "bob", NoCallWaiting: true}.Put())
+		c.Apply(ringGroup("60", state.RingAll, "", "bob"))
+		isBusy := func() {
+			t.Helper()
+			isRefused(alice, alice.Call("INVITE", "sip:60@ims.test"), 486)
+			invite := alice.Call("INVITE", bobsNumber)
+			c.converse(alice, server, invite, expectAt(t, server, "INVITE", bobsBox+"486"))
+			bob.Silent()
+		}
+		invite, ringing := bob.Call("INVITE", "sip:carol@ims.test"), carol.Expect(0, "INVITE")
+		carol.Answer(ringing, 180)
+		bob.Expect(180, "INVITE")
+		isBusy()
+		ok := carol.Answer(ringing, 200)
+		bob.Send(bob.InDialog("ACK", invite, bob.Expect(200, "INVITE")))
+		carol.Expect(0, "ACK")
+		c.failOver(3)
+		c.failOver(6)
+		isBusy()
+		sendBye(carol, bob, ringing, ok)
+		c.converse(alice, bob, alice.Call("INVITE", bobsNumber), bob.Expect(0, "INVITE"))
+	})
+}
+
 func TestALoopThroughAProviderEnds(t *testing.T) {
 	runTrunks(t, "although that removes Diversion", func(t *testing.T, c *ims) {
 		provider := c.trunk(1, state.Trunk{})
@@ -303,10 +336,11 @@ func TestFeatureCodes(t *testing.T) {
 		dial("*73", "unavailable", "Referred-By: <sip:alice@ims.test>")
 		callsOut("*6701711234567", "Privacy: id")
 		callsOut(mobile, "!Privacy")
+		dial("*71", "deactivated")
 		dial("*36", "activated")
 		callsOut(mobile, "Privacy: id")
 		got, _ := c.State().MMTel("bob")
-		want := state.MMTel{IMPI: "bob", ForwardAlways: mobile, ForwardBusy: "mailbox:bob", Withhold: true, Blocked: []string{"+49401234567"}}
+		want := state.MMTel{IMPI: "bob", ForwardAlways: mobile, ForwardBusy: "mailbox:bob", Withhold: true, Blocked: []string{"+49401234567"}, NoCallWaiting: true}
 		if e, _ := c.State().Extension(mainNumber); fmt.Sprint(got) != fmt.Sprint(want) || !e.Hours.Night {
 			t.Errorf("got %+v and %+v, want %+v and the night switch", got, e.Hours, want)
 		}

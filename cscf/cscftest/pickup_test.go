@@ -117,6 +117,12 @@ func TestPickup(t *testing.T) {
 		k.bob.Answer(k.ringing, 486)
 		k.converse(k.alice, k.server, k.invite, expectAt(t, k.server, "INVITE", bobsBox+"486"))
 	})
+	whileBobRings(t, "within a pickup group, by a user without call waiting", func(t *testing.T, k ringingCall) {
+		k.Apply(state.Extension{Number: "60"}.Put())
+		isRefused(k.dave, k.dave.Call("INVITE", "sip:**bob@ims.test"), 403)
+		_, call := k.replaces(t, "*8")
+		k.goesToCarol(t, call)
+	}, state.MMTel{IMPI: "bob", PickupGroup: "a"}.Put(), state.MMTel{IMPI: "carol", PickupGroup: "a", NoCallWaiting: true}.Put(), state.MMTel{IMPI: "dave", PickupGroup: "b"}.Put())
 	whileBobRings(t, "only within a group", func(_ *testing.T, k ringingCall) {
 		isRefused(k.carol, k.carol.Call("INVITE", "sip:**dave@ims.test"), 404)
 		k.Apply(ringGroup("60", state.RingAll, "", "carol", "alice"))

@@ -143,7 +143,7 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 		return number + " has no route in the ring, and goes to the cluster"
 	case d.Local != "" && dialplan.Exists(a.State, identity):
 		return number + " stays in the " + a.network() + ": " + identity
-	case d.Local != "" && service.IsFeatureCode(number):
+	case d.Local != "" && (service.IsFeatureCode(number) || reach.DialledMailbox(a.State, identity) != ""):
 		return number + " stays in the " + a.network() + ": voicemail"
 	case d.Local != "" && (reach.IsCode(number) || pickup.IsCode(number)):
 		return number + " is a feature code"

@@ -58,7 +58,7 @@ func (c Call) explain(hops []Hop, identity string) []Hop {
 	}
 	for i, s := range p.Steps {
 		if s.Phones {
-			hops = append(hops, Hop{depth, when(p, i), name, "phones" + forTime(s)})
+			hops = append(hops, Hop{depth, when(p, i), name, c.describePhones(identity) + forTime(s)})
 		}
 		for _, t := range s.Targets {
 			if len(hops) >= maxHops {
@@ -102,6 +102,13 @@ func forTime(s Step) string {
 	return fmt.Sprintf(", for %.0f s", s.Ring.Seconds())
 }
 
+func (c Call) describePhones(identity string) string {
+	if u, _ := c.State.MMTelOf(identity); u.NoCallWaiting {
+		return "phones unless in a call"
+	}
+	return "phones"
+}
+
 func (c Call) describe(t Target, s Step) string {
 	e, _ := c.State.Extension(dialplan.UserOf(t.URI))
 	switch d := t.Decision; {
@@ -115,7 +122,7 @@ func (c Call) describe(t Target, s Step) string {
 		return "does not exist"
 	case t.Kind == Outside:
 		return fmt.Sprintf("trunk %s, class %s%s", d.Steps[0].Trunk, d.Class, forTime(s))
-	case t.Kind == Mailbox:
+	case t.Kind == Mailbox, DialledMailbox(c.State, t.URI) != "":
 		return "mailbox"
 	case c.State.UserServices(t.URI).Attendant:
 		return "attendant"

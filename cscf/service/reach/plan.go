@@ -92,16 +92,16 @@ type Call struct {
 // Applies reports whether an identity may have a Plan. It is the check that every call pays for.
 func Applies(st *state.State, identity string) bool {
 	if _, ok := st.MMTelOf(identity); ok || !st.HasExtensions() {
-		return ok
+		return ok || DialledMailbox(st, identity) != ""
 	}
 	_, ok := st.Extension(dialplan.UserOf(identity))
-	return ok
+	return ok || DialledMailbox(st, identity) != ""
 }
 
 // WithoutUser reports whether the calls for an identity go their way now without a subscriber.
 func WithoutUser(st *state.State, identity string, now time.Time) bool {
-	if !st.HasExtensions() {
-		return false
+	if box := DialledMailbox(st, identity); box != "" || !st.HasExtensions() {
+		return box != ""
 	}
 	e, _ := st.Extension(dialplan.UserOf(identity))
 	return (e.Answers() || IsClosed(e.Hours, now)) && !dialplan.HasUser(st, identity)
@@ -127,13 +127,16 @@ func Closed(st *state.State, domain string, d dialplan.Decision, now time.Time) 
 // PlanFor returns the plan of a canonical identity; false if the call is left to its phones and its mailbox.
 func (c Call) PlanFor(identity string) (Plan, bool) {
 	e, _ := c.State.Extension(dialplan.UserOf(identity))
-	u, _ := c.State.MMTelOf(identity)
+	box := DialledMailbox(c.State, identity)
+	u, _ := c.State.MMTelOf(c.calledUser(identity, box))
 	p := Plan{Identity: identity, Status: 480}
 	switch {
 	case u.BlockAnonymous && c.Anonymous:
 		p.Status = 433 // RFC 5079
 	case !c.Anonymous && c.blocked(u.Blocked):
 		p.Status = 603 // TS 24.611 §4.5.2.6.1
+	case box != "":
+		c.divert(&p, Step{Reason: Unconditional}, box)
 	case c.OnePhone && !e.Answers():
 		return p, false
 	case IsClosed(e.Hours, c.Now):
@@ -177,7 +180,7 @@ func (c Call) userPlan(p Plan, u state.MMTel) (Plan, bool) {
 	case u.DoNotDisturb:
 		p.Event = service.Busy
 		c.divert(&p, Step{Reason: DoNotDisturb}, u.ForwardBusy)
-	case cmp.Or(u.ForwardBusy, u.ForwardNoAnswer, u.ForwardUnreachable, u.AlsoRing) == "" && u.RingSeconds == 0:
+	case cmp.Or(u.ForwardBusy, u.ForwardNoAnswer, u.ForwardUnreachable, u.AlsoRing) == "" && u.RingSeconds == 0 && !u.NoCallWaiting:
 		return p, false
 	default:
 		first := Step{Phones: true, Members: true, Reason: FollowMe}

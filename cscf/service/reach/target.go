@@ -56,7 +56,7 @@ func (c Call) resolveURI(identity, uri string) Target {
 		t.Refusal = refusedEmergency
 	case d.Local == "":
 		t.Kind = Outside
-	case strings.HasPrefix(t.Name, "*"):
+	case strings.HasPrefix(t.Name, "*") && DialledMailbox(c.State, t.URI) == "":
 		t.Refusal = "is a feature code"
 	}
 	return t
@@ -72,9 +72,11 @@ func (c Call) width(t Target) int {
 
 // Usable reports whether the dial plan has a way to a target.
 func (c Call) Usable(t Target) bool {
-	switch {
+	switch box := DialledMailbox(c.State, t.URI); {
 	case t.Refusal != "":
 		return false
+	case t.Kind == Internal && box != "":
+		return c.Usable(c.Resolve("", box))
 	case t.Kind == Mailbox:
 		return c.State.UserServices(t.URI).Mailbox()
 	case t.Kind == Internal:

@@ -4,6 +4,7 @@ package branches
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -135,5 +136,39 @@ func TestAnOfficesServicesInARing(t *testing.T) {
 		f.cutOff(ship)
 		time.Sleep(20 * time.Second)
 		ship.reaches(mate, "60", "23")
+	})
+}
+
+func TestAReceptionInARing(t *testing.T) {
+	simulate(t, 2, 0, 1, func(f *firm) {
+		hq, north := f.branches[0], f.branches[1]
+		caller, reception, away := hq.desks[0], hq.newPhone("21", phone.Answer, nil), north.newPhone("22", phone.NoAnswer, nil)
+		_, err := hq.voicemail().SetMailbox(f.Context(), "22", api.MailboxChange{Greeting: wav.Encode(ivrtest.Tone(600, 2*time.Second))})
+		f.must(err)
+		f.hears(caller, "sip:*9722@"+domain, 600, 2*time.Second) // before the ring has any dial plan
+
+		f.must(hq.ChangeDialPlan(f.Context(), []state.Command{
+			state.MMTel{IMPI: "21@" + domain, PickupGroup: "a", NoCallWaiting: true}.Put(), state.MMTel{IMPI: "22@" + domain, PickupGroup: "a"}.Put(),
+		}, dialplan.Sites{}))
+		time.Sleep(time.Second)
+		c := f.dial(caller, away.uri())
+		time.Sleep(time.Second)
+		f.dial(reception, "sip:*8@"+domain)
+		c.Talk = <-c.talk
+		second, err := phone.New(phone.Config{
+			Machine: north.lan, AOR: reception.uri(), Instance: "second", Password: password, Domain: domain,
+			Proxy: netip.AddrPortFrom(north.address(), 5060), LocalIP: north.address(), Quiet: true,
+		})
+		f.must(err)
+		f.Cleanup(second.Close)
+		f.must(second.Register(f.Context()))
+		for _, from := range []*desk{hq.newPhone("23", phone.Answer, nil), north.desks[0]} {
+			if r, _ := from.Call(f.Context(), reception.uri(), phone.CallOptions{}); r.Status != 486 {
+				f.Errorf("the second call, of %s, gets %d", from.user, r.Status)
+			}
+		}
+		c.hangUp()
+		hq.lastCallee("22", "21")
+		hq.reaches(caller, "21", "21")
 	})
 }
