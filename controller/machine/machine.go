@@ -35,6 +35,7 @@ type Virtual interface {
 	AwaitDisk(dir string) error
 	Listen(network, address string) (net.Listener, error)
 	ListenUDP(address netip.AddrPort) (UDPConn, error)
+	BindUDP(address netip.AddrPort) (UDPConn, error)
 	Dial(ctx context.Context, network string, local net.Addr, address string) (net.Conn, error)
 }
 
@@ -122,6 +123,14 @@ func (m Machine) ListenUDP(lc net.ListenConfig, network string, address netip.Ad
 		return nil, err
 	}
 	return c.(*net.UDPConn), nil
+}
+
+// BindUDP is ListenUDP for a port that no other socket may have.
+func (m Machine) BindUDP(address netip.AddrPort) (UDPConn, error) {
+	if m.Virtual != nil {
+		return m.Virtual.BindUDP(address)
+	}
+	return m.ListenUDP(net.ListenConfig{}, "udp", address)
 }
 
 // Dial is d.DialContext. A connection over TCP is a TCPConn.

@@ -3,7 +3,6 @@ package pn
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"time"
 
@@ -63,7 +62,7 @@ func (p *PN) loadRelay() error {
 		return stream.IsRingRTP(port) || p.cfg.Calls != nil && stream.NodePorts.Contains(port)
 	}
 	p.relay = relay.New(relay.Config{
-		Log: p.cfg.Log, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.cfg.Log).Frames,
+		Log: p.cfg.Log, Machine: p.cfg.Machine, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.cfg.Log).Frames,
 		DSCP: func() int { return p.state().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
 	})
 	return nil
@@ -73,10 +72,6 @@ func (p *PN) loadRelay() error {
 func (p *PN) runRelay() {
 	defer p.relay.Close()
 	defer p.alg.Stop()
-	if p.cfg.Machine.Virtual != nil {
-		<-p.ctx.Done() // the gateway needs real sockets
-		return
-	}
 	defer time.AfterFunc(relay.CodecCheckDelay, p.relay.CheckCodecs).Stop()
 	control.Run(p.ctx, control.Config{
 		Node: nodeName, Gateway: p.relay, State: p.state, Query: p.pollALG, Log: p.cfg.Log,
@@ -121,10 +116,7 @@ func (s relaySite) Masqueraded(peer netip.Addr) bool { return s.lan.mappedFor(pe
 
 // Free tries the port, since all PNs at one address have the same range.
 func (s relaySite) Free(port uint16) bool {
-	if s.cfg.Machine.Virtual != nil {
-		return true
-	}
-	c, err := s.cfg.Machine.ListenUDP(net.ListenConfig{}, "udp", netip.AddrPortFrom(s.cfg.SIP.Addr(), port))
+	c, err := s.cfg.Machine.BindUDP(netip.AddrPortFrom(s.cfg.SIP.Addr(), port))
 	return err == nil && c.Close() == nil
 }
 

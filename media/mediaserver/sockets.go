@@ -1,12 +1,9 @@
 package mediaserver
 
 import (
-	"net"
-	"net/netip"
 	"slices"
 	"time"
 
-	"bellwether/controller/machine"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/stream"
 	"bellwether/media/stream/udp"
@@ -24,13 +21,9 @@ type sockets struct {
 }
 
 func openSockets(cfg Config) *sockets {
-	s := &sockets{opened: time.Now(), close: func() {}}
-	if cfg.Machine.Virtual != nil {
-		s.open = func(h udp.Handler) (ivr.Socket, error) { return openVirtual(cfg.Machine, cfg.RTP, h) }
-		return s
-	}
+	s := &sockets{opened: time.Now()}
 	// The members of a room are spread too: a loop decodes into a buffer of the member's own.
-	loops := udp.NewPool(udp.Processors(), udp.Options{Period: udp.DefaultPeriod, DSCP: cfg.DSCP})
+	loops := udp.NewPool(udp.Processors(), udp.Options{Period: udp.DefaultPeriod, DSCP: cfg.DSCP, Machine: cfg.Machine})
 	ports := stream.NewPorts(loops, cfg.RTP, cfg.RTPLow, cfg.RTPHigh)
 	s.open = func(h udp.Handler) (ivr.Socket, error) { return ports.Take(true, h, nil) }
 	s.close = func() { _ = loops.Close() } // nothing is left to lose
@@ -46,32 +39,4 @@ func (s *sockets) listen(h udp.Handler) (ivr.Socket, error) {
 		}
 		socket.Close()
 	}
-}
-
-// virtualSocket is that of a simulated machine, which a udp.Loop cannot poll.
-type virtualSocket struct{ conn machine.UDPConn }
-
-func openVirtual(m machine.Machine, addr netip.Addr, h udp.Handler) (ivr.Socket, error) {
-	conn, err := m.Virtual.ListenUDP(netip.AddrPortFrom(addr, 0))
-	if err != nil {
-		return nil, err
-	}
-	go func() {
-		for buffer := make([]byte, udp.MaxDatagram); ; {
-			n, from, err := conn.ReadFromUDPAddrPort(buffer)
-			if err != nil {
-				return
-			}
-			h(buffer[:n], from)
-		}
-	}()
-	return virtualSocket{conn}, nil
-}
-
-func (v virtualSocket) Addr() netip.AddrPort { return v.conn.LocalAddr().(*net.UDPAddr).AddrPort() }
-func (v virtualSocket) Close()               { _ = v.conn.Close() }
-
-func (v virtualSocket) WriteTo(datagram []byte, to netip.AddrPort) error {
-	_, err := v.conn.WriteToUDPAddrPort(datagram, to)
-	return err
 }

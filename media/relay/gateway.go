@@ -32,6 +32,7 @@ import (
 	"syscall"
 	"time"
 
+	"bellwether/controller/machine"
 	"bellwether/media/relay/offload"
 	"bellwether/media/relay/session"
 	"bellwether/media/relay/transcode"
@@ -60,7 +61,8 @@ type Config struct {
 	// Lease returns for how long the gateway may still send from its addresses; nil: for ever.
 	Lease func() time.Duration
 
-	Offload offload.Table // nil: the kernel forwards nothing
+	Machine machine.Machine // opens the sockets
+	Offload offload.Table   // nil: the kernel forwards nothing
 }
 
 // Gateway forwards the media of its sessions. It is safe for concurrent use.
@@ -160,7 +162,8 @@ func (c *call) open(specs []spec) (ports portSet, err error) {
 		return nil, net.ErrClosed
 	}
 	if sh.loop == nil {
-		if sh.loop, err = udp.Start(udp.Options{Period: period(len(g.shards)), MaxBacklog: int(maxBacklog / frameTime), FreeBind: true, DSCP: g.config.DSCP}); err != nil {
+		options := udp.Options{Period: period(len(g.shards)), MaxBacklog: int(maxBacklog / frameTime), FreeBind: true, DSCP: g.config.DSCP, Machine: g.config.Machine}
+		if sh.loop, err = udp.Start(options); err != nil {
 			return nil, err
 		}
 	}

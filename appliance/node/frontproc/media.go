@@ -22,7 +22,10 @@ func (p *Process) newRelay() *relay.Gateway {
 	}
 	dscp := func() int { return p.ctl.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
 	lease := func() time.Duration { return p.addresses.MediaLease() }
-	return relay.New(relay.Config{Log: p.log, DSCP: dscp, Lease: lease, Offload: &p.offload.client, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.log).Frames})
+	return relay.New(relay.Config{
+		Log: p.log, DSCP: dscp, Lease: lease, Machine: p.os, Offload: &p.offload.client,
+		Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.log).Frames,
+	})
 }
 
 // hasRing reports whether a PN may share a machine with a node.
@@ -38,9 +41,6 @@ func hasRing(st *state.State) bool {
 // runRelay relays the media at the service addresses that the node holds, until ctx ends.
 func (p *Process) runRelay(ctx context.Context) {
 	defer p.relay.Close()
-	if p.os.Virtual != nil {
-		return // the gateway needs real sockets
-	}
 	defer time.AfterFunc(relay.CodecCheckDelay, p.relay.CheckCodecs).Stop()
 	control.Run(ctx, control.Config{
 		Node: p.cfg.Node.Name, Gateway: p.relay, State: p.ctl.State, Wait: p.ctl.Wait, Query: p.hub.Query,

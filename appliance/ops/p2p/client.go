@@ -22,14 +22,14 @@ import (
 type Client struct {
 	Dir string
 
-	machine machine.Machine
+	Machine machine.Machine // opens the socket
 }
 
 // Socket is the path of the PN's admin socket.
 func (c Client) Socket() string { return filepath.Join(c.Dir, socketFile) }
 
 func (c Client) dial(ctx context.Context) (net.Conn, error) {
-	conn, err := c.machine.Dial(ctx, net.Dialer{}, "unix", c.Socket())
+	conn, err := c.Machine.Dial(ctx, net.Dialer{}, "unix", c.Socket())
 	if err != nil {
 		if _, err := Load(c.Dir); err != nil {
 			return nil, err

@@ -148,10 +148,11 @@ type Node struct {
 	Ready func(Settings)
 	// Links, if not nil, may wrap the Listener and the Dial of the PN's links.
 	Links func(*overlay.Config)
+	// Machine opens the sockets.
+	Machine machine.Machine
 
 	worker  *worker      // nil: the node is no worker of a cluster
 	process role.Process // of a worker
-	machine machine.Machine
 }
 
 // Create is Run for a new PN. The settings are stored once it is in the ring.
@@ -168,7 +169,7 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 	}
 	s.Version = settingsVersion
 	stored := false
-	s, err := n.enrol(ctx, s, s.dial(n.machine))
+	s, err := n.enrol(ctx, s, s.dial(n.Machine))
 	if err == nil {
 		err = n.serve(ctx, s, func() error {
 			err := n.save(s)
@@ -275,7 +276,7 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) error 
 }
 
 func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Settings, calls *pn.Calls, started func() error) (err error) {
-	clock := ha.OpenSteadyClock(n.machine.RealDir(n.Dir), n.Log)
+	clock := ha.OpenSteadyClock(n.Machine.RealDir(n.Dir), n.Log)
 	store, err := n.openJournal(ctx, restart, s, journalDir, clock)
 	if err != nil {
 		return err
@@ -336,11 +337,11 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 	cfg := pn.Config{
 		Home: home.Network{Domain: s.Ring.Domain, Aliases: s.Ring.Aliases}, Secret: s.Ring.key("sip"),
-		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log, Machine: n.machine,
+		SIP: netip.AddrPortFrom(s.Address, s.SIPPort), Public: s.Public, Log: n.Log, Machine: n.Machine,
 		AudioDir: filepath.Join(n.Dir, filestore.Folder), WSPort: s.WSPort, WSSPort: s.WSSPort,
 		Ring: overlay.Config{
 			Self: s.Peer(), Bootstrap: s.Bootstrap, NewRing: s.NewRing, Ordinary: s.Ordinary, PromoteAbove: s.PromoteAbove, Store: store, Log: n.Log,
-			Dial: s.dial(n.machine),
+			Dial: s.dial(n.Machine),
 		},
 	}
 	if n.worker != nil {
@@ -359,7 +360,7 @@ func (n Node) startPN(ctx context.Context, s Settings, cfg pn.Config) (*pn.PN, e
 		cfg.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12}
 	}
 	var err error
-	if cfg.Ring.Listener, err = n.machine.Listen(net.ListenConfig{}, "tcp", netip.AddrPortFrom(s.Address, s.RingPort).String()); err != nil {
+	if cfg.Ring.Listener, err = n.Machine.Listen(net.ListenConfig{}, "tcp", netip.AddrPortFrom(s.Address, s.RingPort).String()); err != nil {
 		return nil, fmt.Errorf("open the ring port: %w", err)
 	}
 	if n.Links != nil {

@@ -50,7 +50,7 @@ func TestAnotherRingsTokenLeavesNothingBehind(t *testing.T) {
 		founder := newRing(t, 1)[0]
 		other, err := NewRing(domain, nil)
 		must(t, err)
-		n := Node{Dir: newDir(t), machine: machineOf(t), Log: slog.New(slog.DiscardHandler)}
+		n := Node{Dir: newDir(t), Machine: machineOf(t), Log: slog.New(slog.DiscardHandler)}
 		err = n.Create(t.Context(), newSettings(other, string(founder.Peer())))
 		if left, _ := os.ReadDir(n.Dir); !errors.Is(err, overlay.ErrNoRing) || !strings.Contains(err.Error(), "does not belong to this ring") || len(left) > 0 {
 			t.Errorf("got %v, and %v is left", err, left)

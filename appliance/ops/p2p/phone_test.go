@@ -59,7 +59,7 @@ func start(t *testing.T, dir string, s *Settings) *node {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ready, ended := make(chan Settings, 1), make(chan error, 1)
-	n := Node{Dir: dir, machine: machineOf(t), Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Ready: func(s Settings) { ready <- s }}
+	n := Node{Dir: dir, Machine: machineOf(t), Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Ready: func(s Settings) { ready <- s }}
 	go func() {
 		if s == nil {
 			ended <- n.Run(ctx)
@@ -75,7 +75,7 @@ func start(t *testing.T, dir string, s *Settings) *node {
 	case s := <-ready:
 		stop := sync.OnceFunc(func() { cancel(); must(t, <-ended) })
 		t.Cleanup(stop)
-		return &node{Client{dir, n.machine}, s, stop}
+		return &node{Client{dir, n.Machine}, s, stop}
 	}
 }
 

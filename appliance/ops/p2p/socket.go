@@ -22,7 +22,7 @@ import (
 // the journal's lock, so a socket that is there is stale.
 func (n Node) listenAdmin() (net.Listener, error) {
 	name := filepath.Join(n.Dir, socketFile)
-	if v := n.machine.Virtual; v != nil {
+	if v := n.Machine.Virtual; v != nil {
 		return v.Listen("unix", name)
 	}
 	_ = os.Remove(name)
@@ -56,7 +56,7 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 	defer cancel()
 	source := pnadmin.New(p, pnadmin.Config{
 		Self: string(s.Peer()), Domain: s.Ring.Domain, Dir: n.Dir, Version: n.Version, Log: n.Log, Metrics: s.Metrics, BackupHook: s.BackupHook,
-		Machine: n.machine,
+		Machine: n.Machine,
 	})
 	wg.Go(func() { source.Run(ctx) })
 	var requests sync.RWMutex // held for reading while a request is answered

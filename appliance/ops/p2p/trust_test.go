@@ -55,7 +55,7 @@ func settingsOf(t *testing.T, token string) *Settings {
 // cannotJoin checks that a new machine is refused, and left as it was.
 func cannotJoin(t *testing.T, s *Settings, want string) {
 	t.Helper()
-	n := Node{Dir: newDir(t), machine: machineOf(t), Log: slog.New(slog.DiscardHandler), Ready: func(Settings) { panic("it has joined") }}
+	n := Node{Dir: newDir(t), Machine: machineOf(t), Log: slog.New(slog.DiscardHandler), Ready: func(Settings) { panic("it has joined") }}
 	err := n.Create(t.Context(), *s)
 	if left, _ := os.ReadDir(n.Dir); err == nil || !strings.Contains(err.Error(), want) || len(left) > 0 {
 		t.Errorf("a join gives %v, want %q, and leaves %v", err, want, left)

@@ -150,7 +150,7 @@ func (w *worker) serve(ctx context.Context, process role.Process) error {
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return fmt.Errorf("make the PN's directory: %w", err)
 	}
-	n := Node{Dir: w.dir, Log: process.Log, worker: w, process: process, machine: process.Machine}
+	n := Node{Dir: w.dir, Log: process.Log, worker: w, process: process, Machine: process.Machine}
 	n.Ready = func(s Settings) { process.Log.Info("PN is serving", "sip", s.SIP()) }
 	return n.serve(ctx, s, func() error { return nil })
 }

@@ -20,6 +20,7 @@ const (
 type conn struct {
 	descriptor
 	local netip.AddrPort
+	outer netip.AddrPort // local, as the peer sees it
 	peer  *conn
 
 	received bytes.Buffer
@@ -179,7 +180,7 @@ func (c *conn) take(b []byte) (int, error) {
 func (c *conn) SetLinger(int) error { return nil }
 
 func (c *conn) LocalAddr() net.Addr                   { return net.TCPAddrFromAddrPort(c.local) }
-func (c *conn) RemoteAddr() net.Addr                  { return c.peer.LocalAddr() }
+func (c *conn) RemoteAddr() net.Addr                  { return net.TCPAddrFromAddrPort(c.peer.outer) }
 func (c *conn) SyscallConn() (syscall.RawConn, error) { return rawConn{c: c}, nil }
 
 // rawConn is a wire.VirtualStream.

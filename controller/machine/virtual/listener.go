@@ -116,8 +116,9 @@ func (p *Process) Dial(ctx context.Context, network string, local net.Addr, addr
 // connect is one handshake. It returns nil, nil if a packet of it is lost.
 func (p *Process) connect(from, to netip.AddrPort, address string) (*conn, error) {
 	from = p.host.bind(from, to)
+	source, _, passes := p.net.translate(from, to)
 	h := p.net.route(p.host, to.Addr())
-	if h == nil || p.net.route(h, from.Addr()) != p.host || p.filtered(h) {
+	if !passes || h == nil || p.net.route(h, from.Addr()) != p.host || p.filtered(h) {
 		return nil, nil
 	}
 	l := h.listeners[address]
@@ -127,7 +128,7 @@ func (p *Process) connect(from, to netip.AddrPort, address string) (*conn, error
 	if l == nil {
 		return nil, syscall.ECONNREFUSED
 	}
-	near, far := &conn{local: from}, &conn{local: to}
+	near, far := &conn{local: from, outer: source}, &conn{local: to, outer: to}
 	near.peer, far.peer = far, near
 	near.open(p, near)
 	far.open(l.p, far)

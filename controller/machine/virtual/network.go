@@ -1,5 +1,5 @@
 // Package virtual simulates machines on one or two subnets, inside a testing/synctest bubble:
-// their processes, sockets, addresses and disks. A Process is a machine.Virtual.
+// their processes, sockets, addresses, disks and NAT routers. A Process is a machine.Virtual.
 //
 // It does not schedule goroutines, so a seed fixes the rates of the faults and not the
 // order of events. It has no socket options, no flow control and one time of day.
@@ -41,6 +41,7 @@ type Network struct {
 	mu         sync.Mutex
 	random     *rand.Rand
 	hosts      []*Host
+	nats       []*nat
 	holders    map[netip.Addr]*Host // that was the last to add a service address
 	cuts       map[cut]bool
 	impairment Impairment

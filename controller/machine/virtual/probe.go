@@ -9,7 +9,8 @@ import (
 func (p *Process) Probe(local netip.AddrPort, peers []netip.AddrPort) error {
 	return p.call(func() {
 		for _, peer := range peers {
-			if h := p.net.route(p.host, peer.Addr()); h != nil && p.host.has(local.Addr()) {
+			_, peer, passes := p.net.translate(local, peer)
+			if h := p.net.route(p.host, peer.Addr()); passes && h != nil && p.host.has(local.Addr()) {
 				h.answerProbe(peer, local)
 			}
 		}

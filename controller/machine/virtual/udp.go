@@ -2,6 +2,8 @@ package virtual
 
 import (
 	"bytes"
+	"cmp"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -29,14 +31,35 @@ func (p *Process) ListenUDP(at netip.AddrPort) (machine.UDPConn, error) {
 	return p.openUDP(at, netip.AddrPort{})
 }
 
-func (p *Process) openUDP(local, remote netip.AddrPort) (c machine.UDPConn, err error) {
-	err = p.call(func() {
-		s := &udpSocket{local: p.host.bind(local, remote), remote: remote}
-		s.open(p, s)
-		p.host.udp[s.local] = append(p.host.udp[s.local], s)
-		c = s
+// BindUDP implements machine.Virtual.
+func (p *Process) BindUDP(at netip.AddrPort) (c machine.UDPConn, err error) {
+	ended := p.call(func() {
+		if len(p.host.udp[at]) > 0 {
+			err = syscall.EADDRINUSE
+		} else {
+			c = p.addUDP(at, netip.AddrPort{})
+		}
 	})
+	return c, cmp.Or(ended, err)
+}
+
+func (p *Process) openUDP(local, remote netip.AddrPort) (c machine.UDPConn, err error) {
+	err = p.call(func() { c = p.addUDP(local, remote) })
 	return c, err
+}
+
+func (p *Process) addUDP(local, remote netip.AddrPort) *udpSocket {
+	s := &udpSocket{local: p.host.bind(local, remote), remote: remote}
+	s.open(p, s)
+	p.host.udp[s.local] = append(p.host.udp[s.local], s)
+	return s
+}
+
+// BoundUDP returns the addresses of the host's UDP sockets, sorted.
+func (h *Host) BoundUDP() []netip.AddrPort {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(h.udp), netip.AddrPort.Compare)
 }
 
 func (s *udpSocket) close() {
@@ -61,9 +84,13 @@ func (s *udpSocket) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
 		return 0, syscall.ENETUNREACH
 	}
 	n.Tap(s.local, to, b)
+	source, to, passes := n.translate(s.local, to)
+	if !passes {
+		return len(b), nil
+	}
 	h := n.route(from, to.Addr())
 	for again := h != nil; again; again = h != from && n.chance(n.impairment.Duplicate) {
-		d := wire.Datagram{Bytes: bytes.Clone(b), Peer: s.local}
+		d := wire.Datagram{Bytes: bytes.Clone(b), Peer: source}
 		n.after(n.delay(from, h, to.Addr()), func() { h.receive(d, to) })
 	}
 	return len(b), nil

@@ -1,7 +1,6 @@
 package udp
 
 import (
-	"net"
 	"net/netip"
 	"unsafe"
 
@@ -71,7 +70,7 @@ func (s *Socket) WriteAudioTo(datagram []byte, to netip.AddrPort) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.fd < 0 {
-		return net.ErrClosed
+		return s.writeVirtual(datagram, to)
 	}
 	_, _, errno := unix.RawSyscall(unix.SYS_SENDMSG, uintptr(s.fd), uintptr(unsafe.Pointer(&message)), 0)
 	return errorOf(errno)

@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"bellwether/controller/machine"
 )
 
 // maxBurst is the number of datagrams after which a loop yields its processor.
@@ -41,12 +43,15 @@ type Options struct {
 	FreeBind bool
 	// DSCP returns the class of audio, 0 to 63, for each Socket.SetAudio; nil: 46.
 	DSCP func() int
+	// Machine opens the sockets.
+	Machine machine.Machine
 }
 
 // Loop reads its sockets and calls their handlers. It is safe for concurrent use.
 type Loop struct {
 	options Options
 	epoll   int
+	virtual *virtualLoop // nil on a real machine
 	waiter  *waiter
 	done    chan struct{}
 	close   func() error
@@ -67,6 +72,11 @@ func NewLoop() (*Loop, error) { return Start(Options{Period: DefaultPeriod}) }
 // Start starts a loop without sockets.
 func Start(o Options) (*Loop, error) {
 	l := &Loop{options: o, done: make(chan struct{}), sockets: map[int32]*Socket{}}
+	if v := o.Machine.Virtual; v != nil {
+		l.virtual = &virtualLoop{machine: v, sockets: map[machine.UDPConn]struct{}{}}
+		l.close = l.virtual.close
+		return l, nil
+	}
 	var err error
 	if l.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err == nil {
 		l.waiter, err = newWaiter(l.epoll)

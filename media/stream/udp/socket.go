@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
+
+	"bellwether/controller/machine"
 )
 
 // MaxDatagram is the size in bytes of the largest datagram that a Handler gets.
@@ -22,7 +24,9 @@ type Handler func(datagram []byte, from netip.AddrPort)
 // concurrent use, and none of its methods blocks.
 type Socket struct {
 	mu sync.RWMutex // held for reading while fd is in use
-	fd int          // -1 after Close
+	fd int          // -1 after Close, and for a virtual one
+
+	virtual machine.UDPConn // nil on a real machine
 
 	reader *Loop // loop, until MoveTo
 
@@ -46,6 +50,9 @@ func (l *Loop) Listen(addr netip.AddrPort, buffer int, h Handler) (*Socket, erro
 
 func (l *Loop) listen(addr netip.AddrPort, buffer int, h Handler, reuse bool) (*Socket, error) {
 	s := &Socket{loop: l, reader: l, reuse: reuse, addr: netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), handler: h}
+	if l.virtual != nil {
+		return l.virtual.listen(s)
+	}
 	err := s.open(buffer)
 	if err == nil {
 		err = l.add(s)
@@ -107,6 +114,9 @@ func (l *Loop) remove(s *Socket) {
 // MoveTo has another loop read the socket, which keeps its options and its datagrams. The old
 // loop may still be in the Handler. An error leaves the socket where it is.
 func (s *Socket) MoveTo(l *Loop) error {
+	if s.virtual != nil {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := l.add(s); err != nil {
@@ -127,7 +137,7 @@ func (s *Socket) WriteTo(datagram []byte, to netip.AddrPort) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.fd < 0 {
-		return net.ErrClosed
+		return s.writeVirtual(datagram, to)
 	}
 	return sendTo(s.fd, datagram, &remote)
 }
@@ -161,6 +171,9 @@ func (s *Socket) serve(b *batch, l *Loop) (n int) {
 func (s *Socket) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.virtual != nil {
+		_ = s.virtual.Close() // it may be closed
+	}
 	if s.fd < 0 {
 		return
 	}
