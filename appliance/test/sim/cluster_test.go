@@ -67,6 +67,8 @@ type cluster struct {
 	outages  []suffered
 
 	twoNetworks bool
+	private     bool            // the nodes have lanAddress
+	parties     []*virtual.Host // of a chain
 	syncCalls   bool
 	diameter    config.Diameter
 	pairs       []string                // the letters of further workers on n1 and n2
@@ -78,6 +80,18 @@ func address(host int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, by
 
 // start runs a cluster whose phones are registered, until the test ends.
 func start(t *testing.T, s setup, story *story, options []func(*cluster)) *cluster {
+	c := newCluster(t, s, story, options...)
+	c.boot()
+	c.openPhones(c.all)
+	if c.office != nil {
+		c.office.open()
+	}
+	time.Sleep(time.Second) // the partners have dialled each other
+	return c
+}
+
+// newCluster returns a network without machines.
+func newCluster(t *testing.T, s setup, story *story, options ...func(*cluster)) *cluster {
 	c := &cluster{setup: s, voters: s.nodes, t: t, story: story, random: rand.New(rand.NewPCG(s.seed, 0)), net: virtual.NewNetwork(s.seed)}
 	if text := os.Getenv("SIM_TRACE"); text != "" {
 		c.net.Tap = story.trace(text)
@@ -91,42 +105,49 @@ func start(t *testing.T, s setup, story *story, options []func(*cluster)) *clust
 	for _, option := range options {
 		option(c)
 	}
+	return c
+}
+
+// boot runs the nodes until the test ends.
+func (c *cluster) boot() {
 	c.create()
-	t.Cleanup(c.stop)
+	c.t.Cleanup(c.stop)
 	for _, n := range c.all {
 		n.boot()
 	}
 	c.await("the cluster starts", c.healthy)
 	c.set(state.TakeoversSetting, "1000")
 	for _, k := range state.KindsWith(state.Default) {
-		c.set(state.MethodSetting+string(k), s.method)
+		c.set(state.MethodSetting+string(k), c.method)
 	}
-	if s.seed&byArrival != 0 {
+	if c.seed&byArrival != 0 {
 		c.set(state.PlacementSetting, state.PlaceByArrival)
 	}
-	c.openPhones(c.all)
-	if c.office != nil {
-		c.office.open()
-	}
-	time.Sleep(time.Second) // the partners have dialled each other
-	return c
 }
 
-// create writes the nodes' real files: configuration, certificates, and later the Raft
-// log and the call records. They are in memory where possible, since a sync takes real time.
-func (c *cluster) create() {
+// tempDir is in memory where possible, since a sync takes real time.
+func (c *cluster) tempDir() string {
 	dir, err := os.MkdirTemp("/dev/shm", "bellwether-sim-")
 	if err != nil {
 		dir = c.t.TempDir()
 	}
 	c.t.Cleanup(func() { c.check(os.RemoveAll(dir)) })
+	return dir
+}
+
+// create writes the nodes' real files: configuration, certificates, and later the Raft
+// log and the call records.
+func (c *cluster) create() {
 	spec := localcluster.Spec{
-		Dir: dir, Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090,
+		Dir: c.tempDir(), Domain: domain, PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9090,
 		Flood: []string{"per_source: 100000"}, // all phones are one source
 	}
 	for i := 1; i <= c.nodes; i++ {
 		spec.Nodes = append(spec.Nodes, nodeSpec(i))
 		spec.Nodes[i-1].Address = c.clusterAddress(address(i))
+		if c.private {
+			spec.Nodes[i-1].Address, spec.Nodes[i-1].Service = lanAddress(i), lanAddress(10+i)
+		}
 		if n := &spec.Nodes[i-1]; c.office != nil && i <= 2 {
 			n.Workers = append(n.Workers, fmt.Sprint("v", i))
 		}

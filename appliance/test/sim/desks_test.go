@@ -49,7 +49,7 @@ func (c *cluster) openDesks() *desks {
 	}
 	c.set(state.PlacementSetting, state.PlaceByArrival)
 	c.set(state.CountrySetting, "DE")
-	c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+	c.set(state.MediaRelaySetting, state.RelayNever)
 	provider := open(emergencyURI, servers[0], c.net.AddHost(address(150)), address(150))
 	_, err := admin.PutTrunk(ctx, api.TrunkChange{Settings: api.TrunkSettings{Name: "acme", Server: provider.Addr().String(), Relay: "never"}})
 	c.must(err)

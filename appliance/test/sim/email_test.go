@@ -62,7 +62,7 @@ func TestAMessageIsMailedAfterItsNodeHasDied(t *testing.T) {
 func TestAClusterHasAnAlarmWhileItCannotSendEmail(t *testing.T) {
 	simulate(t, "e-mail", setup{1, 1, methods[0]}, func(c *cluster) {
 		ctx, admin, o := c.t.Context(), c.all[0].admin, office{c: c}
-		c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		c.set(state.MediaRelaySetting, state.RelayNever)
 		caller, away := c.member("caller", 600), c.member("absent", 900)
 		defer caller.Close()
 		defer away.Close()

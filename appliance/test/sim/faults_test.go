@@ -330,6 +330,10 @@ func (n *node) setDisk(folder string, f virtual.DiskFault) {
 
 // refresh registers the crowd again, during a fault.
 func (s *scene) refresh() error {
+	if s.chain != nil {
+		s.chain.refresh()
+		return nil
+	}
 	return s.crowd.Refresh(s.t.Context())
 }
 

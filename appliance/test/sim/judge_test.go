@@ -31,6 +31,8 @@ type scene struct {
 	refuses bool
 	// disturbed says that a change of the membership has a fault in its middle.
 	disturbed bool
+	// chain has the fault meet its parties, in place of the crowd.
+	chain *chainStage
 }
 
 // suffer lets a fault happen, and ends the test if the fault costs more than it may.
@@ -63,6 +65,12 @@ func (c *cluster) upTo(d time.Duration) time.Duration {
 // what it cost. bound is the longest outage allowed.
 func (s *scene) judge(step string, bound time.Duration, do func()) {
 	s.t.Helper()
+	if s.chain != nil {
+		s.story.tell("  %s", step)
+		do()
+		time.Sleep(bound)
+		return
+	}
 	ctx, name := s.t.Context(), s.name+": "+step
 	office := s.office.begin()
 	if err := s.crowd.Prepare(ctx); err != nil {

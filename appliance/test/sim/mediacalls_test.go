@@ -44,7 +44,7 @@ const mailbox1001 = "sip:1001@" + domain
 // simulateMailbox has three nodes that choose their voicemail workers. n1 has the mailboxes, and n2 their standby.
 func simulateMailbox(t *testing.T, name string, run func(*cluster, *office)) {
 	simulate(t, name, setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
-		c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		c.set(state.MediaRelaySetting, state.RelayNever)
 		o := &office{c: c, desk: c.member("desk", 440)}
 		defer o.close()
 		b := c.all[0].addWithMailbox(api.MailboxChange{Greeting: wav.Encode(ivrtest.Tone(600, 100*ms))})

@@ -82,7 +82,7 @@ func (o *office) open() {
 
 	trunk := api.DefaultTrunk()
 	trunk.Name, trunk.Server, trunk.Transport, trunk.Number = "provider", address(101).String(), "udp", mailboxNumber
-	trunk.Relay = "never" // the relay has no simulated sockets
+	trunk.Relay = "never"
 	c.set(state.MediaRelaySetting, state.RelayNever)
 	c.set(state.CountrySetting, "DE")
 	_, err = admin.PutTrunk(ctx, api.TrunkChange{Settings: trunk})
@@ -100,7 +100,7 @@ func (n *node) proxy() netip.AddrPort { return netip.AddrPortFrom(n.cfg.SIP.Addr
 // outside returns the hosts that are no nodes.
 func (c *cluster) outside() []*virtual.Host {
 	if c.office == nil {
-		return []*virtual.Host{c.phones}
+		return append([]*virtual.Host{c.phones}, c.parties...)
 	}
 	return []*virtual.Host{c.phones, c.provider}
 }

@@ -132,7 +132,7 @@ func TestAnInterruptedChangeOfAMailboxIsRepeated(t *testing.T) {
 func TestListsAreCompleteDuringAHandover(t *testing.T) {
 	simulateEveryKind(t, func(c *cluster, view func(*node) role.Cluster) {
 		ctx, scscf := c.t.Context(), oldestGroup(view(c.all[0]).State(), state.SCSCF)
-		c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		c.set(state.MediaRelaySetting, state.RelayNever)
 		caller, _ := c.phoneAt(scscf, "caller")
 		defer caller.Close()
 		callee, user := c.phoneAt(scscf, "callee")

@@ -33,7 +33,7 @@ func (c *cluster) member(user string, hz int) *phone.Phone {
 func TestRoomsAreSpreadOverTheVoicemailWorkersAndOutliveTheirNode(t *testing.T) {
 	simulate(t, "rooms", setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
 		ctx, admin, o := c.t.Context(), c.all[0].admin, office{c: c}
-		c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		c.set(state.MediaRelaySetting, state.RelayNever)
 		low, high := c.member("low", 600), c.member("high", 900)
 		defer low.Close()
 		defer high.Close()
@@ -69,7 +69,7 @@ func TestRoomsAreSpreadOverTheVoicemailWorkersAndOutliveTheirNode(t *testing.T) 
 func TestAConferenceGetsItsCallersWhileAWorkerIsAddedAndDrained(t *testing.T) {
 	simulate(t, "rooms", setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
 		n, o := c.all[0], office{c: c}
-		c.set(state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		c.set(state.MediaRelaySetting, state.RelayNever)
 		low, high := c.member("low", 600), c.member("high", 900)
 		defer low.Close()
 		defer high.Close()

@@ -71,28 +71,34 @@ func possible(t *testing.T, nodes int) []fault {
 func simulate(t *testing.T, name string, s setup, run func(*cluster), options ...func(*cluster)) {
 	t.Run(fmt.Sprintf("%s,seed=%d,nodes=%d,method=%s", name, s.seed, s.nodes, s.method), func(t *testing.T) {
 		t.Parallel()
-		story := &story{active: map[[2]string]string{}}
-		var ticks atomic.Int64
-		go watch(t, story, &ticks)
-		virtualtime.Test(t, func(t *testing.T) {
-			ctx, cancel := context.WithCancel(context.Background())
-			t.Cleanup(cancel) // after the cluster's
-			go func() {
-				for ctx.Err() == nil {
-					sleep(ctx, pace)
-					ticks.Add(1)
-				}
-			}()
-			run(start(t, s, story, options))
-		})
+		inBubble(t, func(t *testing.T, story *story) { run(start(t, s, story, options)) })
+	})
+}
+
+func inBubble(t *testing.T, run func(*testing.T, *story)) {
+	story := &story{active: map[[2]string]string{}}
+	var ticks atomic.Int64
+	watching, stop := context.WithCancel(t.Context())
+	defer stop()
+	go watch(watching, t, story, &ticks)
+	virtualtime.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(context.Background())
+		t.Cleanup(cancel) // after the cluster's
+		go func() {
+			for ctx.Err() == nil {
+				sleep(ctx, pace)
+				ticks.Add(1)
+			}
+		}()
+		run(t, story)
 	})
 }
 
 // watch ends the program if the virtual clock does not tick. Virtual time stops while
 // a goroutine spins, or waits for the kernel or for a mutex whose holder sleeps.
-func watch(t *testing.T, s *story, ticks *atomic.Int64) {
+func watch(ctx context.Context, t *testing.T, s *story, ticks *atomic.Int64) {
 	for last := int64(-1); ; {
-		if sleep(t.Context(), soak.HangTimeout); t.Context().Err() != nil {
+		if sleep(ctx, soak.HangTimeout); ctx.Err() != nil {
 			return
 		}
 		now := ticks.Load()

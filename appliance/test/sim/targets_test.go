@@ -372,7 +372,7 @@ func newStage(c *cluster, plan string) *stage {
 		c.must(err)
 	}
 	for _, at := range s.admins {
-		set(at, state.MediaRelaySetting, state.RelayNever) // the relay has no simulated sockets
+		set(at, state.MediaRelaySetting, state.RelayNever)
 	}
 	set(admin, state.CountrySetting, "DE")
 	set(admin, state.EmergencySetting, "4444")

@@ -19,6 +19,7 @@ type Host struct {
 	added      map[netip.Addr]time.Time // service addresses, with the end of their lifetime
 	neighbours map[netip.Addr]*Host     // the ARP cache
 	udp        map[netip.AddrPort][]*udpSocket
+	lastDue    map[*Host]time.Time // of the datagrams from there
 	listeners  map[string]*listener
 	lastPort   uint16
 	disk       disk
@@ -32,7 +33,7 @@ func (n *Network) AddHost(addr netip.Addr) *Host {
 	defer n.mu.Unlock()
 	h := &Host{
 		net: n, nics: []*nic{{addr: addr}}, booted: time.Now().Add(-time.Minute - time.Duration(n.random.Int64N(int64(time.Hour)))),
-		processes: map[*Process]bool{}, added: map[netip.Addr]time.Time{}, neighbours: map[netip.Addr]*Host{},
+		processes: map[*Process]bool{}, added: map[netip.Addr]time.Time{}, neighbours: map[netip.Addr]*Host{}, lastDue: map[*Host]time.Time{},
 		udp: map[netip.AddrPort][]*udpSocket{}, listeners: map[string]*listener{}, disk: newDisk(), neverRefused: map[netip.Addr][]uint16{},
 	}
 	n.hosts = append(n.hosts, h)

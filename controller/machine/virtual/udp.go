@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"syscall"
+	"time"
 
 	"bellwether/controller/front/fastpath"
 	"bellwether/controller/machine"
@@ -91,9 +92,20 @@ func (s *udpSocket) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
 	h := n.route(from, to.Addr())
 	for again := h != nil; again; again = h != from && n.chance(n.impairment.Duplicate) {
 		d := wire.Datagram{Bytes: bytes.Clone(b), Peer: source}
-		n.after(n.delay(from, h, to.Addr()), func() { h.receive(d, to) })
+		n.after(h.inOrder(from, n.delay(from, h, to.Addr())), func() { h.receive(d, to) })
 	}
 	return len(b), nil
+}
+
+// inOrder lengthens the delay of a datagram that would arrive with the last one from a host, since
+// timers of the same instant fire in any order.
+func (h *Host) inOrder(from *Host, delay time.Duration) time.Duration {
+	due := time.Now().Add(delay)
+	if last := h.lastDue[from]; delay > 0 && !due.After(last) && last.Sub(due) < time.Microsecond {
+		due = last.Add(time.Nanosecond)
+	}
+	h.lastDue[from] = due
+	return time.Until(due)
 }
 
 func (h *Host) receive(d wire.Datagram, at netip.AddrPort) {

@@ -1,0 +1,275 @@
+package chain
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// verb is a kind of action.
+type verb struct {
+	name     string
+	weight   int // of the generator
+	targets  []string
+	possible func(w *world, p *party, target string) bool
+	apply    func(w *world, p *party, a Action)
+}
+
+// longestWait is for the next timer, beyond which nobody waits.
+const longestWait = 70 * time.Second
+
+var (
+	callable    = slices.Concat(Users, Users, Outside[:2], Outside[:2], []string{Menu, Group, Group, Route, Room, Room})
+	forwardable = slices.Concat(Users, Outside[:2], []string{Group, Menu, Room, MailboxPrefix + "21", "off"})
+)
+
+func verbs() []verb {
+	all := []verb{
+		{"dial", 10, callable, (*world).canDial, (*world).beginCall},
+		{"answer", 30, nil, canAnswer, (*world).answerCall},
+		{"reject", 5, nil, isRinging, (*world).reject},
+		{"redirect", 4, append([]string{OwnMailbox, OwnMailbox}, callable...), (*world).canRedirect, func(w *world, p *party, a Action) { w.deflect(p.incoming(), a.Target) }},
+		{"cancel", 3, nil, func(_ *world, p *party, _ string) bool { return p.current() != nil && p.current().call != nil }, (*world).hangUp},
+		{"hangup", 3, nil, func(_ *world, p *party, _ string) bool { return p.toHangUp() != nil && p.toHangUp().call == nil }, (*world).hangUp},
+		{"hold", 4, nil, func(_ *world, p *party, _ string) bool { return p.current().established() }, func(w *world, p *party, _ Action) { w.hold(p) }},
+		{"resume", 8, nil, func(_ *world, p *party, _ string) bool { return p.free() && p.toResume() != nil }, (*world).resume},
+		{"refresh", 3, nil, func(_ *world, p *party, _ string) bool { return p.toRefresh() != nil }, func(*world, *party, Action) {}},
+		{"transfer", 14, callable, (*world).canTransfer, (*world).transfer},
+		{"join", 40, nil, (*world).canJoin, (*world).join},
+		{"pickup", 10, append([]string{"", "", ""}, Users...), (*world).canPickUp, (*world).pickUp},
+		{"key", 30, slices.Sorted(maps.Keys(MenuKeys)), canPress, (*world).press},
+		{"wait", 5, nil, func(w *world, _ *party, _ string) bool {
+			return w.nextTimer() != nil && w.nextTimer().from < w.event.to+longestWait
+		}, (*world).wait},
+		{"unplug", 1, nil, func(_ *world, p *party, _ string) bool { return !p.outside() && len(p.legs) == 0 }, func(_ *world, p *party, _ Action) { p.unplugged = true }},
+		{"dnd", 1, []string{"on", "off"}, canSet("dnd"), func(w *world, _ *party, a Action) { w.set(a) }},
+	}
+	for _, service := range Services {
+		all = append(all, verb{service, 1, forwardable, canSet(service), func(w *world, _ *party, a Action) { w.set(a) }})
+	}
+	return all
+}
+
+var allVerbs = verbs()
+
+func verbNamed(name string) (verb, bool) {
+	i := slices.IndexFunc(allVerbs, func(v verb) bool { return v.name == name })
+	return allVerbs[max(i, 0)], i >= 0
+}
+
+func (w *world) possible(a Action) bool {
+	v, _ := verbNamed(a.Verb)
+	p := w.party(a.Party)
+	return (a.Verb == "wait" || p != nil && !p.unplugged) && v.possible(w, p, a.Target)
+}
+
+func (w *world) apply(a Action) {
+	v, _ := verbNamed(a.Verb)
+	v.apply(w, w.party(a.Party), a)
+}
+
+func isRinging(_ *world, p *party, _ string) bool { return p.incoming() != nil }
+
+// hasRoom reports whether a party can begin a further call.
+func (p *party) hasRoom() bool {
+	if p.outside() {
+		return len(p.lines()) == 0
+	}
+	return len(p.lines()) < 2 && p.free()
+}
+
+func (w *world) canDial(p *party, target string) bool {
+	return p.hasRoom() && target != UserOf(p.name) && (!p.outside() || !IsOutside(target))
+}
+
+func (w *world) beginCall(p *party, a Action) {
+	w.hold(p)
+	l := p.addLeg()
+	w.noteDial(l, a.Target)
+	w.dial(&call{caller: l, target: a.Target})
+}
+
+// canAnswer leaves out a call that has come back to its own caller.
+func canAnswer(_ *world, p *party, _ string) bool {
+	return p.incoming() != nil && p.hasRoom() && p.incoming().ringing.call.caller.party != p
+}
+
+func (w *world) answerCall(p *party, _ Action) {
+	w.hold(p)
+	l := p.incoming()
+	h := l.ringing
+	h.legs, l.ringing = without(h.legs, l), nil
+	w.answer(h.call, l)
+}
+
+func (w *world) reject(p *party, _ Action) {
+	l := p.incoming()
+	h := l.ringing
+	h.legs = without(h.legs, l)
+	w.remove(l)
+	w.refused(h, busy)
+}
+
+func (w *world) canRedirect(p *party, target string) bool {
+	return p.incoming() != nil && !p.outside() && target != UserOf(p.name)
+}
+
+// toHangUp returns the current call, or else the oldest.
+func (p *party) toHangUp() *leg {
+	if l := p.current(); l != nil {
+		return l
+	}
+	return first(p.lines(), func(*leg) bool { return true })
+}
+
+func (w *world) hangUp(p *party, _ Action) { w.end(p.toHangUp()) }
+
+func (p *party) toResume() *leg {
+	if l := first(p.lines(), func(l *leg) bool { return l.held }); l.established() {
+		return l
+	}
+	return nil
+}
+
+func (w *world) resume(p *party, _ Action) {
+	l := p.toResume()
+	w.hold(p)
+	l.held = false
+	if !l.peer.held {
+		l.hasHeld, l.peer.hasHeld = false, false
+	}
+	w.proceed(l.peer)
+}
+
+// toRefresh returns the current call if that is answered. An outside party does not know of a transfer.
+func (p *party) toRefresh() *leg {
+	if l := p.current(); l.established() || l != nil && p.outside() && l.call != nil && l.answered {
+		return l
+	}
+	return nil
+}
+
+// movable reports whether the far end of a call can be transferred.
+func (l *leg) movable() bool { return l.established() && !l.peer.held }
+
+func (w *world) canTransfer(p *party, target string) bool {
+	l := p.toHangUp()
+	return !p.outside() && l.movable() && l.peer.party != nil && target != UserOf(p.name) && target != UserOf(l.peer.party.name)
+}
+
+func (w *world) transfer(p *party, a Action) { w.transferTo(p.toHangUp(), a.Target) }
+
+func (w *world) transferTo(l *leg, target string) {
+	c := &call{caller: l.peer, target: target, transferor: l.party}
+	w.noteTransfer(l.peer, l)
+	l.held = l.party != nil
+	if l.party != nil && l.party.habits.Has("leaves") {
+		w.remove(l)
+	}
+	w.dial(c)
+}
+
+// canJoin is for an attended transfer, also while the second call rings.
+func (w *world) canJoin(p *party, _ string) bool {
+	lines := p.lines()
+	if p.outside() || len(lines) != 2 || !lines[0].movable() {
+		return false
+	}
+	a, second := lines[0].peer.party, lines[1]
+	if c := second.call; c != nil {
+		return a != nil && !second.answered && c.target != UserOf(a.name) &&
+			first(a.legs, func(l *leg) bool { return l.ringing != nil && l.ringing.call == c }) == nil
+	}
+	return second.movable() && a != second.peer.party && w.compatible(a, second.peer.party)
+}
+
+func (w *world) join(p *party, _ Action) {
+	held, second := p.lines()[0], p.lines()[1]
+	if c := second.call; c != nil { // the target is called anew
+		w.finish(c)
+		w.noteTransfer(second)
+		w.remove(second)
+		w.transferTo(held, c.target)
+		return
+	}
+	a, b := held.peer, second.peer
+	w.noteTransfer(a, b, held, second)
+	w.remove(held)
+	w.remove(second)
+	w.connect(a, b)
+	w.handOver(a)
+	w.handOver(b)
+}
+
+// toPickUp returns the leg that has rung longest at a user, or for "" at any, of the picker's group.
+func (w *world) toPickUp(p *party, user string) (found *leg) {
+	members := w.site.Members(Group)
+	for _, other := range w.parties {
+		for _, l := range other.legs {
+			name := UserOf(other.name)
+			if l.ringing == nil || other.outside() || name == UserOf(p.name) || !slices.Contains(members, name) || user != "" && user != name {
+				continue
+			}
+			if found != nil && found.ringing.call != l.ringing.call {
+				return nil // users do not know which of two calls is older
+			}
+			found = l
+		}
+	}
+	return found
+}
+
+func (w *world) canPickUp(p *party, user string) bool {
+	if p.outside() || !p.hasRoom() || !slices.Contains(w.site.Members(Group), UserOf(p.name)) {
+		return false
+	}
+	for _, own := range w.parties {
+		if UserOf(own.name) == UserOf(p.name) && own.incoming() != nil {
+			return false
+		}
+	}
+	l := w.toPickUp(p, user)
+	return l != nil && !l.ringing.call.isCaller(UserOf(p.name)) && w.compatible(p, l.ringing.call.caller.party)
+}
+
+func (w *world) pickUp(p *party, a Action) {
+	c := w.toPickUp(p, a.Target).ringing.call
+	w.hold(p)
+	w.answer(c, p.addLeg())
+}
+
+func canPress(_ *world, p *party, _ string) bool {
+	return p.current().established() && p.current().peer.service == Menu
+}
+
+func (w *world) press(p *party, a Action) {
+	menu := p.current().peer
+	w.stop(menu.timer)
+	w.event.to += announcement
+	w.transferTo(menu, MenuKeys[a.Target])
+}
+
+func (w *world) wait(*party, Action) { w.settling = w.nextTimer().from - w.event.to }
+
+func canSet(service string) func(*world, *party, string) bool {
+	return func(w *world, p *party, target string) bool {
+		user, isMailbox := strings.CutPrefix(target, MailboxPrefix)
+		switch {
+		case !slices.Contains(Users, p.name), target == p.name:
+			return false
+		case service == "also-ring" && (isMailbox || target == Room || target == Menu):
+			return false
+		case target == "off":
+			return w.services[p.name][service] != ""
+		}
+		return (!isMailbox || w.hasMailbox(user)) && w.services[p.name][service] != target
+	}
+}
+
+func (w *world) set(a Action) {
+	w.services[a.Party][a.Verb] = a.Target
+	if a.Target == "off" {
+		delete(w.services[a.Party], a.Verb)
+	}
+}

@@ -1,0 +1,185 @@
+package chain
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Faults are the names that a Stage knows, for a cluster and for a ring.
+type Faults struct{ Cluster, Ring []string }
+
+type generator struct{ *rand.Rand }
+
+func (g generator) chance(percent int) bool { return g.IntN(100) < percent }
+
+func pick[T any](g generator, from []T) T { return from[g.IntN(len(from))] }
+
+// Draw returns the chain of a seed: on a ring if its lowest bit is set, and with a fault if the next is.
+func Draw(seed uint64, faults Faults, pace Pace) Script {
+	g := generator{rand.New(rand.NewPCG(seed, 3))}
+	ring, faulty := seed&1 != 0, seed&2 != 0
+	s := Script{Site: g.site(ring, faulty)}
+	weights := map[string]int{}
+	for _, v := range allVerbs { // half of them are off, so that rare ones meet
+		if v.name == "dial" || v.name == "answer" || g.chance(50) {
+			weights[v.name] = v.weight
+		}
+	}
+	w, now, length := newWorld(s.Site, pace), time.Duration(0), 5+g.IntN(11)
+	struck := 1 + g.IntN(length-1)
+	for i := range length {
+		var took time.Duration
+		var fault *Fault
+		if faulty && i == struck {
+			now, took = w.awaitQuiet(now), 2*time.Second
+			fault = g.fault(ring, faults)
+		}
+		a, ok := g.action(w, weights)
+		if !ok {
+			break
+		}
+		if a.Fault = fault; fault != nil && strings.HasSuffix(fault.At, " of ") {
+			fault.At += g.involved(w, a)
+		}
+		s.Actions = append(s.Actions, a)
+		w.begin(a, span{now, now + took})
+		now = w.settle(0) + pace.Listen
+	}
+	return s
+}
+
+func (g generator) habits(table []habit) (h Habits) {
+	for _, row := range table {
+		key, _, _ := strings.Cut(row.word, "=")
+		if h.Value(key) == "" && g.chance(row.percent) {
+			h = append(h, row.word)
+		}
+	}
+	return h
+}
+
+func (g generator) site(ring, faulty bool) Site {
+	s, nodes := Site{"site": g.habits(siteHabits), "provider": g.habits(providerHabits)}, 1
+	add := func(subject string, when bool, word string) {
+		if when {
+			s[subject] = append(s[subject], word)
+		}
+	}
+	if faulty || g.chance(50) {
+		nodes = 3
+	}
+	add("site", ring, "ring")
+	add("site", nodes > 1, fmt.Sprint("nodes=", nodes))
+	if g.chance(30) {
+		s[SecondPhone] = nil
+	}
+	for _, phone := range s.Phones() {
+		s[phone] = g.habits(phoneHabits)
+		node := 1 + g.IntN(nodes)
+		add(phone, node > 1, fmt.Sprint("node=", node))
+		add(phone, phone != SecondPhone && g.chance(50), "mailbox")
+	}
+	add(Outside[2], g.chance(50), "anonymous")
+	for _, number := range []string{Group, Route} {
+		var members []string
+		for _, i := range g.Perm(len(Users))[:2+g.IntN(2)] {
+			members = append(members, Users[i])
+		}
+		if number == Group && g.chance(20) {
+			members = append(members, Outside[1])
+		}
+		add(number, true, "members="+strings.Join(members, ","))
+	}
+	add(Group, g.chance(40), "linear")
+	overflow := pick(g, append([]string{MailboxPrefix + "21", Outside[0]}, Users...))
+	add(Group, g.chance(60) && (overflow != MailboxPrefix+"21" || s["21"].Has("mailbox")), "overflow="+overflow)
+	w := newWorld(s, Pace{})
+	for _, user := range Users {
+		add(user, g.chance(5), "dnd")
+		for _, service := range Services {
+			target := pick(g, forwardable)
+			add(user, g.chance(10) && w.possible(Action{Party: user, Verb: service, Target: target}), service+"="+target)
+		}
+	}
+	return s
+}
+
+// action draws one that is possible, by the weight of its verb.
+func (g generator) action(w *world, weights map[string]int) (Action, bool) {
+	var choices [][]Action
+	for _, v := range allVerbs {
+		if weights[v.name] == 0 {
+			continue
+		}
+		if all := w.choices(v); len(all) > 0 {
+			choices = append(choices, slices.Repeat([][]Action{all}, weights[v.name])...)
+		}
+	}
+	if len(choices) == 0 {
+		return Action{}, false
+	}
+	return pick(g, pick(g, choices)), true
+}
+
+// choices returns the possible actions of a verb. Those of parties who are in a call, and of the
+// calls that come from outside, are there several times.
+func (w *world) choices(v verb) (all []Action) {
+	targets := v.targets
+	if targets == nil {
+		targets = []string{""}
+	}
+	for _, p := range w.parties {
+		times := 1
+		if len(p.lines()) > 0 {
+			times = 5
+		} else if p.outside() {
+			times = 2
+		}
+		for _, target := range targets {
+			a := Action{Party: p.name, Verb: v.name, Target: target}
+			if v.name == "wait" {
+				a.Party = ""
+			}
+			if !p.unplugged && v.possible(w, p, target) {
+				all = append(all, slices.Repeat([]Action{a}, times)...)
+			}
+		}
+	}
+	return all
+}
+
+func (g generator) fault(ring bool, faults Faults) *Fault {
+	names, roles := faults.Cluster, []string{"p-cscf of ", "s-cscf of ", "s-cscf of ", "trunk", "media server"}
+	if ring {
+		names, roles = faults.Ring, []string{"pn of ", "pn of ", "trunk"}
+	}
+	return &Fault{Name: pick(g, names), At: pick(g, roles), After: g.IntN(12)}
+}
+
+// involved draws a user who is in a call, or is about to be.
+func (g generator) involved(w *world, a Action) string {
+	users := []string{"21"}
+	for _, p := range w.parties {
+		if !p.outside() && (len(p.legs) > 0 || p.name == a.Party || p.name == a.Target) {
+			users = append(users, UserOf(p.name), UserOf(p.name), UserOf(p.name))
+		}
+	}
+	return pick(g, users)
+}
+
+// Pairs returns the verbs of each two actions that follow each other. The Services count as one.
+func Pairs(actions []Action) (pairs []string) {
+	name := func(a Action) string {
+		if slices.Contains(Services, a.Verb) {
+			return Services[0]
+		}
+		return a.Verb
+	}
+	for i := 1; i < len(actions); i++ {
+		pairs = append(pairs, name(actions[i-1])+" "+name(actions[i]))
+	}
+	return pairs
+}

@@ -1,0 +1,301 @@
+package chain
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	forwardTime   = time.Minute // until the mailbox of a user who forwards
+	maxDiversions = 5
+	// A phone that does not respond holds up the next step for silentTime, and a caller for whom there is none for timerB.
+	silentTime = 6 * time.Second
+	timerB     = 32 * time.Second
+	timerC     = 3 * time.Minute
+)
+
+// call is a caller's wait for an answer.
+type call struct {
+	caller     *leg
+	target     string
+	transferor *party // nil: none, or the menu
+	recall     bool   // it returns to the transferor
+	root       *hunt
+	rung       []*party
+	began      time.Duration
+	timer      *timer
+}
+
+// cause is why a step has ended. The greater one describes a step that has several.
+type cause int
+
+const (
+	unreachable cause = iota + 1
+	busy
+	noAnswer
+)
+
+type step struct {
+	on      cause // 0: any
+	phones  bool
+	targets []string
+	members bool // no mailbox answers for the targets
+	ring    time.Duration
+}
+
+// hunt is a call's way through the services of one number.
+type hunt struct {
+	call      *call
+	parent    *hunt
+	number    string
+	member    bool
+	diverters []string
+
+	steps   []step
+	step    step
+	cause   cause // of the number's own phones or members
+	refusal cause // of the present step
+	pending int
+	legs    []*leg
+	hunts   []*hunt
+	timers  []*timer
+	over    bool
+}
+
+// dial begins a call of a leg.
+func (w *world) dial(c *call) {
+	c.caller.call, c.began = c, w.event.from
+	c.timer = w.after(timerC, 10*time.Second, func() { w.fail(c) })
+	c.root = &hunt{call: c, steps: []step{{targets: []string{c.target}}}}
+	w.advance(c.root)
+}
+
+func (w *world) hasMailbox(user string) bool { return w.site[user].Has("mailbox") }
+
+// isCaller reports whether a target is the caller, as far as the office knows.
+func (c *call) isCaller(target string) bool { return UserOf(c.caller.party.name) == target }
+
+// plan returns the steps for a number, as the manual has them.
+func (w *world) plan(h *hunt) []step {
+	switch h.number {
+	case Group, Route:
+		return w.groupPlan(h)
+	}
+	if IsOutside(h.number) {
+		return []step{{phones: true}}
+	}
+	s, c := w.services[h.number], h.call
+	putThrough := c.isCaller(s["forward"]) || c.transferor != nil && UserOf(c.transferor.name) == s["forward"]
+	switch {
+	case s["forward"] != "" && !putThrough:
+		return w.thenMailbox(h, step{targets: []string{s["forward"]}})
+	case s["dnd"] != "" && h.member:
+		return nil
+	case s["dnd"] != "":
+		return w.thenMailbox(h, step{targets: []string{s["forward-busy"]}})
+	}
+	phones := step{phones: true, members: true, targets: []string{s["also-ring"]}}
+	if h.member {
+		return []step{phones}
+	}
+	if w.hasMailbox(h.number) || s["forward-no-answer"] != "" {
+		phones.ring = RingTime
+	}
+	return w.thenMailbox(h, phones,
+		step{on: busy, targets: []string{s["forward-busy"]}},
+		step{on: noAnswer, targets: []string{s["forward-no-answer"]}},
+		step{on: unreachable, targets: []string{cmp.Or(s["forward-unreachable"], s["forward-no-answer"])}})
+}
+
+func (w *world) groupPlan(h *hunt) (steps []step) {
+	members, habits := w.site.Members(h.number), w.site[h.number]
+	together := len(members)
+	if habits.Has("linear") {
+		together = 1
+	}
+	for some := range slices.Chunk(members, together) {
+		steps = append(steps, step{targets: some, members: true, ring: RingTime})
+	}
+	if !h.member {
+		steps = append(steps, step{targets: []string{habits.Value("overflow")}})
+	}
+	return steps
+}
+
+func (w *world) thenMailbox(h *hunt, steps ...step) []step {
+	if h.member || !w.hasMailbox(h.number) {
+		return steps
+	}
+	for i := range steps {
+		steps[i].ring = cmp.Or(steps[i].ring, forwardTime)
+	}
+	return append(steps, step{targets: []string{MailboxPrefix + h.number}})
+}
+
+// advance takes the next step, or tells the parent that there is none.
+func (w *world) advance(h *hunt) {
+	h.steps = slices.DeleteFunc(h.steps, func(s step) bool { return h.cause != 0 && s.on != 0 && s.on != h.cause })
+	switch {
+	case len(h.steps) > 0:
+	case h.parent == nil:
+		w.fail(h.call)
+		return
+	default:
+		w.refused(h.parent, cmp.Or(h.cause, unreachable))
+		return
+	}
+	h.step, h.steps, h.refusal, h.pending = h.steps[0], h.steps[1:], 0, 1
+	if h.step.ring > 0 {
+		h.timers = append(h.timers, w.after(h.step.ring, w.pace.Slack/2, func() { w.next(h, noAnswer) }))
+	}
+	for _, p := range w.parties {
+		if h.step.phones && UserOf(p.name) == h.number {
+			w.ring(h, p)
+		}
+	}
+	for _, target := range h.step.targets {
+		if target != "" && !h.over {
+			w.try(h, target)
+		}
+	}
+	w.refused(h, unreachable) // the one that was pending while the others began
+}
+
+func (w *world) ring(h *hunt, p *party) {
+	c := h.call
+	h.pending++
+	switch {
+	case p.unplugged:
+		h.timers = append(h.timers, w.after(0, w.patience(h), func() { w.refused(h, unreachable) }))
+	case p.habits.Has("single") && len(p.legs) > 0:
+		w.refused(h, busy)
+	case !w.compatible(c.caller.party, p), first(p.legs, func(l *leg) bool { return l.ringing != nil && l.ringing.call == c }) != nil:
+		w.refused(h, unreachable)
+	default:
+		l := p.addLeg()
+		l.ringing, h.legs, c.rung = h, append(h.legs, l), append(c.rung, p)
+	}
+}
+
+// patience is how long a call waits for a phone that does not respond.
+func (w *world) patience(h *hunt) time.Duration {
+	for ; h != nil; h = h.parent {
+		for _, s := range h.steps {
+			if s.on <= unreachable && slices.ContainsFunc(s.targets, func(t string) bool { return t != "" }) {
+				return silentTime
+			}
+		}
+	}
+	return timerB
+}
+
+// compatible reports whether two parties can talk without weakening SRTP between phones.
+func (w *world) compatible(a, b *party) bool {
+	return a == nil || b == nil || a.outside() || b.outside() || w.site["site"].Has("srtp=optional") || a.habits.Has("srtp") == b.habits.Has("srtp")
+}
+
+func (w *world) try(h *hunt, target string) {
+	c, member := h.call, h.member || h.step.members
+	diverters := h.diverters
+	if h.number != "" {
+		diverters = append(slices.Clone(diverters), h.number)
+	}
+	user, isMailbox := strings.CutPrefix(target, MailboxPrefix)
+	switch {
+	case isMailbox && (member || !w.hasMailbox(user)), target == Room && member:
+	case isMailbox:
+		w.answer(c, w.newMailbox(user))
+	case h.step.members && c.isCaller(target), slices.Contains(diverters, target), len(h.diverters) >= maxDiversions:
+	case target == Room:
+		w.answer(c, w.newRoom())
+	case target == Menu:
+		w.answer(c, w.newMenu())
+	default:
+		next := &hunt{call: c, parent: h, number: target, member: member, diverters: diverters}
+		next.steps = w.plan(next)
+		h.hunts, h.pending = append(h.hunts, next), h.pending+1
+		w.advance(next)
+	}
+}
+
+// refused ends one branch of a step.
+func (w *world) refused(h *hunt, why cause) {
+	h.refusal, h.pending = max(h.refusal, why), h.pending-1
+	if h.pending == 0 && !h.over {
+		w.next(h, h.refusal)
+	}
+}
+
+func (w *world) next(h *hunt, why cause) {
+	w.cancel(h)
+	if h.cause == 0 || h.step.members {
+		h.cause = why
+	}
+	w.advance(h)
+}
+
+// cancel ends the present step.
+func (w *world) cancel(h *hunt) {
+	for _, l := range h.legs {
+		w.remove(l)
+	}
+	for _, t := range h.timers {
+		w.stop(t)
+	}
+	for _, sub := range h.hunts {
+		sub.over = true
+		w.cancel(sub)
+	}
+	h.legs, h.timers, h.hunts = nil, nil, nil
+}
+
+func (w *world) finish(c *call) {
+	c.root.over, c.caller.call = true, nil
+	w.cancel(c.root)
+	w.stop(c.timer)
+}
+
+// abandon ends a call that no person has answered.
+func (w *world) abandon(c *call) {
+	w.finish(c)
+	w.noteMiss(c)
+}
+
+func (w *world) answer(c *call, by *leg) {
+	if by.party == nil {
+		w.noteMiss(c)
+	}
+	w.finish(c)
+	if transferor := c.caller.peer; transferor != nil {
+		w.remove(transferor)
+	}
+	w.connect(c.caller, by)
+}
+
+// fail leaves a transferred party with the transferor, who is called back for an outside party.
+func (w *world) fail(c *call) {
+	w.abandon(c)
+	switch l := c.caller; {
+	case l.peer != nil && l.peer.service == Menu:
+		w.repeatMenu(l.peer)
+	case l.peer != nil:
+	case c.transferor != nil && l.party.outside() && !c.recall:
+		w.dial(&call{caller: l, target: UserOf(c.transferor.name), transferor: c.transferor, recall: true})
+	default:
+		w.remove(l)
+	}
+}
+
+// deflect is a phone's own forwarding.
+func (w *world) deflect(l *leg, target string) {
+	h := l.ringing
+	h.call.rung = without(h.call.rung, l.party)
+	w.cancel(h)
+	if target == OwnMailbox {
+		target = MailboxPrefix + h.number
+	}
+	h.steps = w.thenMailbox(h, step{targets: []string{target}})
+	w.advance(h)
+}

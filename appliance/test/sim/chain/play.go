@@ -1,0 +1,185 @@
+package chain
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Stage is an office whose phones are registered, with the numbers and mailboxes of its Site.
+type Stage interface {
+	// Do begins an action, and returns when its fault, if any, is over.
+	Do(Action) (Damage, error)
+	// Listen returns what each party sees, and hears for so long.
+	Listen(time.Duration) map[string]View
+	// HangUp ends all calls of a party; those that ring only if asked to.
+	HangUp(party string, ringing bool)
+	// Leftovers returns what the system still has of calls, and what the parties have found wrong with it.
+	Leftovers() error
+	// List returns the calls that have ended; for a user, the missed ones.
+	List(missedBy string) ([]Listed, error)
+	Messages(user string) (int, error)
+}
+
+// Damage is what a fault may cost beside time.
+type Damage struct {
+	Calls   bool     // those that are being set up or changed, or are at a mailbox, room or menu
+	Parties []string // all their calls
+}
+
+// Pace says how quick a Stage is.
+type Pace struct {
+	Slack  time.Duration // from an action to the last of its effects
+	Listen time.Duration
+	Trace  func(format string, args ...any)
+}
+
+const (
+	// faultGuard is the time that a fault's action has before a ring time ends.
+	faultGuard = 9 * time.Second
+	// retransmission is the longest pause of SIP after an outage that is shorter than faultGuard.
+	retransmission = 4 * time.Second
+	// lastTimer is how long a transaction may outlast its call.
+	lastTimer = timerB + 3*time.Second
+)
+
+// Result is what has come of a script.
+type Result struct {
+	Done []Action // without the skipped ones; the last may have failed
+	Err  error
+	At   Action // after which it has failed, without its fault; zero: at the end
+}
+
+type player struct {
+	*world
+	stage   Stage
+	began   time.Time
+	damaged bool
+}
+
+func (p *player) now() time.Duration { return time.Since(p.began) }
+
+// Play carries a script out, and checks each step and what is left.
+func Play(s Script, stage Stage, pace Pace) (r Result) {
+	for _, user := range Users {
+		for _, a := range s.Site.settings(user) {
+			if _, err := stage.Do(a); err != nil {
+				return Result{Err: fmt.Errorf("%v: %w", a, err)}
+			}
+		}
+	}
+	time.Sleep(pace.Slack)
+	p := &player{world: newWorld(s.Site, pace), stage: stage, began: time.Now()}
+	for _, a := range s.Actions {
+		if a.Fault != nil {
+			time.Sleep(p.awaitQuiet(p.now()) - p.now())
+		}
+		if !p.possible(a) {
+			continue
+		}
+		r.Done = append(r.Done, a)
+		if err := p.step(a); err != nil {
+			r.Err, r.At = fmt.Errorf("after %q:\n%w", a, err), Action{Party: a.Party, Verb: a.Verb, Target: a.Target}
+			return r
+		}
+	}
+	if err := p.finishChain(); err != nil {
+		r.Err = fmt.Errorf("at the end:\n%w", err)
+	}
+	return r
+}
+
+// awaitQuiet lets the ring times end that a fault could put before or after its action.
+func (w *world) awaitQuiet(now time.Duration) time.Duration {
+	for {
+		t := first(w.timers, func(t *timer) bool { return !t.harmless && t.from < now+faultGuard })
+		if t == nil {
+			return now
+		}
+		now = w.settle(t.from) + w.pace.Listen
+	}
+}
+
+func (p *player) step(a Action) error {
+	from := p.now()
+	p.pace.Trace("%v: %v", from, a)
+	damage, err := p.stage.Do(a)
+	if err != nil {
+		return err
+	}
+	exposed := p.exposed(damage, a)
+	p.begin(a, span{from, p.now()})
+	if damage.Calls {
+		p.giveUp(append(exposed, p.exposed(damage, a)...))
+	}
+	time.Sleep(p.settle(0) - p.now())
+	return p.compare(p.stage.Listen(p.pace.Listen))
+}
+
+// begin applies an action that has taken some time.
+func (w *world) begin(a Action, took span) {
+	w.event = span{took.from, took.to + w.pace.Slack}
+	if a.Fault != nil {
+		w.event.to += retransmission
+		for _, t := range w.timers {
+			t.to = max(t.to, w.event.to)
+		}
+	}
+	w.apply(a)
+	if a.Fault != nil {
+		w.interrupt()
+	}
+}
+
+// exposed returns the parties whose calls a fault may have ended.
+func (w *world) exposed(d Damage, a Action) (all []*party) {
+	for _, p := range w.parties {
+		unsettled := func(l *leg) bool { return !l.established() || l.peer.party == nil }
+		if p.name == a.Party || slices.Contains(d.Parties, p.name) || slices.ContainsFunc(p.legs, unsettled) {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// giveUp has some parties hang up, and those who are in a call with them, and waits for the last timer.
+func (p *player) giveUp(parties []*party) {
+	p.damaged = true
+	for i := 0; i < len(parties); i++ {
+		for _, l := range parties[i].legs {
+			if l.peer != nil && l.peer.party != nil && !slices.Contains(parties, l.peer.party) {
+				parties = append(parties, l.peer.party)
+			}
+		}
+	}
+	time.Sleep(retransmission)
+	p.hangUpAll(parties)
+	time.Sleep(lastTimer)
+	p.hangUpAll(slices.DeleteFunc(slices.Clone(p.parties), func(q *party) bool { return len(q.legs) > 0 })) // a call may have rung anybody
+	p.event = span{p.now(), p.now() + p.pace.Slack}
+}
+
+// hangUpAll ends the calls of the parties. Callers go first, so that no refusal moves a call on.
+func (p *player) hangUpAll(parties []*party) {
+	for _, ringing := range []bool{false, true} {
+		p.event = span{p.now(), p.now() + p.pace.Slack}
+		for _, q := range parties {
+			for len(q.lines()) > 0 {
+				p.end(q.lines()[0])
+			}
+			p.stage.HangUp(q.name, ringing)
+		}
+		time.Sleep(p.pace.Slack)
+	}
+}
+
+func (p *player) finishChain() error {
+	p.pace.Trace("%v: all hang up", p.now())
+	p.hangUpAll(p.parties)
+	time.Sleep(lastTimer)
+	if err := errors.Join(p.compare(p.stage.Listen(0)), p.stage.Leftovers()); err != nil || p.damaged {
+		return err
+	}
+	return errors.Join(p.checkRecords(p.stage, p.began), p.checkMessages(p.stage))
+}

@@ -1,0 +1,98 @@
+package chain
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Script is a site, and what happens there. Its text has a line for each part of the site, and
+// one for each action:
+//
+//	site: ring nodes=3
+//	22: tcp nat=outer mailbox
+//	x1 dial 22
+//	22 answer | worker killed | at s-cscf of 22 | after 3
+type Script struct {
+	Site    Site
+	Actions []Action
+}
+
+// Action is what a party does. One that dials, answers, picks up or resumes first holds its current call.
+type Action struct {
+	Party  string // "" for wait
+	Verb   string
+	Target string
+	Fault  *Fault
+}
+
+// Fault happens during an action.
+type Fault struct {
+	Name  string
+	At    string // a node by its role: "p-cscf of 21", "s-cscf of 21", "pn of 21", "trunk" or "media server"
+	After int    // so many SIP messages of the parties
+}
+
+func (a Action) String() string {
+	text := strings.TrimSpace(a.Party + " " + a.Verb + " " + a.Target)
+	if f := a.Fault; f != nil {
+		text += fmt.Sprintf(" | %s | at %s | after %d", f.Name, f.At, f.After)
+	}
+	return text
+}
+
+func (s Script) String() string {
+	var b strings.Builder
+	for _, subject := range s.Site.subjects() {
+		if habits := s.Site[subject]; len(habits) > 0 || subject == SecondPhone {
+			fmt.Fprintln(&b, strings.Join(append([]string{subject + ":"}, habits...), " "))
+		}
+	}
+	for _, a := range s.Actions {
+		fmt.Fprintln(&b, a)
+	}
+	return b.String()
+}
+
+// Parse reads the text of a script. A line that begins with # is a comment.
+func Parse(text string) (Script, error) {
+	s := Script{Site: Site{}}
+	for line := range strings.Lines(text) {
+		var err error
+		switch words := strings.Fields(line); {
+		case len(words) == 0 || words[0][0] == '#':
+		case strings.HasSuffix(words[0], ":"):
+			subject := strings.TrimSuffix(words[0], ":")
+			s.Site[subject] = words[1:]
+			err = s.Site.check(subject)
+		default:
+			err = s.addAction(strings.Split(strings.TrimSpace(line), " | "))
+		}
+		if err != nil {
+			return s, fmt.Errorf("read %q: %w", strings.TrimSpace(line), err)
+		}
+	}
+	return s, nil
+}
+
+func (s *Script) addAction(parts []string) error {
+	words := append(strings.Fields(parts[0]), "", "")
+	if words[0] == "wait" {
+		words = slices.Insert(words, 0, "")
+	}
+	a := Action{Party: words[0], Verb: words[1], Target: words[2]}
+	if _, known := verbNamed(a.Verb); !known || a.Verb != "wait" && !slices.Contains(s.Site.Parties(), a.Party) {
+		return errors.New("it is no action of a party")
+	}
+	if len(parts) > 1 {
+		after, err := strconv.Atoi(strings.TrimPrefix(parts[len(parts)-1], "after "))
+		if len(parts) != 4 || err != nil {
+			return errors.New("write a fault as | NAME | at ROLE | after N")
+		}
+		a.Fault = &Fault{Name: parts[1], At: strings.TrimPrefix(parts[2], "at "), After: after}
+	}
+	s.Actions = append(s.Actions, a)
+	return nil
+}

@@ -1,0 +1,111 @@
+package chain
+
+import (
+	"strings"
+	"time"
+)
+
+const (
+	announcement = 4 * time.Second // the longest sentence of a room, a mailbox or the menu
+	beep         = time.Second
+	maxRecording = 2 * time.Minute
+	maxSpeakers  = 3 // that a member of the room hears
+)
+
+// sound is what a service plays.
+type sound int
+
+const (
+	ownTone  sound = iota // its greeting or prompt
+	noTone                // silence, or speech
+	anySound              // either
+)
+
+func (w *world) newRoom() *leg {
+	l := &leg{service: Room}
+	w.room = append(w.room, l)
+	return l
+}
+
+func (w *world) newMenu() *leg {
+	l := &leg{service: Menu}
+	w.play(l, PromptTime, func() { l.timer = w.after(MenuTimeout, announcement, func() { w.end(l) }) })
+	return l
+}
+
+// repeatMenu follows a transfer that has failed.
+func (w *world) repeatMenu(l *leg) {
+	l.sound = anySound
+	l.timer = w.after(PromptTime+MenuTimeout, 3*announcement, func() { w.end(l) })
+}
+
+func (w *world) play(l *leg, d time.Duration, then func()) {
+	l.timer = w.after(d, beep, func() {
+		l.sound = noTone
+		then()
+	})
+	l.timer.harmless = true
+}
+
+func (w *world) newMailbox(user string) *leg {
+	l := &leg{service: MailboxPrefix + user}
+	w.play(l, GreetingTime, func() {
+		l.message = w.messages[user]
+		l.message.least++
+		l.message.most++
+		l.timer = w.after(maxRecording, announcement, func() { w.end(l) })
+		w.settling = beep
+	})
+	return l
+}
+
+// pause stops the clock of a service whose caller holds the call. Its timer keeps the time that is left.
+func (w *world) pause(l *leg) {
+	if t := l.timer; t != nil {
+		w.stop(t)
+		t.span = span{max(t.from-w.event.to, 0), t.to - w.event.from}
+		if !t.harmless && l.message == nil { // the wait for a key goes on
+			t.from = 0
+		}
+	}
+}
+
+func (w *world) proceed(l *leg) {
+	if t := l.timer; t != nil {
+		l.timer = w.after(t.from, t.to-t.from, t.fire)
+		l.timer.harmless = t.harmless
+	}
+}
+
+// handOver gives a service's leg to another caller. A mailbox may go on, or begin again.
+func (w *world) handOver(l *leg) {
+	user, isMailbox := strings.CutPrefix(l.service, MailboxPrefix)
+	switch {
+	case isMailbox:
+		w.stop(l.timer)
+		l.sound, l.message = anySound, w.messages[user]
+		l.message.most++
+		w.settling = GreetingTime + 2*beep
+		l.timer = w.after(maxRecording/2, maxRecording, func() { w.end(l) })
+	case l.service == Menu:
+		w.stop(l.timer)
+		l.sound = anySound
+		l.timer = w.after(0, PromptTime+MenuTimeout+announcement, func() { w.end(l) })
+	}
+}
+
+// interrupt allows each service to begin its prompt or its wait again, after a failover.
+func (w *world) interrupt() {
+	for _, p := range w.parties {
+		for _, l := range p.legs {
+			s, again := l.peer, GreetingTime
+			if s == nil || s.timer == nil || l.held {
+				continue
+			}
+			if s.service == Menu {
+				again = PromptTime + MenuTimeout
+			}
+			s.timer.to = max(s.timer.to, w.event.to+again+announcement)
+		}
+	}
+}

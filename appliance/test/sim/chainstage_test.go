@@ -1,0 +1,340 @@
+//go:build !race || soak
+
+package sim
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/test/sim/chain"
+	"bellwether/appliance/test/sim/deskphone"
+	"bellwether/controller/api"
+	"bellwether/controller/machine"
+	"bellwether/controller/machine/virtual"
+	"bellwether/controller/state"
+	"bellwether/cscf/sipmsg"
+	"bellwether/media/codec/wav"
+)
+
+const (
+	chainPassword = "simulated"
+	watcher       = "29" // has a busy lamp for each user
+	firstRTPPort  = 10000
+)
+
+// chainStage is a chain.Stage: a cluster or a ring, with the phones and the provider of a site.
+type chainStage struct {
+	*cluster
+	site   chain.Site
+	ring   []*ringNode // nil in a cluster
+	admin  *api.Client
+	agents map[string]*deskphone.Agent
+	hosts  map[string]*virtual.Host
+	began  time.Time
+
+	mu       sync.Mutex
+	ladder   []string
+	messages int           // until the fault
+	due      chan struct{} // is closed then; may be nil
+}
+
+func lanAddress(host int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(host)}) }
+
+var providerAddress = netip.MustParseAddr("198.51.100.9")
+
+func newChainStage(t *testing.T, story *story, site chain.Site, seed uint64) *chainStage {
+	habits := site["site"]
+	nodes, _ := strconv.Atoi(cmp.Or(habits.Value("nodes"), "1")) // else no node starts
+	s := &chainStage{site: site, agents: map[string]*deskphone.Agent{}, hosts: map[string]*virtual.Host{}}
+	s.cluster = newCluster(t, setup{seed, nodes, cmp.Or(habits.Value("method"), methods[0])}, story)
+	if s.private = habits.Has("office"); s.private {
+		s.net.AddNAT(netip.MustParseAddr("203.0.113.1"), netip.PrefixFrom(lanAddress(0), 24), false)
+	}
+	if habits.Has("ring") {
+		s.bootRing()
+	} else {
+		s.pairs = []string{"v"}
+		s.boot()
+		s.admin = s.all[0].admin
+		s.set(state.GivebackSetting, "manual") // a fault of its own
+		_, err := s.admin.ImportSubscribers(t.Context(), crowd.Config{Domain: domain, Password: chainPassword, Users: append([]string{watcher}, chain.Users...)}.Subscribers())
+		s.must(err)
+	}
+	t.Cleanup(s.closeParties)
+	s.openParty("provider", 0)
+	s.provision()
+	for i, name := range append(slices.Clone(site.Phones()), watcher) {
+		s.openParty(name, 1+i)
+	}
+	for name, a := range s.agents {
+		s.await(name+" is registered", func() error { return wantTrue(a.Registered()) })
+	}
+	time.Sleep(time.Second)
+	for _, user := range chain.Users {
+		s.agents[watcher].Watch(user)
+	}
+	time.Sleep(time.Second)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.began, s.ladder = time.Now(), nil
+	return s
+}
+
+func wantTrue(is bool) error {
+	if !is {
+		return errors.New("it is not")
+	}
+	return nil
+}
+
+// nodeOf returns the index of the node that is a party's server.
+func (s *chainStage) nodeOf(party string) int {
+	n, _ := strconv.Atoi(s.site[party].Value("node")) // 0 without one
+	return max(n-1, 0) % s.nodes
+}
+
+// openParty puts a phone into the office or the Internet, and perhaps behind a router of its own.
+func (s *chainStage) openParty(name string, i int) {
+	cfg := deskphone.Config{Name: name, Site: s.site, Domain: domain, Password: chainPassword, Trace: s.trace}
+	switch {
+	case name == "provider":
+		cfg.Local = providerAddress
+	case s.private:
+		cfg.Local = lanAddress(100 + i)
+	default:
+		cfg.Local = netip.AddrFrom4([4]byte{198, 51, 100, byte(100 + i)})
+	}
+	if habits := s.site[name]; habits.Value("nat") != "" {
+		cfg.Router, cfg.Local = cfg.Local, netip.AddrFrom4([4]byte{192, 168, byte(i), 2})
+		s.net.AddNAT(cfg.Router, netip.PrefixFrom(cfg.Local, 24), habits.Has("ports=changed") && !habits.Has("nat=stun"))
+	}
+	if s.ring != nil {
+		cfg.Server = s.ring[s.nodeOf(name)].settings.SIP()
+	} else {
+		cfg.Server = s.all[s.nodeOf(name)].proxy()
+	}
+	s.hosts[name] = s.net.AddHost(cfg.Local)
+	s.parties = append(s.parties, s.hosts[name])
+	cfg.Machine = machine.Machine{Virtual: s.hosts[name].Start(name)}
+	var err error
+	s.agents[name], err = deskphone.New(cfg)
+	s.must(err)
+}
+
+func (s *chainStage) closeParties() {
+	for name, a := range s.agents {
+		a.Close()
+		s.hosts[name].PowerOff()
+	}
+}
+
+func recording(source string, d time.Duration) []byte {
+	return wav.Encode(chain.Tone(source, int(d.Seconds())*chain.Rate))
+}
+
+func dialledByOffice(targets ...string) (numbers []string) {
+	for _, target := range targets {
+		numbers = append(numbers, chain.Dialled("", target))
+	}
+	return numbers
+}
+
+// provision follows the office guide.
+func (s *chainStage) provision() {
+	ctx, admin, ring := s.t.Context(), s.admin, int(chain.RingTime.Seconds())
+	done := func(_ any, err error) { s.t.Helper(); s.must(err) }
+	done(admin.Set(ctx, state.CountrySetting, "DE"))
+	for key, setting := range map[string]string{"relay": state.MediaRelaySetting, "srtp": state.MediaSRTPSetting} {
+		if value := s.site["site"].Value(key); value != "" {
+			done(admin.Set(ctx, setting, value))
+		}
+	}
+	trunk := api.DefaultTrunk()
+	trunk.Name, trunk.Server, trunk.Transport, trunk.Number = "provider", providerAddress.String(), "udp", chain.Public("00")
+	trunk.User, trunk.Register, trunk.Share = "5550100", true, s.ring != nil
+	done(admin.PutTrunk(ctx, api.TrunkChange{Settings: trunk, Password: new(chainPassword)}))
+	done(admin.PutRoutes(ctx, api.RouteChange{Routes: []api.Route{{Match: "any", Trunk: trunk.Name}}}))
+	menu := fmt.Appendf(nil, "menus: {main: {prompt: main.wav, tries: 1, timeout: %v, keys: {1: transfer %s, 2: transfer %s}}}", chain.MenuTimeout, chain.MenuKeys["1"], chain.MenuKeys["2"])
+	done(admin.SetRoom(ctx, api.RoomChange{Number: chain.Room}))
+	for _, user := range chain.Users {
+		if s.site[user].Has("mailbox") {
+			s.await("a mailbox is stored", func() error {
+				_, err := admin.SetMailbox(ctx, user, api.MailboxChange{RingSeconds: ring, Greeting: recording(chain.MailboxPrefix+user, chain.GreetingTime)})
+				return err
+			})
+		}
+	}
+	group := api.RingGroupChange{Number: chain.Group, Name: new("Sales"), Members: dialledByOffice(s.site.Members(chain.Group)...), RingSeconds: &ring}
+	group.Overflow = &dialledByOffice(s.site[chain.Group].Value("overflow"))[0]
+	if s.site[chain.Group].Has("linear") {
+		group.Strategy = new(state.Linear)
+	}
+	done(admin.SetRingGroup(ctx, group))
+	s.await("the menu is stored", func() error {
+		_, err := admin.SetAttendant(ctx, chain.Menu, api.AttendantChange{Menu: menu, Files: map[string][]byte{"main.wav": recording(chain.Menu, chain.PromptTime)}})
+		return err
+	})
+	routes := []api.Route{{Match: chain.Public(chain.Route), Users: s.site.Members(chain.Route), RingSeconds: ring}}
+	for _, number := range append([]string{chain.Menu, chain.Group, chain.Room}, chain.Users...) {
+		routes = append(routes, api.Route{Match: chain.Public(number), Users: []string{number}})
+	}
+	s.await("the routes are stored", func() error {
+		_, err := admin.PutRoutes(ctx, api.RouteChange{Routes: routes})
+		return err
+	})
+}
+
+func (s *chainStage) party(name string) *deskphone.Party {
+	if chain.IsOutside(name) {
+		return s.agents["provider"].Party(name)
+	}
+	return s.agents[name].Party(name)
+}
+
+func (s *chainStage) note(format string, args ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ladder = append(s.ladder, "=== "+fmt.Sprintf(format, args...))
+}
+
+// trace adds a message of a party to the ladder, and counts it towards the fault.
+func (s *chainStage) trace(name string, sent bool, m *sipmsg.Message) {
+	cseq, method := m.CSeq()
+	if name == watcher || slices.Contains([]string{"REGISTER", "OPTIONS"}, method) && !wholeMessages {
+		return
+	}
+	text, arrow := strings.TrimSpace(string(m.Bytes())), "<-"
+	if sent {
+		arrow = "->"
+	}
+	if !wholeMessages {
+		text, _, _ = strings.Cut(text, "\r")
+		text = strings.TrimSuffix(strings.TrimPrefix(text, "SIP/2.0 "), " SIP/2.0")
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ladder = append(s.ladder, fmt.Sprintf("%8.3f %8s %s %.6s %d %s: %s", time.Since(s.began).Seconds(), name, arrow, m.CallID(), cseq, method, text))
+	if s.messages--; s.messages == 0 && s.due != nil {
+		close(s.due)
+	}
+}
+
+func (s *chainStage) Do(a chain.Action) (chain.Damage, error) {
+	if a.Fault == nil {
+		return chain.Damage{}, s.begin(a)
+	}
+	strike := s.prepare(*a.Fault)
+	due := make(chan struct{})
+	s.mu.Lock()
+	s.messages, s.due = a.Fault.After, due
+	s.mu.Unlock()
+	err := s.begin(a)
+	select {
+	case <-due:
+	case <-time.After(time.Duration(a.Fault.After) * 30 * ms):
+	}
+	s.note("%s", a.Fault.Name)
+	return strike(), err
+}
+
+func (s *chainStage) begin(a chain.Action) error {
+	change := api.ServicesChange{User: a.Party}
+	services := map[string]**string{
+		"forward": &change.Forward, "forward-busy": &change.ForwardBusy, "forward-no-answer": &change.ForwardNoAnswer,
+		"forward-unreachable": &change.ForwardUnreachable, "also-ring": &change.AlsoRing,
+	}
+	switch field := services[a.Verb]; {
+	case field != nil:
+		*field = &dialledByOffice(a.Target)[0]
+	case a.Verb == "dnd":
+		change.DoNotDisturb = new(a.Target == "on")
+	case a.Verb == "unplug":
+		s.agents[a.Party].Close()
+		s.hosts[a.Party].PowerOff()
+		return nil
+	case a.Verb == "wait":
+		return nil
+	default:
+		s.party(a.Party).Do(a)
+		return nil
+	}
+	_, err := s.admin.SetUserServices(s.t.Context(), change)
+	return err
+}
+
+func (s *chainStage) refresh() {
+	for _, name := range s.site.Phones() {
+		s.agents[name].Register()
+	}
+}
+
+func (s *chainStage) Listen(d time.Duration) map[string]chain.View {
+	for _, name := range s.site.Parties() {
+		s.party(name).Listen()
+	}
+	time.Sleep(d)
+	views := map[string]chain.View{}
+	for _, name := range s.site.Parties() {
+		views[name] = s.party(name).View(int(d.Seconds() * chain.Rate))
+	}
+	return views
+}
+
+func (s *chainStage) HangUp(party string, ringing bool) { s.party(party).HangUp(ringing) }
+
+func (s *chainStage) Leftovers() error {
+	ctx := s.t.Context()
+	calls, err := s.admin.Calls(ctx, api.CallQuery{})
+	errs := []error{err}
+	for _, c := range calls.Calls {
+		errs = append(errs, fmt.Errorf("call list still has %s to %s, %s", c.From, c.To, c.State))
+	}
+	trunk, err := s.admin.Trunk(ctx, "provider")
+	if errs = append(errs, err); trunk.Calls > 0 {
+		errs = append(errs, fmt.Errorf("the trunk still has %d calls", trunk.Calls))
+	}
+	for _, h := range s.nodeHosts() {
+		if open := slices.DeleteFunc(h.BoundUDP(), func(a netip.AddrPort) bool { return a.Port() < firstRTPPort }); len(open) > 0 {
+			errs = append(errs, fmt.Errorf("media ports are still open: %v", open))
+		}
+	}
+	if lit := s.agents[watcher].LitLamps(); len(lit) > 0 {
+		errs = append(errs, fmt.Errorf("the lamps of %v are still lit", lit))
+	}
+	for _, a := range s.agents {
+		errs = append(errs, a.Complaints())
+	}
+	return errors.Join(errs...)
+}
+
+func (s *chainStage) nodeHosts() (hosts []*virtual.Host) {
+	for _, n := range s.all {
+		hosts = append(hosts, n.host)
+	}
+	for _, n := range s.ring {
+		hosts = append(hosts, n.host)
+	}
+	return hosts
+}
+
+func (s *chainStage) List(missedBy string) (lines []chain.Listed, err error) {
+	page, err := s.admin.EndedCalls(s.t.Context(), api.CallRecordQuery{User: missedBy, Missed: missedBy != "", ByCall: true, Limit: 100})
+	for _, c := range page.Calls {
+		lines = append(lines, chain.Listed{Caller: cmp.Or(c.Caller, c.From), Dialled: c.Dialled, Start: c.Start, Answer: c.Answer, End: c.End, Legs: len(c.Legs)})
+	}
+	return lines, err
+}
+
+func (s *chainStage) Messages(user string) (int, error) {
+	box, err := s.admin.Mailbox(s.t.Context(), user)
+	return len(box.Messages), err
+}

@@ -1,0 +1,268 @@
+// Package deskphone is the phone of the test of chains, which also plays the provider. It has
+// several calls, follows REFER and Replaces, sends its party's tone, and has the chain.Habits.
+//
+// It shares with the product only the parser of SIP messages and the codecs. It is as strict as
+// the RFCs and the phones that it stands for, and collects complaints of what no phone should get.
+//
+// An Agent has one lock, which every exported method and every event takes.
+package deskphone
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"bellwether/appliance/test/sim/chain"
+	"bellwether/controller/machine"
+	"bellwether/cscf/sipmsg"
+)
+
+const sipPort = 5060
+
+// Config describes a phone, or the provider.
+type Config struct {
+	Machine  machine.Machine
+	Name     string // of the phone in a script; "provider"
+	Site     chain.Site
+	Local    netip.Addr
+	Router   netip.Addr     // the outer address of its NAT, if any
+	Server   netip.AddrPort // the provider learns it from the REGISTER
+	Domain   string
+	Password string
+	Trace    func(name string, sent bool, m *sipmsg.Message)
+}
+
+// Agent is a SIP user agent.
+type Agent struct {
+	cfg     Config
+	habits  chain.Habits
+	parties []*Party
+
+	mu         sync.Mutex
+	udp        machine.UDPConn
+	tcp        net.Conn // nil while it connects
+	addr       netip.AddrPort
+	closed     bool
+	clients    map[string]*client
+	servers    map[string]*server
+	lines      []*line // with a dialog or an INVITE, of all parties
+	nextPort   uint16
+	complaints []error
+
+	registration dialog
+	registered   bool
+	contact      string           // that is registered
+	lamps        map[string]*lamp // by Call-ID
+}
+
+// Party is a phone's user, or somebody beyond the provider.
+type Party struct {
+	*Agent
+	name  string
+	slots []*line // its calls, the oldest first
+}
+
+// New opens an agent's socket. A phone registers.
+func New(cfg Config) (*Agent, error) {
+	a := &Agent{
+		cfg: cfg, habits: cfg.Site[cfg.Name], addr: netip.AddrPortFrom(cfg.Local, sipPort), nextPort: 4000,
+		clients: map[string]*client{}, servers: map[string]*server{}, lamps: map[string]*lamp{},
+	}
+	names := []string{cfg.Name}
+	if a.isProvider() {
+		names = chain.Outside
+	}
+	for _, name := range names {
+		a.parties = append(a.parties, &Party{Agent: a, name: name})
+	}
+	if a.habits.Has("tcp") {
+		go a.connect()
+		return a, nil
+	}
+	var err error
+	a.udp, err = a.listen(sipPort, a.receive)
+	if err == nil && !a.isProvider() {
+		a.Register()
+	}
+	return a, err
+}
+
+func (a *Agent) isProvider() bool { return a.cfg.Name == "provider" }
+
+// Party returns one of the agent's, or nil.
+func (a *Agent) Party(name string) *Party {
+	return first(a.parties, func(p *Party) bool { return p.name == name })
+}
+
+func first[T any](all []*T, matches func(*T) bool) *T {
+	if i := slices.IndexFunc(all, matches); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// locked runs f unless the agent is closed.
+func (a *Agent) locked(f func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.closed {
+		f()
+	}
+}
+
+func (a *Agent) after(d time.Duration, f func()) { time.AfterFunc(d, func() { a.locked(f) }) }
+
+// Close stops the agent without a word to anybody.
+func (a *Agent) Close() {
+	a.locked(func() {
+		a.closed = true
+		for _, l := range a.lines {
+			l.audio.close()
+		}
+		if a.udp != nil {
+			_ = a.udp.Close() // nothing is buffered
+		}
+	})
+}
+
+func (a *Agent) complain(format string, args ...any) {
+	a.complaints = append(a.complaints, fmt.Errorf("%s: %s", a.cfg.Name, fmt.Sprintf(format, args...)))
+}
+
+// Complaints returns what the agent has found wrong with its peers.
+func (a *Agent) Complaints() error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return errors.Join(a.complaints...)
+}
+
+func (a *Agent) listen(port uint16, receive func([]byte, netip.AddrPort)) (machine.UDPConn, error) {
+	conn, err := a.cfg.Machine.BindUDP(netip.AddrPortFrom(a.cfg.Local, port))
+	if err != nil {
+		return nil, err
+	}
+	size := 1536
+	if port == sipPort {
+		size = 1 << 16
+	}
+	go func() {
+		for buffer := make([]byte, size); ; {
+			n, from, err := conn.ReadFromUDPAddrPort(buffer)
+			if err != nil {
+				return
+			}
+			a.locked(func() { receive(bytes.Clone(buffer[:n]), from) })
+		}
+	}()
+	return conn, nil
+}
+
+// connect keeps a connection to the server. Over a new one the phone registers, and sends again
+// what has had no response.
+func (a *Agent) connect() {
+	for {
+		conn, err := a.cfg.Machine.Dial(context.Background(), net.Dialer{}, "tcp", a.cfg.Server.String())
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err == nil {
+			a.locked(func() {
+				a.tcp, a.addr = conn, conn.LocalAddr().(*net.TCPAddr).AddrPort()
+				pending := a.unanswered()
+				a.register(func() {
+					for _, c := range pending {
+						a.transmit(c)
+					}
+				})
+			})
+			a.readStream(bufio.NewReader(conn))
+			_ = conn.Close() // it has broken
+			a.locked(func() { a.tcp = nil })
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+func (a *Agent) readStream(r *bufio.Reader) {
+	var head []byte
+	for length := 0; ; {
+		text, err := r.ReadString('\n')
+		if err != nil {
+			return
+		}
+		if name, value, _ := strings.Cut(text, ":"); strings.EqualFold(name, "Content-Length") || name == "l" {
+			length, _ = strconv.Atoi(strings.TrimSpace(value)) // else the message is not parsed
+		}
+		if text != "\r\n" || len(head) > 0 {
+			head = append(head, text...)
+		}
+		if text != "\r\n" || len(head) == 0 {
+			continue
+		}
+		body := make([]byte, length)
+		if _, err := io.ReadFull(r, body); err != nil {
+			return
+		}
+		a.locked(func() { a.receive(append(head, body...), a.cfg.Server) })
+		head, length = nil, 0
+	}
+}
+
+func (a *Agent) write(m *sipmsg.Message, to netip.AddrPort) {
+	a.cfg.Trace(a.cfg.Name, true, m)
+	if a.tcp != nil {
+		_, _ = a.tcp.Write(m.Bytes()) // the reader finds it broken
+	} else if a.udp != nil {
+		_, _ = a.udp.WriteToUDPAddrPort(m.Bytes(), to) // it is sent again
+	}
+}
+
+func (a *Agent) receive(raw []byte, from netip.AddrPort) {
+	if len(bytes.TrimSpace(raw)) == 0 {
+		return
+	}
+	m, err := sipmsg.Parse(raw)
+	if err != nil {
+		a.complain("gets a malformed message: %v", err)
+		return
+	}
+	a.cfg.Trace(a.cfg.Name, false, m)
+	for name := range m.Headers() {
+		if strings.HasPrefix(strings.ToLower(name), "bellwether-") {
+			a.complain("gets the private header %s", name)
+		}
+	}
+	if m.IsRequest() {
+		a.receiveRequest(m, from)
+	} else {
+		a.receiveResponse(m)
+	}
+}
+
+func header(m *sipmsg.Message, name string) string {
+	return strings.Join(slices.Collect(m.Named(name)), ", ")
+}
+
+func uriOf(address string) string {
+	parsed, _ := sipmsg.ParseNameAddr(address) // else no request arrives
+	return parsed.URI
+}
+
+// userPart returns that of the first URI in a text.
+func userPart(text string) string {
+	_, rest, _ := strings.Cut(text, ":")
+	return rest[:strings.IndexAny(rest+"@", "@;>")]
+}
+
+func newID() string { return strings.ToLower(rand.Text()[:16]) }

@@ -1,0 +1,128 @@
+package deskphone
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"bellwether/appliance/test/sim/chain"
+)
+
+// calls returns the lines that do not ring.
+func (p *Party) calls() []*line {
+	return slices.DeleteFunc(slices.Clone(p.slots), func(l *line) bool { return l.state == ringing })
+}
+
+func (l *line) onHold() bool { return l.held || l.transfer != nil }
+
+func (p *Party) current() *line { return first(p.calls(), func(l *line) bool { return !l.onHold() }) }
+
+func (p *Party) hold() {
+	if l := p.current(); l != nil {
+		l.setHeld(true)
+	}
+}
+
+func (p *Party) dial(number string) {
+	p.hold()
+	if !p.isProvider() {
+		p.slots = append(p.slots, p.call(p.uri(number)))
+		return
+	}
+	var headers []string
+	if counter := p.habits.Value("diversions"); counter != "" {
+		headers = []string{"Diversion", "<" + p.uri("+49891234567") + ">;reason=unconditional;counter=" + counter}
+	}
+	_, host, _ := strings.Cut(uriOf(p.contact), "@")
+	p.slots = append(p.slots, p.call("sip:"+number+"@"+host, headers...))
+}
+
+// Do begins an action of the party, on the line that the model means.
+func (p *Party) Do(a chain.Action) {
+	p.locked(func() {
+		incoming := first(p.slots, func(l *line) bool { return l.state == ringing })
+		selected := p.current()
+		if calls := p.calls(); selected == nil && len(calls) > 0 {
+			selected = calls[0]
+		}
+		switch number := chain.Dialled(p.name, a.Target); a.Verb {
+		case "dial":
+			p.dial(number)
+		case "pickup":
+			p.dial(chain.PickupCode(a.Target))
+		case "answer":
+			p.hold()
+			incoming.accept()
+		case "reject":
+			incoming.refuse(486)
+		case "redirect":
+			incoming.refuse(302, "Contact", "<"+p.uri(number)+">")
+		case "cancel", "hangup":
+			selected.leaveCall()
+		case "hold":
+			p.hold()
+		case "resume":
+			held := first(p.calls(), (*line).onHold)
+			p.hold()
+			held.setHeld(false)
+		case "refresh":
+			selected.enqueue(func() { selected.reinvite(!p.habits.Has("refresh=empty")) })
+		case "transfer":
+			selected.refer(p.uri(number), &transfer{leaves: p.habits.Has("leaves")})
+		case "join":
+			p.join()
+		case "key":
+			selected.press(a.Target)
+		default:
+			panic(fmt.Sprintf("a phone cannot do %q", a))
+		}
+	})
+}
+
+// leaveCall also ends the call from which the line is being transferred.
+func (l *line) leaveCall() {
+	if old := l.referrer; old != nil {
+		old.hangUp()
+	}
+	l.hangUp()
+}
+
+// HangUp ends all calls; those that ring only if asked to.
+func (p *Party) HangUp(alsoRinging bool) {
+	p.locked(func() {
+		for _, l := range slices.Clone(p.slots) {
+			if l.state != ringing || alsoRinging {
+				l.leaveCall()
+			}
+		}
+	})
+}
+
+// Listen begins what View hears.
+func (p *Party) Listen() {
+	p.locked(func() {
+		for _, l := range p.slots {
+			l.heard, l.listening = nil, true
+		}
+	})
+}
+
+// View returns what the party sees, and has heard in a window of so many samples since Listen.
+func (p *Party) View(window int) (v chain.View) {
+	p.locked(func() {
+		for _, l := range p.slots {
+			switch l.listening = false; {
+			case l.state == ringing:
+				v.Ringing++
+			case l.onHold():
+				v.Held++
+			case v.State != chain.Idle:
+				v.State = "has two calls at its ear"
+			default:
+				v.State = map[lineState]chain.State{calling: chain.Calling, alerting: chain.Alerting, confirmed: chain.Talking}[l.state]
+				v.Tones, v.Sound = chain.Hear(l.decode(), max(window, 1))
+			}
+		}
+	})
+	return v
+}
