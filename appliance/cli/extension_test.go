@@ -124,6 +124,8 @@ func TestWrongServicesAreRefusedAndChangeNothing(t *testing.T) {
 		"user services bob --forward +33142685300":      "has no route",
 		"user services bob --forward mailbox":           "bob has no mailbox",
 		"user services bob --ring 5m":                   "to 170",
+		"hours set bob --timezone EST --closed alice":   "America/New_York",
+		"user services bob --pickup-group a,b":          "not the name of a pickup group",
 		"user services bob --block anonymous":           "--block-anonymous",
 		"user services bob --unblock alice":             "does not block",
 		"group set alice --members bob":                 "is a subscriber",

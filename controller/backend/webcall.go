@@ -117,6 +117,9 @@ func checkAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
 	if _, err := hours.Parse(g.Hours, g.Timezone, g.ClosedDays); err != nil {
 		return g, state.Command{}, api.Errorf(api.Invalid, "%v", err)
 	}
+	if err := hours.CheckZone(g.Timezone); err != nil {
+		return g, state.Command{}, api.Errorf(api.Invalid, "%v", err)
+	}
 	put, err := state.AgentGroup(g).Put()
 	if err != nil {
 		return g, put, refused(err)

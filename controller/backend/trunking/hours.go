@@ -57,6 +57,9 @@ func (a *Admin) SetHours(ctx context.Context, c api.HoursChange) (result api.Dia
 	if _, err := hours.Parse(h.Week, h.Timezone, h.ClosedDays); err != nil {
 		return result, apiError(err)
 	}
+	if err := hours.CheckZone(h.Timezone); err != nil && c.Timezone != nil {
+		return result, apiError(err)
+	}
 	if err := a.setTarget(&h.Closed, a.identityOf(e.Number), c.Closed); err != nil {
 		return result, err
 	}

@@ -60,6 +60,18 @@ func ParseZone(name string) (*time.Location, error) {
 	return zone, nil
 }
 
+// CheckZone refuses a zone that is known, but lacks the summer time of those who name it. It is
+// for new hours: stored ones keep their zone.
+func CheckZone(name string) error {
+	name = strings.TrimSpace(name)
+	if cities, ok := map[string]string{
+		"EST": "America/New_York or America/Panama", "MST": "America/Denver or America/Phoenix", "GMT": "Europe/London or UTC",
+	}[name]; ok {
+		return fmt.Errorf("the time zone %s has no summer time; write a name such as %s", name, cities)
+	}
+	return nil
+}
+
 // zones spares each call the reading of a file.
 var zones sync.Map
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/cscf/service/hours"
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/kv"
@@ -96,6 +97,9 @@ type Draft struct {
 func NewDraft(menu []byte, files map[string][]byte) (*Draft, error) {
 	plan, err := Parse(menu)
 	if err != nil {
+		return nil, err
+	}
+	if err := hours.CheckZone(plan.hours.Zone.String()); err != nil {
 		return nil, err
 	}
 	names, err := plan.Files()
