@@ -25,7 +25,7 @@ func (a *app) routeFlags(cmd *cobra.Command, r *api.Route) {
 	f := cmd.Flags()
 	f.StringVar(&r.Trunk, "trunk", "", "to the trunk with this `NAME`")
 	f.StringSliceVar(&r.Users, "user", nil, "to these `USERS`, who ring together, or to a group, room or attendant")
-	f.StringVar(&r.Voicemail, "voicemail", "", "to the mailbox of this `USER`")
+	f.StringVar(&r.Voicemail, "voicemail", "", "to the mailbox of this `USER`; *98 asks for a mailbox and its PIN")
 	f.BoolVar(&r.Subscribers, "subscribers", false, "to the subscriber with the called number, extension or name")
 	f.BoolVar(&r.Block, "block", false, "refuse the calls")
 	f.StringVar(&r.FromTrunk, "from-trunk", "", "only calls from the trunk with this `NAME`")

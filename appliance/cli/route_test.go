@@ -63,6 +63,8 @@ func TestRouteCommands(t *testing.T) {
 	s.expect(OK, "caller set bob --max-calls default", "at once: unlimited")
 	s.expect(OK, "route add '030 555 0121' --user bob", "gets a share of these calls")
 	s.expect(OK, "route remove '030 555 0121' --user bob")
+	s.expect(OK, "route add '030 555 0198' --user '*98'", "voicemail of sip:*98@")
+	s.expect(OK, "route remove '030 555 0198' --voicemail '*98'")
 	s.expect(OK, "route add '+4940*' --from-trunk acme --trunk b")
 	for line, want := range map[string]string{
 		"'+4940*' --from-trunk b --trunk acme": "loop", "any --from-trunk b --trunk b": "loop", "example.org --trunk b": "loop",

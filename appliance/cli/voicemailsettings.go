@@ -109,7 +109,7 @@ func recipientFlags(c *cobra.Command, change *api.MailboxChange) {
 }
 
 func (a *app) printRecipients(b api.Mailbox) (err error) {
-	for _, line := range voicemail.Recipients(b) {
+	for _, line := range append(voicemail.Locks(b), voicemail.Recipients(b)...) {
 		err = cmp.Or(err, a.printLine("%s", clean(line)))
 	}
 	return err

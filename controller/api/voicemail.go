@@ -34,6 +34,10 @@ type Mailbox struct {
 	EmailOnly bool     `json:"email_only,omitempty"` // a message is deleted once it is mailed
 	Members   []string `json:"members,omitempty"`    // canonical SIP URIs of those who share the mailbox
 
+	// After too many wrong PINs, the phones or the callers from outside cannot log in until then.
+	LockedUntil        time.Time `json:"locked_until,omitzero"`
+	OutsideLockedUntil time.Time `json:"outside_locked_until,omitzero"`
+
 	// SetAsideUntil is when the mailbox of a former subscriber expires.
 	SetAsideUntil time.Time     `json:"set_aside_until,omitzero"`
 	AddedWorkers  []AddedWorker `json:"added_workers,omitempty"` // by this change

@@ -33,11 +33,16 @@ func IsFeatureCode(number string) bool { return features[number] != nil }
 // DialsFeature reports whether the user part of a Request-URI is a feature code.
 func DialsFeature(uri string) bool { return featureOf(uri) != nil }
 
-func featureOf(uri string) func(User) Decision {
+// IsAnyMailbox reports whether the user part of a URI is AnyMailboxCode.
+func IsAnyMailbox(uri string) bool { return codeIn(uri) == AnyMailboxCode }
+
+func featureOf(uri string) func(User) Decision { return features[codeIn(uri)] }
+
+func codeIn(uri string) string {
 	u, _ := sipmsg.ParseURI(uri)
 	code, _, _ := strings.Cut(u.User, ";")
 	code, _ = url.PathUnescape(code)
-	return features[code]
+	return code
 }
 
 // MessageAccount returns the URI that a phone's voicemail key dials (RFC 3842 §5.2).

@@ -22,6 +22,14 @@ func IsMedia(u sipmsg.URI) bool { return u.User == VoicemailUser || u.User == At
 // IsDeposit reports whether a URI of the home domain is that of a mailbox.
 func IsDeposit(u sipmsg.URI) bool { return u.User == VoicemailUser && u.Params.Has("target") }
 
+// IsOutsideLogin reports whether a URI has AnyMailboxCode in place of a mailbox. It asks an outside
+// caller for a mailbox and its PIN, so only an operator may name it.
+func IsOutsideLogin(u sipmsg.URI) bool {
+	escaped, _ := u.Params.Value("target")
+	target, _ := url.PathUnescape(escaped)
+	return IsAnyMailbox(target)
+}
+
 // RetrievalURI returns the Request-URI that opens the caller's own mailbox.
 func RetrievalURI(host string) string { return "sip:" + VoicemailUser + "@" + host }
 

@@ -4724,6 +4724,9 @@ components:
           type: boolean
         has_pin:
           type: boolean
+        locked_until:
+          format: date-time
+          type: string
         max_messages:
           format: int64
           type: integer
@@ -4736,6 +4739,9 @@ components:
             $ref: '#/components/schemas/VoiceMessage'
           nullable: true
           type: array
+        outside_locked_until:
+          format: date-time
+          type: string
         own_greeting:
           type: boolean
         retention_days:

@@ -80,6 +80,7 @@ func (a Admin) Mailbox(ctx context.Context, user string) (api.Mailbox, error) {
 		HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, Messages: []api.VoiceMessage{}, SetAsideUntil: b.SetAsideUntil(),
 		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.Members,
 	}
+	view.LockedUntil, view.OutsideLockedUntil = b.LockedUntil()
 	for _, m := range slices.Backward(b.Messages) {
 		view.Messages = append(view.Messages, api.VoiceMessage{
 			ID: m.ID, From: m.From, Received: m.Received, Seconds: ivr.Seconds(m.Audio.Size), Heard: m.Heard,

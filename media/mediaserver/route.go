@@ -57,7 +57,11 @@ func (s *Server) route(asked ivr.Service) (func(ivr.Call), int) {
 	return s.withMailbox(asked.Asserted, func(c ivr.Call, b *voicemail.Mailbox) { s.voicemail.Retrieve(c, b.User) })
 }
 
+// deposit takes a message. *98, which a route or a menu may name as the user, lets the caller log in.
 func (s *Server) deposit(user string, caller voicemail.Caller, busy bool) (func(ivr.Call), int) {
+	if service.IsAnyMailbox(user) && (s.cfg.State == nil || !dialplan.HasUser(s.cfg.State(), user)) {
+		return s.voicemail.RetrieveFromOutside, 0
+	}
 	return s.withMailbox(user, func(c ivr.Call, b *voicemail.Mailbox) { s.voicemail.Deposit(c, b, caller, busy) })
 }
 

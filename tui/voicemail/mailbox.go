@@ -163,7 +163,7 @@ func (s Screen) head(w int) []string {
 		used.Style.In(draw.Meter(float64(len(box.Messages))/float64(max(1, box.MaxMessages)), w/4)) + used.Text,
 		fmt.Sprintf("answers after %d s, %s, keeps %d days", box.RingSeconds, greeting, box.RetentionDays),
 	}
-	for _, line := range Recipients(box) {
+	for _, line := range append(Locks(box), Recipients(box)...) {
 		about = append(about, draw.Clean(line))
 	}
 	return append(lines, draw.Panel(box.User, note, draw.Indent(about), w, len(about)+2)...)

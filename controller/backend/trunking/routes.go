@@ -10,6 +10,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 )
 
@@ -83,6 +84,9 @@ func (a *Admin) parseRoute(in api.Route) (r state.Route, err error) {
 	}
 	slices.Sort(r.Users)
 	r.Users = slices.Compact(r.Users)
+	if len(r.Users) == 1 && service.IsAnyMailbox(r.Users[0]) && !dialplan.Exists(a.State, r.Users[0]) {
+		r.Users, r.Mailbox = nil, r.Users[0]
+	}
 	if in.Voicemail != "" {
 		if r.Mailbox, err = a.Identity(in.Voicemail); err != nil {
 			return r, err
@@ -120,7 +124,7 @@ func (a *Admin) checkUsers(r *state.Route) error {
 			return api.Errorf(api.NotFound, "%s is not a subscriber, a group, a room, an attendant or a PSI", identity).Advise("see 'bellwether subscriber list'")
 		}
 	}
-	if r.Mailbox != "" && a.State.UserServices(r.Mailbox).RingSeconds == 0 {
+	if r.Mailbox != "" && !service.IsAnyMailbox(r.Mailbox) && a.State.UserServices(r.Mailbox).RingSeconds == 0 {
 		return api.Errorf(api.NotFound, "%s has no mailbox", r.Mailbox).Advise("create one with 'bellwether voicemail set'")
 	}
 	return nil

@@ -39,7 +39,7 @@ func (c Call) Judge(author, uri, joined string) (v Verdict) {
 	// Many phones dial the user part in their own domain, and take a host alone for one.
 	user := cmp.Or(u.User, u.Host)
 	dialled := clean(user)
-	if IsCode(dialled) && unrouted(c.State, c.Domain, dialled) != "" {
+	if IsCode(dialled) && unrouted(c.State, c.Domain, dialled) != "" || service.IsOutsideLogin(u) {
 		return Forbidden
 	}
 	readings := []string{uri, uriOf(dialled, c.Domain)}

@@ -34,6 +34,8 @@ func TestEverySpellingOfATargetIsJudged(t *testing.T) {
 		{referTo: "<sip:%2331%23+49112@x>", want: Forbidden},
 		{referTo: "<sip:%2A67112@x>", want: Forbidden},
 		{referTo: "<sip:2@x>, <sip:112@x>", want: Forbidden},
+		{referTo: "<sip:*972@x>", want: NoRoute},
+		{referTo: "<sip:voicemail@elsewhere;target=sip%3A%2A98%40x>", want: Forbidden},
 		{referTo: "112", want: Forbidden},
 		{referTo: "<sip:112@x" + replaces, want: Forbidden},
 		{referTo: "<sip:112@x" + replaces, joined: "sip:2@x", want: Forbidden},

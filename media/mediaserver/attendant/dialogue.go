@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
+	"bellwether/cscf/service"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/media/mediaserver/kv"
@@ -66,6 +68,9 @@ func (d Dialogue) Run() {
 			a = d.choose(m, d.prompt(m, welcome))
 		}
 		user, _ := Resolve(a.target, domain) // checked by Parse, where it is a user
+		if a.verb == transfer && !a.dialled && service.IsAnyMailbox(user) && !slices.Contains(d.Attendant.internal, a.target) {
+			a.verb = mailbox // a caller from a trunk can dial no feature code
+		}
 		switch welcome = nil; a.verb {
 		case submenu:
 			m, at.Menu = menus[a.target], a.target

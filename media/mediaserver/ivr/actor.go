@@ -9,7 +9,7 @@ import (
 // actor returns the parameter of our Contact that tells the call record that no person has answered.
 func actor(serviceURI string) string {
 	switch u, _ := sipmsg.ParseURI(serviceURI); {
-	case service.IsDeposit(u):
+	case service.IsDeposit(u) && !service.IsOutsideLogin(u):
 		return cdr.MailboxActor
 	case u.User == service.AttendantUser:
 		return cdr.AttendantActor

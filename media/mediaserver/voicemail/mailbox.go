@@ -113,7 +113,7 @@ type Mailbox struct {
 	store    kv.Store
 	records  []kv.Record
 	pin      *pinHash
-	attempts []string // names of the records of failed logins
+	attempts [origins][]kv.Record // of failed logins
 }
 
 // Open reads the mailbox of a user, who need not have one.
@@ -146,8 +146,10 @@ func Read(store kv.Store, user string, records []kv.Record) *Mailbox {
 		case r.Name == pinName:
 			b.pin = &pinHash{}
 			_ = json.Unmarshal(r.Value, b.pin) // a damaged hash matches no PIN
+		case strings.HasPrefix(r.Name, lockouts[outside].prefix):
+			b.attempts[outside] = append(b.attempts[outside], r)
 		case strings.HasPrefix(r.Name, attemptPrefix):
-			b.attempts = append(b.attempts, r.Name)
+			b.attempts[inside] = append(b.attempts[inside], r)
 		}
 	}
 	slices.SortFunc(b.Messages, func(x, y Message) int { return cmp.Or(x.Received.Compare(y.Received), cmp.Compare(x.ID, y.ID)) })
@@ -242,7 +244,7 @@ func (b *Mailbox) Apply(ctx context.Context, c Change) error {
 	}
 	records = append(records, c.recipientRecords()...)
 	if c.PIN != "" {
-		records = append(append(records, record(pinName, hashPIN(c.PIN), 0)), deletions(b.attempts...)...)
+		records = slices.Concat(records, []kv.Record{record(pinName, hashPIN(c.PIN), 0)}, b.unlock(inside), b.unlock(outside))
 	}
 	if c.StockGreeting {
 		records = append(records, deletions(greetingName)...)

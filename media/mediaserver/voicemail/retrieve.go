@@ -17,14 +17,17 @@ const (
 
 // Retrieve lets the owner into a mailbox. user is the caller's authenticated identity;
 // "" asks for a mailbox number.
-func (s *Service) Retrieve(c ivr.Call, user string) { s.retrieve(c, user, "") }
+func (s *Service) Retrieve(c ivr.Call, user string) { s.retrieve(c, inside, user, "") }
 
 // RetrieveAny asks for a mailbox number, and treats a member of that mailbox like its owner.
 // caller is an authenticated identity, or "".
-func (s *Service) RetrieveAny(c ivr.Call, caller string) { s.retrieve(c, "", caller) }
+func (s *Service) RetrieveAny(c ivr.Call, caller string) { s.retrieve(c, inside, "", caller) }
 
-func (s *Service) retrieve(c ivr.Call, own, caller string) {
-	b, err := s.login(c, own, caller)
+// RetrieveFromOutside asks for a mailbox number and its PIN, which must not be trivial.
+func (s *Service) RetrieveFromOutside(c ivr.Call) { s.retrieve(c, outside, "", "") }
+
+func (s *Service) retrieve(c ivr.Call, from origin, own, caller string) {
+	b, err := s.login(c, from, own, caller)
 	if b != nil {
 		err = (&retrieval{Service: s, Call: c, at: retrievalPosition{User: b.User, Mailbox: b.ID}}).run()
 	}
@@ -45,7 +48,7 @@ func (s *Service) takeLeave(c ivr.Call, err error) {
 
 // login returns nil if the caller is not let in. A mailbox number that does not exist is
 // refused like a wrong PIN.
-func (s *Service) login(c ivr.Call, own, caller string) (*Mailbox, error) {
+func (s *Service) login(c ivr.Call, from origin, own, caller string) (*Mailbox, error) {
 	for range maxTries {
 		user := own
 		if own == "" {
@@ -66,12 +69,12 @@ func (s *Service) login(c ivr.Call, own, caller string) (*Mailbox, error) {
 		if pin == "" {
 			continue
 		}
-		_, err = once(func(ctx context.Context) (any, error) { return nil, b.authenticate(ctx, pin) })
+		_, err = once(func(ctx context.Context) (any, error) { return nil, b.authenticate(ctx, from, pin) })
 		if err == nil {
 			return b, nil
 		}
 		if b.Enabled && (errors.Is(err, errWrongPIN) || errors.Is(err, errLocked)) { // another number may be a PIN
-			s.Log.Warn("voicemail login refused", "mailbox", user, "err", err)
+			s.Log.Warn("voicemail login refused", "mailbox", user, "outside", from == outside, "err", err)
 		}
 		if !errors.Is(err, errWrongPIN) {
 			return nil, err

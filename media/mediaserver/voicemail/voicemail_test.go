@@ -290,7 +290,7 @@ func TestWrongPINsLockTheMailboxOverCalls(t *testing.T) {
 			o.retrieve(user, "4711#").Expect("This mailbox is locked.")
 		}
 		lock()
-		time.Sleep(lockoutWindow)
+		time.Sleep(lockouts[inside].window)
 		o.retrieve(user, "4711##").Expect("Goodbye.")
 		lock()
 		o.must(o.mailbox().Apply(o.Context(), Change{PIN: "87654321"}))
@@ -309,7 +309,7 @@ func TestCallsThatBeganBeforeALockoutAreLockedOut(t *testing.T) {
 		early := o.retrieve(user, "")
 		early.Expect("Please enter your pin")
 		for range maxAttempts {
-			if err := o.mailbox().authenticate(o.Context(), "0000"); !errors.Is(err, errWrongPIN) {
+			if err := o.mailbox().authenticate(o.Context(), inside, "0000"); !errors.Is(err, errWrongPIN) {
 				o.Fatal(err)
 			}
 		}
