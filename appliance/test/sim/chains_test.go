@@ -106,30 +106,32 @@ func TestKeptChains(t *testing.T) {
 	}
 }
 
-// playChains plays the chains of some seeds, and returns the pairs of actions that have occurred.
-func playChains(t *testing.T, first, n uint64) map[string]bool {
+// playChains plays the chains of some seeds, and returns the pairs of actions that have not occurred.
+func playChains(t *testing.T, first, n uint64) (missing []chain.Pair) {
 	var mu sync.Mutex
-	pairs := map[string]bool{}
+	missing = chain.AllPairs()
 	t.Run("chains", func(t *testing.T) {
 		for seed := first; seed < first+n; seed++ {
 			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 				t.Parallel()
-				r := wantChain(t, chain.Draw(seed, chainFaults(), chainPace), os.Getenv("CHAIN_SHRINK") != "")
+				done := chain.Pairs(wantChain(t, chain.Draw(seed, chainFaults(), chainPace), os.Getenv("CHAIN_SHRINK") != "").Done)
 				mu.Lock()
 				defer mu.Unlock()
-				for _, pair := range chain.Pairs(r.Done) {
-					pairs[pair] = true
-				}
+				missing = slices.DeleteFunc(missing, func(p chain.Pair) bool { return slices.Contains(done, p) })
 			})
 		}
 	})
-	return pairs
+	return missing
 }
 
 // TestRandomChains draws SIM_CHAINS chains, from the seed SIM_SEED on.
 //
 //test:soak
 func TestRandomChains(t *testing.T) {
-	pairs := playChains(t, number(t, "SIM_SEED", 1), number(t, "SIM_CHAINS", 30))
-	t.Logf("%d pairs of actions have occurred", len(pairs))
+	n, all := number(t, "SIM_CHAINS", 30), len(chain.AllPairs())
+	missing := playChains(t, number(t, "SIM_SEED", 1), n)
+	t.Logf("%d of %d pairs of actions have occurred", all-len(missing), all)
+	if n >= 3*uint64(all) && len(missing) > 0 { // a fault can take its turn from a pair
+		t.Errorf("these pairs have not occurred: %v", missing)
+	}
 }

@@ -17,14 +17,28 @@ func (g generator) chance(percent int) bool { return g.IntN(100) < percent }
 
 func pick[T any](g generator, from []T) T { return from[g.IntN(len(from))] }
 
+// maxDraws ends the search for a chain with a pair of actions.
+const maxDraws = 2000
+
 // Draw returns the chain of a seed: on a ring if its lowest bit is set, and with a fault if the next is.
-func Draw(seed uint64, faults Faults, pace Pace) Script {
-	g := generator{rand.New(rand.NewPCG(seed, 3))}
-	ring, faulty := seed&1 != 0, seed&2 != 0
+// The seeds take turns at AllPairs, so that rare ones occur too.
+func Draw(seed uint64, faults Faults, pace Pace) (s Script) {
+	g, pairs := generator{rand.New(rand.NewPCG(seed, 3))}, AllPairs()
+	pair := pairs[seed%uint64(len(pairs))]
+	for range maxDraws {
+		s = g.chain(seed&1 != 0, seed&2 != 0, pair, faults, pace)
+		if slices.Contains(Pairs(s.Actions), pair) {
+			break
+		}
+	}
+	return s
+}
+
+func (g generator) chain(ring, faulty bool, pair Pair, faults Faults, pace Pace) Script {
 	s := Script{Site: g.site(ring, faulty)}
 	weights := map[string]int{}
 	for _, v := range allVerbs { // half of them are off, so that rare ones meet
-		if v.name == "dial" || v.name == "answer" || g.chance(50) {
+		if v.name == "dial" || v.name == "answer" || slices.Contains(pair[:], kindOf(v.name)) || g.chance(50) {
 			weights[v.name] = v.weight
 		}
 	}
@@ -37,7 +51,11 @@ func Draw(seed uint64, faults Faults, pace Pace) Script {
 			now, took = w.awaitQuiet(now), 2*time.Second
 			fault = g.fault(ring, faults)
 		}
-		a, ok := g.action(w, weights)
+		var wanted string
+		if i > 0 && kindOf(s.Actions[i-1].Verb) == pair[0] && !slices.Contains(Pairs(s.Actions), pair) {
+			wanted = pair[1]
+		}
+		a, ok := g.action(w, weights, wanted)
 		if !ok {
 			break
 		}
@@ -107,21 +125,35 @@ func (g generator) site(ring, faulty bool) Site {
 	return s
 }
 
-// action draws one that is possible, by the weight of its verb.
-func (g generator) action(w *world, weights map[string]int) (Action, bool) {
-	var choices [][]Action
+// action draws one that is possible: of the wanted kind, or else by the weight of its verb. A further
+// call is less likely in a busy office, so that chains grow long and not wide.
+func (g generator) action(w *world, weights map[string]int, wanted string) (Action, bool) {
+	var urn []verb
 	for _, v := range allVerbs {
-		if weights[v.name] == 0 {
-			continue
+		weight := weights[v.name]
+		if v.name == "dial" && w.lines() > 2 {
+			weight /= 3
+		}
+		urn = append(urn, slices.Repeat([]verb{v}, weight)...)
+	}
+	for len(urn) > 0 {
+		v := pick(g, urn)
+		if some := slices.DeleteFunc(slices.Clone(urn), func(v verb) bool { return kindOf(v.name) != wanted }); len(some) > 0 {
+			v = pick(g, some)
 		}
 		if all := w.choices(v); len(all) > 0 {
-			choices = append(choices, slices.Repeat([][]Action{all}, weights[v.name])...)
+			return pick(g, all), true
 		}
+		urn = slices.DeleteFunc(urn, func(other verb) bool { return other.name == v.name })
 	}
-	if len(choices) == 0 {
-		return Action{}, false
+	return Action{}, false
+}
+
+func (w *world) lines() (n int) {
+	for _, p := range w.parties {
+		n += len(p.lines())
 	}
-	return pick(g, pick(g, choices)), true
+	return n
 }
 
 // choices returns the possible actions of a verb. Those of parties who are in a call, and of the
@@ -170,16 +202,32 @@ func (g generator) involved(w *world, a Action) string {
 	return pick(g, users)
 }
 
-// Pairs returns the verbs of each two actions that follow each other. The Services count as one.
-func Pairs(actions []Action) (pairs []string) {
-	name := func(a Action) string {
-		if slices.Contains(Services, a.Verb) {
-			return Services[0]
-		}
-		return a.Verb
+// Pair has the verbs of two actions that follow each other. The Services count as the first of them.
+type Pair [2]string
+
+func kindOf(verb string) string {
+	if slices.Contains(Services, verb) {
+		return Services[0]
 	}
+	return verb
+}
+
+// AllPairs returns those that are possible.
+func AllPairs() (pairs []Pair) {
+	for _, a := range allVerbs {
+		for _, b := range allVerbs {
+			if kindOf(a.name) == a.name && kindOf(b.name) == b.name {
+				pairs = append(pairs, Pair{a.name, b.name})
+			}
+		}
+	}
+	return pairs
+}
+
+// Pairs returns those of a chain.
+func Pairs(actions []Action) (pairs []Pair) {
 	for i := 1; i < len(actions); i++ {
-		pairs = append(pairs, name(actions[i-1])+" "+name(actions[i]))
+		pairs = append(pairs, Pair{kindOf(actions[i-1].Verb), kindOf(actions[i].Verb)})
 	}
 	return pairs
 }
