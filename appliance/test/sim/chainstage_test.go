@@ -17,12 +17,12 @@ import (
 	"bellwether/appliance/lab/crowd"
 	"bellwether/appliance/test/sim/chain"
 	"bellwether/appliance/test/sim/deskphone"
+	"bellwether/appliance/test/sim/operator"
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
-	"bellwether/media/codec/wav"
 )
 
 const (
@@ -34,6 +34,7 @@ const (
 // chainStage is a chain.Stage: a cluster or a ring, with the phones and the provider of a site.
 type chainStage struct {
 	*cluster
+	operator.Operator
 	site   chain.Site
 	ring   []*ringNode // nil in a cluster
 	admin  *api.Client
@@ -71,7 +72,9 @@ func newChainStage(t *testing.T, story *story, site chain.Site, seed uint64) *ch
 	}
 	t.Cleanup(s.closeParties)
 	s.openParty("provider", 0)
-	s.provision()
+	s.Operator = operator.Operator{Context: t.Context(), Admin: s.admin}
+	s.must(s.Connect(site, providerAddress, chainPassword))
+	s.must(s.Provision(site))
 	for i, name := range append(slices.Clone(site.Phones()), watcher) {
 		s.openParty(name, 1+i)
 	}
@@ -137,62 +140,6 @@ func (s *chainStage) closeParties() {
 	}
 }
 
-func recording(source string, d time.Duration) []byte {
-	return wav.Encode(chain.Tone(source, int(d.Seconds())*chain.Rate))
-}
-
-func dialledByOffice(targets ...string) (numbers []string) {
-	for _, target := range targets {
-		numbers = append(numbers, chain.Dialled("", target))
-	}
-	return numbers
-}
-
-// provision follows the office guide.
-func (s *chainStage) provision() {
-	ctx, admin, ring := s.t.Context(), s.admin, int(chain.RingTime.Seconds())
-	done := func(_ any, err error) { s.t.Helper(); s.must(err) }
-	done(admin.Set(ctx, state.CountrySetting, "DE"))
-	for key, setting := range map[string]string{"relay": state.MediaRelaySetting, "srtp": state.MediaSRTPSetting} {
-		if value := s.site["site"].Value(key); value != "" {
-			done(admin.Set(ctx, setting, value))
-		}
-	}
-	trunk := api.DefaultTrunk()
-	trunk.Name, trunk.Server, trunk.Transport, trunk.Number = "provider", providerAddress.String(), "udp", chain.Public("00")
-	trunk.User, trunk.Register, trunk.Share = "5550100", true, s.ring != nil
-	done(admin.PutTrunk(ctx, api.TrunkChange{Settings: trunk, Password: new(chainPassword)}))
-	done(admin.PutRoutes(ctx, api.RouteChange{Routes: []api.Route{{Match: "any", Trunk: trunk.Name}}}))
-	menu := fmt.Appendf(nil, "menus: {main: {prompt: main.wav, tries: 1, timeout: %v, keys: {1: transfer %s, 2: transfer %s}}}", chain.MenuTimeout, chain.MenuKeys["1"], chain.MenuKeys["2"])
-	done(admin.SetRoom(ctx, api.RoomChange{Number: chain.Room}))
-	for _, user := range chain.Users {
-		if s.site[user].Has("mailbox") {
-			s.await("a mailbox is stored", func() error {
-				_, err := admin.SetMailbox(ctx, user, api.MailboxChange{RingSeconds: ring, Greeting: recording(chain.MailboxPrefix+user, chain.GreetingTime)})
-				return err
-			})
-		}
-	}
-	group := api.RingGroupChange{Number: chain.Group, Name: new("Sales"), Members: dialledByOffice(s.site.Members(chain.Group)...), RingSeconds: &ring}
-	group.Overflow = &dialledByOffice(s.site[chain.Group].Value("overflow"))[0]
-	if s.site[chain.Group].Has("linear") {
-		group.Strategy = new(state.Linear)
-	}
-	done(admin.SetRingGroup(ctx, group))
-	s.await("the menu is stored", func() error {
-		_, err := admin.SetAttendant(ctx, chain.Menu, api.AttendantChange{Menu: menu, Files: map[string][]byte{"main.wav": recording(chain.Menu, chain.PromptTime)}})
-		return err
-	})
-	routes := []api.Route{{Match: chain.Public(chain.Route), Users: s.site.Members(chain.Route), RingSeconds: ring}}
-	for _, number := range append([]string{chain.Menu, chain.Group, chain.Room}, chain.Users...) {
-		routes = append(routes, api.Route{Match: chain.Public(number), Users: []string{number}})
-	}
-	s.await("the routes are stored", func() error {
-		_, err := admin.PutRoutes(ctx, api.RouteChange{Routes: routes})
-		return err
-	})
-}
-
 func (s *chainStage) party(name string) *deskphone.Party {
 	if chain.IsOutside(name) {
 		return s.agents["provider"].Party(name)
@@ -247,28 +194,16 @@ func (s *chainStage) Do(a chain.Action) (chain.Damage, error) {
 }
 
 func (s *chainStage) begin(a chain.Action) error {
-	change := api.ServicesChange{User: a.Party}
-	services := map[string]**string{
-		"forward": &change.Forward, "forward-busy": &change.ForwardBusy, "forward-no-answer": &change.ForwardNoAnswer,
-		"forward-unreachable": &change.ForwardUnreachable, "also-ring": &change.AlsoRing,
-	}
-	switch field := services[a.Verb]; {
-	case field != nil:
-		*field = &dialledByOffice(a.Target)[0]
-	case a.Verb == "dnd":
-		change.DoNotDisturb = new(a.Target == "on")
+	switch {
+	case a.IsSetting():
+		return s.Set(a)
 	case a.Verb == "unplug":
 		s.agents[a.Party].Close()
 		s.hosts[a.Party].PowerOff()
-		return nil
-	case a.Verb == "wait":
-		return nil
-	default:
+	case a.Verb != "wait":
 		s.party(a.Party).Do(a)
-		return nil
 	}
-	_, err := s.admin.SetUserServices(s.t.Context(), change)
-	return err
+	return nil
 }
 
 func (s *chainStage) refresh() {
@@ -292,16 +227,7 @@ func (s *chainStage) Listen(d time.Duration) map[string]chain.View {
 func (s *chainStage) HangUp(party string, ringing bool) { s.party(party).HangUp(ringing) }
 
 func (s *chainStage) Leftovers() error {
-	ctx := s.t.Context()
-	calls, err := s.admin.Calls(ctx, api.CallQuery{})
-	errs := []error{err}
-	for _, c := range calls.Calls {
-		errs = append(errs, fmt.Errorf("call list still has %s to %s, %s", c.From, c.To, c.State))
-	}
-	trunk, err := s.admin.Trunk(ctx, "provider")
-	if errs = append(errs, err); trunk.Calls > 0 {
-		errs = append(errs, fmt.Errorf("the trunk still has %d calls", trunk.Calls))
-	}
+	errs := []error{s.Operator.Leftovers()}
 	for _, h := range s.nodeHosts() {
 		if open := slices.DeleteFunc(h.BoundUDP(), func(a netip.AddrPort) bool { return a.Port() < firstRTPPort }); len(open) > 0 {
 			errs = append(errs, fmt.Errorf("media ports are still open: %v", open))
@@ -324,17 +250,4 @@ func (s *chainStage) nodeHosts() (hosts []*virtual.Host) {
 		hosts = append(hosts, n.host)
 	}
 	return hosts
-}
-
-func (s *chainStage) List(missedBy string) (lines []chain.Listed, err error) {
-	page, err := s.admin.EndedCalls(s.t.Context(), api.CallRecordQuery{User: missedBy, Missed: missedBy != "", ByCall: true, Limit: 100})
-	for _, c := range page.Calls {
-		lines = append(lines, chain.Listed{Caller: cmp.Or(c.Caller, c.From), Dialled: c.Dialled, Start: c.Start, Answer: c.Answer, End: c.End, Legs: len(c.Legs)})
-	}
-	return lines, err
-}
-
-func (s *chainStage) Messages(user string) (int, error) {
-	box, err := s.admin.Mailbox(s.t.Context(), user)
-	return len(box.Messages), err
 }

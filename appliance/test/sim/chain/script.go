@@ -35,6 +35,11 @@ type Fault struct {
 	After int    // so many SIP messages of the parties
 }
 
+// IsSetting reports whether an action changes the services of a user.
+func (a Action) IsSetting() bool {
+	return slices.Contains(Services, a.Verb) || a.Verb == "dnd"
+}
+
 func (a Action) String() string {
 	text := strings.TrimSpace(a.Party + " " + a.Verb + " " + a.Target)
 	if f := a.Fault; f != nil {
