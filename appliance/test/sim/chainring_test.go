@@ -12,6 +12,8 @@ import (
 	"bellwether/appliance/test/sim/chain"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/virtual"
+	"bellwether/ha"
+	"bellwether/ha/chord/overlay"
 )
 
 // ringNode is a machine that runs a PN.
@@ -23,6 +25,7 @@ type ringNode struct {
 	client   p2p.Client
 	process  *virtual.Process
 	exited   chan struct{}
+	store    ha.Store
 }
 
 // bootRing runs a ring with the users of a chain, until the test ends. The first PN has the trunk.
@@ -65,7 +68,7 @@ func (n *ringNode) start() {
 	ctx := n.process.Context()
 	pn := p2p.Node{
 		Dir: n.client.Dir, Version: version, Log: n.c.story.logger(ctx).With("node", n.name), Machine: machine.Machine{Virtual: n.process},
-		Ready: func(p2p.Settings) { close(ready) },
+		Ready: func(p2p.Settings) { close(ready) }, Links: func(c *overlay.Config) { n.store = c.Store },
 	}
 	var err error
 	go func() {

@@ -41,6 +41,9 @@ func playChain(t *testing.T, script chain.Script) (r chain.Result, ladder string
 			}
 		}()
 		r = chain.Play(script, s, pace)
+		if r.Err == nil {
+			r.Err = s.storedCalls()
+		}
 	})
 	return r, ladder
 }

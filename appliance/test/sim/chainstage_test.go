@@ -44,6 +44,7 @@ type chainStage struct {
 
 	mu       sync.Mutex
 	ladder   []string
+	callIDs  []string      // of INVITEs
 	messages int           // until the fault
 	due      chan struct{} // is closed then; may be nil
 }
@@ -170,6 +171,9 @@ func (s *chainStage) trace(name string, sent bool, m *sipmsg.Message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ladder = append(s.ladder, fmt.Sprintf("%8.3f %8s %s %.6s %d %s: %s", time.Since(s.began).Seconds(), name, arrow, m.CallID(), cseq, method, text))
+	if method == "INVITE" && !slices.Contains(s.callIDs, m.CallID()) {
+		s.callIDs = append(s.callIDs, m.CallID())
+	}
 	if s.messages--; s.messages == 0 && s.due != nil {
 		close(s.due)
 	}

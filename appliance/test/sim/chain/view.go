@@ -20,8 +20,8 @@ const (
 
 // View is what a party sees and hears.
 type View struct {
-	Ringing int // calls
-	Held    int // by the party, also for its transfer
+	Ringing []string // the callers that a phone shows, sorted; "" for each call of an outside party
+	Held    int      // by the party, also for its transfer
 	State   State
 	Tones   []string // the sources of Hz that it hears
 	Sound   bool     // anything else: music, speech or a ringing tone
@@ -34,7 +34,7 @@ func (v View) String() string {
 			parts = append(parts, fmt.Sprintf(format, args...))
 		}
 	}
-	add(v.Ringing > 0, "rings (%d)", v.Ringing)
+	add(len(v.Ringing) > 0, "rings for %q", v.Ringing)
 	add(v.Held > 0, "holds (%d)", v.Held)
 	add(v.State != Idle, "%s", v.State)
 	add(len(v.Tones) > 0, "hears %s", strings.Join(v.Tones, " and "))
@@ -52,14 +52,15 @@ type expectation struct {
 
 func (e expectation) allows(v View) bool {
 	unexpected := slices.ContainsFunc(v.Tones, func(tone string) bool { return !slices.Contains(e.Tones, tone) })
-	return v.Ringing == e.Ringing && v.Held == e.Held && v.State == e.State && !unexpected && len(v.Tones) >= e.leastTones && (v.Sound || !e.Sound)
+	return slices.Equal(v.Ringing, e.Ringing) && v.Held == e.Held && v.State == e.State && !unexpected && len(v.Tones) >= e.leastTones && (v.Sound || !e.Sound)
 }
 
 func (w *world) expect(p *party) (e expectation) {
 	for _, l := range p.legs {
 		switch {
 		case l.ringing != nil:
-			e.Ringing++
+			e.Ringing = append(e.Ringing, w.shown(p, l.ringing.call.caller.party))
+			slices.Sort(e.Ringing)
 		case l.held:
 			e.Held++
 		case l.call != nil && p.outside() && l.answered:
@@ -72,6 +73,19 @@ func (w *world) expect(p *party) (e expectation) {
 		}
 	}
 	return e
+}
+
+// shown returns the number by which a party sees a caller.
+func (w *world) shown(to, caller *party) string {
+	switch {
+	case to.outside():
+		return ""
+	case caller.habits.Has("anonymous"):
+		return "anonymous"
+	case caller.outside():
+		return Public(caller.name)
+	}
+	return UserOf(caller.name)
 }
 
 func (w *world) hear(e *expectation, l *leg) {

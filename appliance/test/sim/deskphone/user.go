@@ -1,6 +1,7 @@
 package deskphone
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -98,6 +99,16 @@ func (p *Party) HangUp(alsoRinging bool) {
 	})
 }
 
+// caller returns the number that a ringing phone shows.
+func (l *line) caller() string {
+	if l.isProvider() {
+		return ""
+	}
+	asserted, _, _ := strings.Cut(header(l.incoming.request, "P-Asserted-Identity"), ">,")
+	address := cmp.Or(asserted, l.to)
+	return userPart(address[strings.Index(address, "<")+1:])
+}
+
 // Listen begins what View hears.
 func (p *Party) Listen() {
 	p.locked(func() {
@@ -113,7 +124,8 @@ func (p *Party) View(window int) (v chain.View) {
 		for _, l := range p.slots {
 			switch l.listening = false; {
 			case l.state == ringing:
-				v.Ringing++
+				v.Ringing = append(v.Ringing, l.caller())
+				slices.Sort(v.Ringing)
 			case l.onHold():
 				v.Held++
 			case v.State != chain.Idle:
