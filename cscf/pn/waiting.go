@@ -19,7 +19,7 @@ const (
 	busyTimeout = time.Second
 )
 
-// busyQuery asks whether a user has answered or dialled a call with another Call-ID.
+// busyQuery asks whether a user has dialled a call, or answered one with another Call-ID.
 type busyQuery struct {
 	User   string `cbor:"1,keyasint"`
 	CallID string `cbor:"2,keyasint"`
@@ -83,6 +83,6 @@ func (p *PN) answerBusy(q busyQuery) (bool, error) {
 
 func (p *PN) inOtherCall(q busyQuery) bool {
 	return slices.ContainsFunc(p.halves.byUser[q.User], func(h *half) bool {
-		return (h.Side == callerSide || h.State == confirmed) && !h.gone() && h.CallID != q.CallID
+		return !h.gone() && (h.Side == callerSide || h.State == confirmed && h.CallID != q.CallID)
 	})
 }

@@ -8,13 +8,14 @@ func (c *CSCF) isBusy(m *sipmsg.Message, impi string) bool {
 	return u.NoCallWaiting && m.Method() == "INVITE" && !c.callOf(m).AlwaysWaits() && c.dialogs.inOtherCall(impi, m.CallID())
 }
 
-// inOtherCall reports whether a subscriber has answered or dialled a call with another Call-ID.
+// inOtherCall reports whether a subscriber has dialled a call, or answered one with another Call-ID:
+// an INVITE may be retransmitted after its answer.
 func (t *dialogTable) inOtherCall(impi, callID string) bool {
 	own := text(callID)
 	for l := range t.locked() {
 		l.keepsUsers = true
 		for _, e := range l.setsOf(impi) {
-			if (e.Owner == impi && e.Halves.Orig != "" || e.Callee == impi && e.Halves.Term == Confirmed) && text(e.callID()) != own {
+			if e.Owner == impi && e.Halves.Orig != "" || e.Callee == impi && e.Halves.Term == Confirmed && text(e.callID()) != own {
 				return true
 			}
 		}

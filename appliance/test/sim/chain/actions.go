@@ -20,7 +20,7 @@ type verb struct {
 const longestWait = 70 * time.Second
 
 var (
-	callable    = slices.Concat(Users, Users, Outside[:2], Outside[:2], []string{Menu, Group, Group, Route, Room, Room})
+	callable    = slices.Concat(Users, Users, Outside[:2], Outside[:2], []string{Menu, Group, Group, Route, Room, Room, DirectMailbox})
 	forwardable = slices.Concat(Users, Outside[:2], []string{Group, Menu, Room, MailboxPrefix + "21", "off"})
 )
 
@@ -43,7 +43,9 @@ func verbs() []verb {
 			return w.nextTimer() != nil && w.nextTimer().from < w.event.to+longestWait
 		}, (*world).wait},
 		{"unplug", 1, nil, func(_ *world, p *party, _ string) bool { return !p.outside() && len(p.legs) == 0 }, func(_ *world, p *party, _ Action) { p.unplugged = true }},
-		{"dnd", 1, []string{"on", "off"}, canSet("dnd"), func(w *world, _ *party, a Action) { w.set(a) }},
+	}
+	for _, service := range Switches {
+		all = append(all, verb{service, 1, []string{"on", "off"}, canSet(service), func(w *world, _ *party, a Action) { w.set(a) }})
 	}
 	for _, service := range Services {
 		all = append(all, verb{service, 1, forwardable, canSet(service), func(w *world, _ *party, a Action) { w.set(a) }})
@@ -80,7 +82,7 @@ func (p *party) hasRoom() bool {
 }
 
 func (w *world) canDial(p *party, target string) bool {
-	return p.hasRoom() && target != UserOf(p.name) && (!p.outside() || !IsOutside(target))
+	return p.hasRoom() && target != UserOf(p.name) && (!p.outside() || !IsOutside(target) && target != DirectMailbox)
 }
 
 func (w *world) beginCall(p *party, a Action) {
@@ -202,13 +204,12 @@ func (w *world) join(p *party, _ Action) {
 	w.handOver(b)
 }
 
-// toPickUp returns the leg that has rung longest at a user, or for "" at any, of the picker's group.
+// toPickUp returns the leg that has rung longest at a user, or for "" at any, of the picker's groups.
 func (w *world) toPickUp(p *party, user string) (found *leg) {
-	members := w.site.Members(Group)
 	for _, other := range w.parties {
 		for _, l := range other.legs {
 			name := UserOf(other.name)
-			if l.ringing == nil || other.outside() || name == UserOf(p.name) || !slices.Contains(members, name) || user != "" && user != name {
+			if l.ringing == nil || other.outside() || name == UserOf(p.name) || !w.shareGroup(UserOf(p.name), name) || user != "" && user != name {
 				continue
 			}
 			if found != nil && found.ringing.call != l.ringing.call {
@@ -220,8 +221,13 @@ func (w *world) toPickUp(p *party, user string) (found *leg) {
 	return found
 }
 
+func (w *world) shareGroup(a, b string) bool {
+	members := w.site.Members(Group)
+	return slices.Contains(members, a) && slices.Contains(members, b) || w.services[a]["pickup-group"] != "" && w.services[b]["pickup-group"] != ""
+}
+
 func (w *world) canPickUp(p *party, user string) bool {
-	if p.outside() || !p.hasRoom() || !slices.Contains(w.site.Members(Group), UserOf(p.name)) {
+	if p.outside() || !p.hasRoom() {
 		return false
 	}
 	for _, own := range w.parties {

@@ -117,6 +117,8 @@ func (g generator) site(ring, faulty bool) Site {
 	w := newWorld(s, Pace{})
 	for _, user := range Users {
 		add(user, g.chance(5), "dnd")
+		add(user, g.chance(20), "no-call-waiting")
+		add(user, g.chance(40), "pickup-group")
 		for _, service := range Services {
 			target := pick(g, forwardable)
 			add(user, g.chance(10) && w.possible(Action{Party: user, Verb: service, Target: target}), service+"="+target)
@@ -202,12 +204,14 @@ func (g generator) involved(w *world, a Action) string {
 	return pick(g, users)
 }
 
-// Pair has the verbs of two actions that follow each other. The Services count as the first of them.
+// Pair has the verbs of two actions that follow each other. The Services count as the first of them, and so do the Switches.
 type Pair [2]string
 
 func kindOf(verb string) string {
-	if slices.Contains(Services, verb) {
-		return Services[0]
+	for _, kind := range [][]string{Services, Switches} {
+		if slices.Contains(kind, verb) {
+			return kind[0]
+		}
 	}
 	return verb
 }

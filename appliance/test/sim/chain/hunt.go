@@ -167,6 +167,8 @@ func (w *world) ring(h *hunt, p *party) {
 	c := h.call
 	h.pending++
 	switch {
+	case w.isBusy(UserOf(p.name)):
+		w.refused(h, busy)
 	case p.unplugged:
 		h.timers = append(h.timers, w.after(0, w.patience(h), func() { w.refused(h, unreachable) }))
 	case p.habits.Has("single") && len(p.legs) > 0:
@@ -177,6 +179,11 @@ func (w *world) ring(h *hunt, p *party) {
 		l := p.addLeg()
 		l.ringing, h.legs, c.rung = h, append(h.legs, l), append(c.rung, p)
 	}
+}
+
+// isBusy reports whether a user without call waiting talks, holds or dials at any phone.
+func (w *world) isBusy(user string) bool {
+	return w.services[user]["no-call-waiting"] != "" && first(w.parties, func(p *party) bool { return UserOf(p.name) == user && len(p.lines()) > 0 }) != nil
 }
 
 // patience is how long a call waits for a phone that does not respond.
@@ -201,6 +208,9 @@ func (w *world) try(h *hunt, target string) {
 	diverters := h.diverters
 	if h.number != "" {
 		diverters = append(slices.Clone(diverters), h.number)
+	}
+	if target == DirectMailbox {
+		target = MailboxPrefix + target[len(OwnMailbox):]
 	}
 	user, isMailbox := strings.CutPrefix(target, MailboxPrefix)
 	switch {

@@ -37,7 +37,7 @@ type Fault struct {
 
 // IsSetting reports whether an action changes the services of a user.
 func (a Action) IsSetting() bool {
-	return slices.Contains(Services, a.Verb) || a.Verb == "dnd"
+	return slices.Contains(Services, a.Verb) || slices.Contains(Switches, a.Verb)
 }
 
 func (a Action) String() string {

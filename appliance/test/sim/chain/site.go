@@ -19,6 +19,8 @@ const (
 	SecondPhone = "22b"
 	// OwnMailbox is what a phone's key for voicemail redirects to.
 	OwnMailbox = "*97"
+	// DirectMailbox is the code for the mailbox of 24.
+	DirectMailbox = OwnMailbox + "24"
 	// MailboxPrefix and a user are a target.
 	MailboxPrefix = "mailbox:"
 )
@@ -40,6 +42,8 @@ var (
 	MenuKeys = map[string]string{"1": Group, "2": "22"}
 	// Services are the flags of `user services` that take a target.
 	Services = []string{"forward", "forward-busy", "forward-no-answer", "forward-unreachable", "also-ring"}
+	// Switches are a user's services that are on or off. The site has one pickup group.
+	Switches = []string{"dnd", "no-call-waiting", "pickup-group"}
 )
 
 // IsOutside reports whether a name is one of Outside.
@@ -171,7 +175,7 @@ func (s Site) check(subject string) error {
 	case IsOutside(subject):
 		further = []string{"anonymous"}
 	case slices.Contains(s.Phones(), subject):
-		known, further = phoneHabits, append([]string{"node", "mailbox", "dnd"}, Services...)
+		known, further = phoneHabits, slices.Concat([]string{"node", "mailbox"}, Switches, Services)
 	default:
 		return fmt.Errorf("%q is no part of an office", subject)
 	}

@@ -82,8 +82,10 @@ func (s Site) settings(user string) (all []Action) {
 			all = append(all, Action{Party: user, Verb: service, Target: target})
 		}
 	}
-	if s[user].Has("dnd") {
-		all = append(all, Action{Party: user, Verb: "dnd", Target: "on"})
+	for _, service := range Switches {
+		if s[user].Has(service) {
+			all = append(all, Action{Party: user, Verb: service, Target: "on"})
+		}
 	}
 	return all
 }
