@@ -53,6 +53,10 @@ var imports = map[string][]string{
 	"appliance/cmd/...":   wing("appliance/..."),
 	"appliance/test/...":  wing("appliance/...", "packaging/eventually", "packaging/soak"),
 
+	// The model of an office knows nothing of the product, and its phone only the parser and the codecs.
+	"appliance/test/sim/chain":     {},
+	"appliance/test/sim/deskphone": {"appliance/test/sim/chain", "controller/machine", "cscf/sipmsg", "media/codec"},
+
 	// The worker process knows kinds only through cscf/role.
 	"appliance/node/workerproc": {
 		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/ipsec", "cscf/role", "media/codec/amr",
