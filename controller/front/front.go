@@ -166,6 +166,7 @@ type Front struct {
 
 	certificate func() *tls.Certificate
 	dialLog     dialLog
+	refusalLog  dialLog // see noteRefusedTrunk
 
 	load policy.MinLoad
 

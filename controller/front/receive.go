@@ -126,6 +126,7 @@ func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 	}
 	if r.trunk(remote.Addr()) {
 		r.count.drop(WithoutTLS)
+		r.noteRefusedTrunk(flow, errTrunkWithoutTLS)
 		return
 	}
 	r.from = r.source(flow, r.now)

@@ -124,6 +124,9 @@ func (f *Front) accept(l *listener, port net.Listener, t sipmsg.Transport) {
 // admit serves a connection that was accepted, or closes it.
 func (f *Front) admit(s *stream, nc machine.TCPConn) {
 	expected := f.reconnects.expected(s.remote.Addr())
+	if s.tls == nil {
+		f.noteRefusedTrunk(s.flow(), errTrunkWithoutTLS)
+	}
 	why, ok := Refused, (s.tls != nil || !f.trunk(s.remote.Addr())) && f.mayConnect(s.flow(), expected, time.Now())
 	if ok {
 		why, ok = f.take(s)

@@ -36,6 +36,7 @@ func (in *inbound) readTLS(c *tls.Conn) Ending {
 		if plain, ok := errors.AsType[tls.RecordHeaderError](err); ok && plain.Conn != nil && in.ws != nil {
 			_, _ = plain.Conn.Write(websocket.NeedsTLS()) // the connection ends either way
 		}
+		f.noteRefusedTrunk(in.stream.flow(), err)
 		return Handshake
 	}
 	_ = c.SetWriteDeadline(time.Time{}) // a read may write, as for a KeyUpdate
@@ -73,4 +74,14 @@ func (in *inbound) readTLS(c *tls.Conn) Ending {
 // trunk reports whether an address may use nothing but TLS.
 func (f *Front) trunk(a netip.Addr) bool {
 	return slices.ContainsFunc(f.trunks, func(p netip.Prefix) bool { return p.Contains(a.Unmap().WithZone("")) })
+}
+
+var errTrunkWithoutTLS = errors.New("its network is in tls.trunks, and may use only TLS")
+
+// noteRefusedTrunk logs why an address that may use nothing but TLS is refused, once a minute for
+// each of our ports.
+func (f *Front) noteRefusedTrunk(flow sipmsg.Flow, cause error) {
+	if from := flow.Remote.Addr(); f.trunk(from) && f.refusalLog.due(netip.AddrPortFrom(from, flow.Local.Port()), time.Now()) {
+		f.log.Warn("refuse a trunk", "transport", flow.Transport.String(), "remote", flow.Remote, "err", cause)
+	}
 }

@@ -2,6 +2,7 @@ package front
 
 import (
 	"crypto/tls"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -19,10 +20,10 @@ func TestSIPOverTLS(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		lender := httptest.NewTLSServer(nil) // of a certificate
 		lender.Close()
-		gone := make(chan sipmsg.Flow, 8)
+		gone, log := make(chan sipmsg.Flow, 8), &trunkFront{lines: make(chan string, 16)}
 		f, err := New(Config{
 			Node: "a", Entries: []Entry{{'p', netip.MustParseAddrPort("127.0.0.1:0")}}, TLS: &tls.Config{Certificates: lender.TLS.Certificates},
-			Machine: virtual.MachineOf(t),
+			Machine: virtual.MachineOf(t), Log: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})),
 			Trunks:  []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 			Streams: Streams{First: 3 * time.Second}, Gone: func(_ *link.Conn, flow sipmsg.Flow) { gone <- flow },
 		}, newCluster(t))
@@ -59,6 +60,11 @@ func TestSIPOverTLS(t *testing.T) {
 			s := f.Stats()
 			return s.Dropped["without-tls"] == 1 && s.Ended["no-first-message"] == 0
 		})
+		for _, cause := range []string{"does not look like a TLS handshake", "may use only TLS"} {
+			if line := <-log.lines; !strings.Contains(line, cause) {
+				t.Errorf("the log has %q, want %q", line, cause)
+			}
+		}
 
 		answer := &link.SIP{From: p2, Epoch: 1, Entry: 'p', Flow: s.Flow, Raw: []byte(message("SIP/2.0 200 OK"))}
 		if f.FromWorker(nil, answer); c.message().Status() != 200 {

@@ -2,6 +2,7 @@ package pn
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/base64"
 	"fmt"
 	"strings"
@@ -50,6 +51,14 @@ func (p *PN) presented(scope, entry string) (flowToken, bool) {
 
 // Trust returns Config.Trust.
 func (p *PN) Trust() Trust { return p.cfg.Trust }
+
+// Certificate returns the one that phones are shown, or nil.
+func (p *PN) Certificate() *x509.Certificate {
+	if p.cfg.TLS == nil || len(p.cfg.TLS.Certificates) == 0 {
+		return nil
+	}
+	return p.cfg.TLS.Certificates[0].Leaf
+}
 
 // Recheck is that of overlay.Overlay.
 func (p *PN) Recheck() { p.ring.Recheck() }

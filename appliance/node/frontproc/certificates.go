@@ -14,6 +14,7 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
+	"bellwether/appliance/trust/sipcert"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 	"bellwether/controller/hub"
@@ -69,6 +70,10 @@ func (p *Process) markBegun(ctx context.Context) {
 // certificateAlarms tell of a certificate that was not renewed in time.
 func (p *Process) certificateAlarms(now time.Time) []api.Alarm {
 	out := append(p.ownCertificate(now), p.tlsAlarms(now)...)
+	out = append(out, sipcert.Alarms(p.cfg.Node.Name, now, sipcert.OfFiles(p.cfg)...)...)
+	for _, t := range p.ctl.State().Trunks() {
+		out = append(out, sipcert.Alarms("", now, sipcert.OfTrunk(t)...)...)
+	}
 	for node, end := range p.hub.StaleCertificates(now) {
 		out = append(out, alarm.CertificateNotRenewed.Alarm(node, node,
 			fmt.Sprintf("node %s still uses a certificate that expires on %s", node, end.UTC().Format(time.DateTime))))

@@ -83,11 +83,13 @@ func (p *Process) tlsAlarms(now time.Time) (out []api.Alarm) {
 		use = "HTTPS"
 	}
 	c, err := p.sipcert.Status()
-	switch {
-	case err != nil:
+	if err != nil {
 		out = append(out, alarm.TLSUnusable.Alarm(node, node, fmt.Sprintf("the certificate for %s of node %s: %v", use, node, err)))
-	case sipcert.Ending(c, now):
-		out = append(out, alarm.TLSEnding.Alarm(node, node, fmt.Sprintf("the certificate for %s of node %s expires on %s", use, node, c.NotAfter.UTC().Format(time.DateTime))))
+	} else {
+		out = sipcert.Alarms(node, now, sipcert.Watched{
+			Certificate: c, Subject: node, Name: fmt.Sprintf("the certificate for %s of node %s", use, node),
+			Replace: "replace the tls.certificate and tls.key files (no restart needed); with acme, check the leader's log",
+		})
 	}
 	if c != nil && p.cfg.TLS.Certificate == config.ACME {
 		if names := p.acme.Lacking(c); len(names) > 0 {

@@ -128,8 +128,24 @@ func (k *Keeper) Config() *tls.Config {
 		c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*now.certificate}}
 		from := hello.Conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone("")
 		if slices.ContainsFunc(k.cfg.Trunks, func(p netip.Prefix) bool { return p.Contains(from) }) {
-			c.ClientAuth, c.ClientCAs, c.SessionTicketsDisabled = tls.RequireAndVerifyClientCert, now.trunks, true
+			c.ClientAuth, c.ClientCAs, c.SessionTicketsDisabled = tls.RequireAnyClientCert, now.trunks, true
+			c.VerifyConnection = func(s tls.ConnectionState) error { return verifyTrunk(s.PeerCertificates, now.trunks) }
 		}
 		return c, nil
 	}}
+}
+
+// verifyTrunk checks a chain that is not empty. A server's certificate will do, since public
+// authorities no longer issue any with the usage clientAuth.
+func verifyTrunk(chain []*x509.Certificate, roots *x509.CertPool) error {
+	options := x509.VerifyOptions{
+		Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
+	}
+	for _, c := range chain[1:] {
+		options.Intermediates.AddCert(c)
+	}
+	if _, err := chain[0].Verify(options); err != nil {
+		return fmt.Errorf("verify the certificate of %.200q, issued by %.200q, with tls.trunk_ca: %w", chain[0].Subject, chain[0].Issuer, err)
+	}
+	return nil
 }

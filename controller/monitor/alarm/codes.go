@@ -51,9 +51,9 @@ var (
 	OffloadUnavailable = define(Definition{Code: "offload_unavailable", About: "node", Severity: Warning, After: 5 * time.Second,
 		Means: "a node should forward RTP in the kernel, and cannot; its calls go on, and take more CPU",
 		Do:    "fix the cause on node NODE, or run 'bellwether settings set media.offload off'"})
-	TLSEnding = define(Definition{Code: "tls_certificate_ending", About: "node", Severity: Warning,
-		Means: "the SIP TLS certificate expires soon: a sixth of its lifetime is left, and at most 30 days",
-		Do:    "replace the tls.certificate and tls.key files (no restart needed); with acme, check the leader's log"})
+	TLSEnding = define(Definition{Code: "tls_certificate_ending", About: "node, PN or certificate", Severity: Warning,
+		Means: "a certificate or CA for phones, a trunk or Diameter has expired or expires soon: a sixth of its lifetime is left, and at most 30 days",
+		Do:    "replace the file, or the trunk's --client-cert or --ca, that the alarm names; with acme, check the leader's log"})
 	TLSLacksName = define(Definition{Code: "tls_certificate_lacks_name", About: "node", Severity: Warning, After: 5 * time.Minute,
 		Means: "the ACME certificate lacks a name of tls.acme_names, or a host to which web calls are redirected",
 		Do:    "let the name lead to port 80 of a node, and give each proxy a webcall.url with a name; the leader's log has the cause"})

@@ -71,7 +71,7 @@ func (s *Source) figures() monitor.PN {
 func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, error) {
 	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Complete(), Calls: s.pn.CallsBegun(), NoPhones: !s.pn.HasPhones()}
 	r.Subscribers, r.Registered = s.pn.CountUsers()
-	r.Alarms = s.alarms.own.Update(append(s.figures().Alarms(), s.backupAlarms()...), r.Clock)
+	r.Alarms = s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.certificateAlarms(r.Clock)), r.Clock)
 	return json.Marshal(r)
 }
 
