@@ -43,7 +43,7 @@ func TestBorderMeetsAProvidersDemands(t *testing.T) {
 		p.Send(withAudio(p.Response(got, 183, "Require: 100rel", "RSeq: 5"), p, ""))
 		p.Answer(wantText(t, p.Expect(0, "PRACK"), "RAck: 5 4 INVITE"), 200)
 		wantText(t, b.alice.Expect(183, "INVITE"), "!RSeq", "!Require")
-		p.Answer(got, 200, "Require: timer", "Session-Expires: 90;refresher=uac")
+		p.Answer(got, 200, "Require: timer", "Session-Expires: 90;refresher=uac", "Allow: INVITE, UPDATE")
 		ok := wantText(t, b.alice.Expect(200, "INVITE"), "m=audio", "!Require", "!Session-Expires")
 		b.alice.Send(b.alice.InDialog("ACK", invite, ok))
 		p.Expect(0, "ACK")
@@ -57,6 +57,39 @@ func TestBorderMeetsAProvidersDemands(t *testing.T) {
 		wantText(t, rejects(p, 421, "Require: timer"), "Supported: 100rel, timer")
 		b.alice.Expect(421, "INVITE")
 	})
+	for name, allow := range map[string]string{"is not allowed": "Allow: INVITE, ACK, BYE", "is refused": "Allow: INVITE, UPDATE"} {
+		runBorder(t, "a re-INVITE refreshes the session where UPDATE "+name, state.Trunk{}, func(t *testing.T, b *border) {
+			const granted = "Session-Expires: 90;refresher=uac"
+			p, invite := b.provider, offers(b.alice, outside)
+			rejects(p, 421, "Require: timer")
+			k := answers(b.alice, p, invite, granted, allow)
+			hold := withAudio(b.alice.InDialog("INVITE", invite, k.ok), b.alice, "a=sendonly\r\n")
+			b.alice.Send(hold)
+			rejects(p, 488)
+			isRefused(b.alice, hold, 488)
+			b.at(1).Die()
+			b.lives(successor, true, 1)
+			if b.Sleep(45 * time.Second); name == "is refused" {
+				p.Answer(p.Expect(0, "UPDATE"), 405)
+				b.Sleep(3 * time.Second)
+			}
+			rejects(p, 500)
+			b.Sleep(3 * time.Second)
+			for range 3 {
+				refresh := wantText(t, p.Expect(0, "INVITE"), string(k.got.Body()), "!sendonly", "Session-Expires: 90")
+				glare := withAudio(b.alice.InDialog("INVITE", invite, k.ok), b.alice, "")
+				b.alice.Send(glare)
+				isRefused(b.alice, glare, 491)
+				p.Send(withAudio(p.Response(refresh, 200, granted), p, ""))
+				p.Expect(0, "ACK")
+				b.alice.Silent()
+				b.Sleep(45 * time.Second)
+			}
+			rejects(p, 481)
+			p.Answer(p.Expect(0, "BYE"), 481)
+			b.alice.Answer(wantText(t, b.alice.Expect(0, "BYE"), "session expired"), 200)
+		})
+	}
 	runBorder(t, "100rel and timer inwards", state.Trunk{}, func(t *testing.T, b *border) {
 		p := b.provider
 		invite := offers(p, "tel:"+mainNumber, "Require: 100rel, timer", "Session-Expires: 600")

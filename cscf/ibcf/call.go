@@ -66,6 +66,7 @@ type call struct {
 	Required options       `cbor:",omitzero"`  // by the trunk
 	MinSE    time.Duration `cbor:",omitempty"` // of the trunk, if we do its session timer
 	Refresh  int64         `cbor:",omitempty"` // when we refresh the session, in Unix milliseconds; 0: we do not
+	Timer    ua.Timer      `cbor:",omitzero"`  // that we refresh
 
 	Shown []netip.AddrPort `cbor:",omitempty"` // see alg.ALG.Shown
 
@@ -124,6 +125,8 @@ type leg struct {
 
 	FirstSDP []byte `cbor:",omitempty"` // once SDP is another
 	Refused  uint32 `cbor:",omitempty"` // the CSeq of our INVITE that was repeated with more codecs
+
+	Agreed, Proposed *description `cbor:",omitempty"` // if the trunk requires a session timer
 
 	SDPSource, OfferSource netip.Addr `json:",omitzero"` // see sdp.Source
 }

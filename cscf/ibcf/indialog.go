@@ -36,6 +36,8 @@ func (b *IBCF) inDialog(r *transaction.Request) {
 		b.bye(r, c, in)
 	case c.acknowledged(in, m) != 0:
 		b.takePRACK(r, c, in)
+	case (method == "INVITE" || method == "UPDATE" && len(m.Body()) > 0) && c.refreshing(r.Layer()):
+		r.Reply(491, "", nil)
 	case method == "INVITE" && (in.State == early || in.Peer == noLeg || c.Replacing != nil), method == "UPDATE" && in.Peer == noLeg && len(m.Body()) > 0:
 		r.Reply(491, "", nil)
 	case in.Peer == noLeg, method == "INFO" && b.convertKey(r, c, in):
@@ -227,12 +229,12 @@ func (b *IBCF) ownRequest(r *transaction.Request) {
 		if out := c.find(m.FromTag(), m.ToTag()); out != nil {
 			b.forward(r, c, out, m, func(final *sipmsg.Message) {
 				b.receiveMedia(r.Layer(), c, out, final)
-				switch m.Method() {
-				case "INVITE":
-					b.ownInviteFailed(r.Layer(), c, out, final)
-				case "UPDATE":
+				switch method := m.Method(); {
+				case isRefresh(m):
 					b.refreshed(r.Layer(), c, out, final)
-				case "BYE":
+				case method == "INVITE":
+					b.ownInviteFailed(r.Layer(), c, out, final)
+				case method == "BYE":
 					out.ByeDue = false
 					b.save(r.Layer(), c)
 				}

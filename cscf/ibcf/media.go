@@ -31,6 +31,7 @@ func (b *IBCF) receiveMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Mes
 	if g.Trunk == "" {
 		return 0
 	}
+	g.noteAnswer(m)
 	refusal := b.alg.Pass(l, m, alg.FromAccess, b.edge(c, g))
 	if refusal == 0 {
 		g.keepSDP(m)
@@ -51,6 +52,9 @@ func (b *IBCF) sendMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Messag
 		return 0
 	}
 	if part, ok := findSDP(m); ok {
+		if c.Required.Timer {
+			g.noteSent(m, part.Bytes())
+		}
 		part.Replace(m, g.Origin.apply(part.Bytes()))
 	}
 	return b.alg.Pass(l, m, alg.FromCore, b.edge(c, g))

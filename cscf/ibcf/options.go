@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
 )
 
@@ -124,42 +123,12 @@ func (b *IBCF) settleTimer(c *call, out *leg, s sent, ok *sipmsg.Message) {
 	switch c.Refresh = 0; {
 	case s.Added.Timer:
 		if unrequire(ok, "timer"); interval > 0 && refresher != "uas" { // the trunk declines to refresh
+			c.Timer.Granted(ok)
 			ok.Remove(sipmsg.SessionExpires)
-			c.Refresh = time.Now().Add(max(interval, ua.MinInterval) / 2).UnixMilli()
-			b.refreshLater(c)
+			b.refreshAfter(c, c.Timer.Interval/2)
 		}
 	case out.Trunk == "" && c.Required.Timer && interval == 0 && s.Interval > 0: // RFC 4028 §8.2
 		ok.Set(sipmsg.SessionExpires, wholeSeconds(s.Interval)+";refresher=uac")
 		ok.Add(sipmsg.Require, "timer")
-	}
-}
-
-// refreshLater sends the trunk an UPDATE at c.Refresh, unless that has changed by then.
-func (b *IBCF) refreshLater(c *call) {
-	if c.stopRefresh != nil {
-		c.stopRefresh()
-	}
-	at := c.Refresh
-	c.stopRefresh = b.env.After(max(time.Until(time.UnixMilli(at)), time.Second), func() {
-		b.env.Do(c.CallID, func(l *transaction.Layer, err error) {
-			i := slices.IndexFunc(c.Legs, func(g *leg) bool { return g.Trunk != "" && g.State == confirmed })
-			switch {
-			case b.ctx.Err() != nil || c.Refresh != at || i < 0:
-			case err != nil:
-				b.refreshLater(c)
-			default:
-				b.originate(l, c.Legs[i], "UPDATE", nil)
-			}
-		})
-	})
-}
-
-// refreshed takes the final response to that UPDATE. After a refusal the session expires. No phone
-// takes part, so the call is kept no longer than one without a session timer.
-func (b *IBCF) refreshed(l *transaction.Layer, c *call, out *leg, m *sipmsg.Message) {
-	if m.Status() < 300 && time.Since(time.UnixMilli(c.Answered)) < sessionLifetime {
-		c.refreshSession(m, 0)
-		b.settleTimer(c, out, sent{Added: options{Timer: true}}, m)
-		b.save(l, c)
 	}
 }

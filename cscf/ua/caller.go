@@ -197,7 +197,7 @@ func (s *Session) receiveSuccess(r dialog.Response) {
 	if !s.setAnswer(answer.or(o.answer)) {
 		return
 	}
-	s.state.Timer.granted(r.Message)
+	s.state.Timer.Granted(r.Message)
 	if s.restartTimer(); s.cfg.Answered != nil {
 		s.cfg.Answered(r)
 	} else {

@@ -104,7 +104,7 @@ func (s *Session) modified(r dialog.Response, invite, newOffer bool) {
 		return
 	}
 	s.failures, s.deferred = 0, 0
-	s.state.Timer.granted(r.Message)
+	s.state.Timer.Granted(r.Message)
 	s.restartTimer()
 	if s.identify(r.Message, &s.state.Dialog) {
 		call(s.cfg.Identified)

@@ -72,13 +72,23 @@ func (t *Timer) request(m *sipmsg.Message) {
 	}
 }
 
-// granted takes its 2xx (§7.2). If that has no timer, we refresh the one that we asked for.
-func (t *Timer) granted(ok *sipmsg.Message) {
+// Granted takes the 2xx to our INVITE or UPDATE (§7.2). If that has no timer, we refresh the one that we asked for.
+func (t *Timer) Granted(ok *sipmsg.Message) {
 	interval, refresher := SessionExpires(ok)
 	if interval > 0 {
 		t.Interval = max(interval, MinInterval)
 	}
 	t.Refresher, t.Update = refresher != "uas", t.Update || contains(ok.Elements(sipmsg.Allow), "UPDATE")
+}
+
+// Refused takes the refusal of our refresh, and returns the time until the next one. caller says
+// whether we began the dialog.
+func (t *Timer) Refused(status int, caller bool) time.Duration {
+	if status == 491 {
+		return GlareDelay(caller)
+	}
+	t.Update = t.Update && status != 405 && status != 501
+	return t.Interval / 30
 }
 
 // raise takes a 422, and reports whether another request can succeed (§7.3).
@@ -132,12 +142,8 @@ func (s *Session) refreshFailed(r dialog.Response) {
 	switch t, status := &s.state.Timer, r.Status(); {
 	case DialogGone(status):
 		s.end(End{Expired, status, r.Reason()})
-	case t.Interval == 0:
-	case status == 491:
-		s.refreshAfter(GlareDelay(s.state.Caller))
-	default:
-		t.Update = t.Update && status != 405 && status != 501
-		s.refreshAfter(t.Interval / 30)
+	case t.Interval > 0:
+		s.refreshAfter(t.Refused(status, s.state.Caller))
 	}
 	s.sendDue()
 }
