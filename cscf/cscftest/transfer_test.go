@@ -142,8 +142,10 @@ func TestTransferToAContact(t *testing.T) {
 		s.consult()
 		connect(s.alice, s.carol, s.alice.Request("INVITE", carolContact))
 	})
-	runTransfer(t, "Replaces for a Contact that was not rewritten, with a subscriber's user part", func(t *testing.T, s *transfer) {
-		connect(s.bob, s.carol, s.follow("sip:carol@192.168.1.20:5062"+replaces("c", "f", "t")))
+	runTransfer(t, "Replaces alone finds the phone", func(t *testing.T, s *transfer) {
+		headers := s.consult()
+		s.refer("sip:nobody@203.0.113.9" + headers)
+		connect(s.bob, s.carol, s.follow("sip:nobody@203.0.113.9"+headers))
 	})
 }
 
@@ -175,30 +177,55 @@ func TestTransferToAWithheldIdentity(t *testing.T) {
 			s.bob.Expect(604, "MESSAGE")
 			s.Sleep(11 * time.Minute)
 			s.carol.Drain() // NAT keep-alives
-			wantRejected(s.bob, s.follow(referTo), 604)
+			wantRejected(s.bob, s.follow(referTo), 403)
+			wantRejected(s.bob, s.bob.Request("INVITE", invite.RequestURI()), 604)
 		})
 	}
 }
 
 func TestTransferOpensNoOtherWay(t *testing.T) {
 	runTransfer(t, "a Refer-To that is no Contact of the sender's calls is left alone", func(t *testing.T, s *transfer) {
-		ok := connect(s.bob, s.carol, s.bob.Request("INVITE", s.carol.AOR))
-		for _, uri := range []string{
-			s.carol.AOR, "sip:dave@203.0.113.9", carolContact, carolContact + replaces(ok.CallID(), ok.FromTag(), ok.ToTag()),
-		} {
+		connect(s.bob, s.carol, s.bob.Request("INVITE", s.carol.AOR))
+		for _, uri := range []string{s.carol.AOR, "sip:dave@203.0.113.9", carolContact} {
 			if got := s.refer(uri); got != uri {
 				t.Errorf("Refer-To %s, want %s", got, uri)
 			}
 		}
 	})
 	runTransfer(t, "an INVITE to an address is not relayed", func(t *testing.T, s *transfer) {
-		headers := s.consult()
-		for _, uri := range []string{carolContact, "sip:dave@203.0.113.9" + headers, "sip:carol@other.test" + headers} {
-			wantRejected(s.bob, s.follow(uri), 404)
+		headers, unknown := s.consult(), replaces("c", "f", "t")
+		for uri, status := range map[string]int{
+			carolContact: 404, "sip:dave@203.0.113.9" + headers: 403, "sip:carol@other.test" + headers: 403, carolContact + unknown: 481,
+		} {
+			wantRejected(s.bob, s.follow(uri), status)
 		}
 	})
 	runTransfer(t, "a damaged target names nobody", func(t *testing.T, s *transfer) {
-		referTo := s.refer(carolContact + s.consult("Privacy: id"))
+		referTo, _, _ := strings.Cut(s.refer(carolContact+s.consult("Privacy: id")), "?")
 		wantRejected(s.bob, s.follow(strings.Replace(referTo, ";gr=", ";gr=aaaaaaaa", 1)), 604)
+	})
+}
+
+// RFC 3891 (§8): only its parties and somebody whom they referred replace a dialog.
+func TestWhoMayReplaceADialog(t *testing.T) {
+	runTransfer(t, "not a colleague who knows its tags", func(_ *testing.T, s *transfer) {
+		wantRejected(s.bob, s.follow(s.carol.AOR+s.consult()), 403)
+	})
+	runTransfer(t, "not another one than the transferee", func(_ *testing.T, s *transfer) {
+		s.Subscriber("dave", "sip:dave@ims.test")
+		dave := s.NewPhone("b", "192.0.2.4:5060", "dave", "sip:dave@ims.test")
+		registered(dave)
+		referTo := s.refer(carolContact + s.consult())
+		wantRejected(dave, (&transfer{bob: dave}).follow(referTo), 403)
+		connect(s.bob, s.carol, s.follow(referTo))
+	})
+	runTransfer(t, "nobody is referred to the call of others", func(_ *testing.T, s *transfer) {
+		ok := connect(s.bob, s.carol, s.bob.Request("INVITE", s.carol.AOR))
+		s.alice.Send(s.alice.InDialog("REFER", s.invite, s.ok, "Refer-To: <"+carolContact+replaces(ok.CallID(), ok.FromTag(), ok.ToTag())+">"))
+		s.alice.Expect(403, "REFER")
+		s.bob.Silent()
+	})
+	runTransfer(t, "a party moves its own call", func(_ *testing.T, s *transfer) {
+		connect(s.alice, s.carol, (&transfer{bob: s.alice}).follow(s.carol.AOR+s.consult()))
 	})
 }

@@ -375,7 +375,7 @@ func TestTransferOfATrunkCall(t *testing.T) {
 			alice.Send(alice.InDialog("REFER", k.got, k.answer, "Refer-To: <sip:bob@ims.test?Replaces=id%3Bto-tag%3Da%3Bfrom-tag%3Db>"))
 			alice.Expect(202, "REFER")
 			alice.Answer(wantText(t, alice.Expect(0, "NOTIFY"), "SIP/2.0 100"), 200)
-			ringing := wantText(t, bob.Expect(0, "INVITE"), "From: <sip:+49401234567@", "c=IN IP4 198.51.100.1", "!recvonly", "Replaces: id;to-tag=a;")
+			ringing := wantText(t, bob.Expect(0, "INVITE"), "From: <sip:+49401234567@", "c=IN IP4 198.51.100.1", "!recvonly", "!Replaces") // that names no dialog
 			bob.Answer(ringing, 180)
 			c.at(1).Die()
 			c.lives(successor, true, 1)

@@ -64,6 +64,16 @@ func (k trunkCall) replaces() string {
 	return k.ok.CallID() + ";to-tag=" + k.ok.ToTag() + ";from-tag=" + k.ok.FromTag()
 }
 
+// handsOver has alice refer bob to her call k.
+func (b *border) handsOver(k trunkCall) {
+	s := &transfer{ims: b.ims, t: b.t, alice: b.alice, bob: b.bob, invite: b.alice.Request("INVITE", b.bob.AOR)}
+	s.ok = connect(s.alice, s.bob, s.invite)
+	s.refer(cellPhone + "?Replaces=" + url.QueryEscape(k.replaces()))
+	sendBye(s.alice, s.bob, s.invite, s.ok)
+	b.Sleep(time.Second)
+	b.takeRecords()
+}
+
 // picksUp answers the next INVITE, whose ACK comes at once.
 func picksUp(p *cscftest.Phone) *sipmsg.Message {
 	invite := p.Expect(0, "INVITE")
@@ -88,6 +98,7 @@ func TestBorderReplacesALeg(t *testing.T) {
 	for _, id := range []string{"a", "b"} { // one for each shard
 		runBorder(t, "a colleague takes over an outside party, with Call-ID "+id, state.Trunk{}, func(t *testing.T, b *border) {
 			k := answers(b.alice, b.carrier, offers(b.alice, cellPhone))
+			b.handsOver(k)
 			j := answers(b.bob, b.carrier, offers(b.bob, cellPhone, "Call-ID: "+id, "Replaces: "+k.replaces(), "Require: replaces"))
 			wantText(t, j.got, "Call-ID: "+k.got.CallID(), "tag="+k.answer.ToTag(), "o=- 1 2 IN IP4 192.0.2.1\r", "c=IN IP4 192.0.2.2", "!eplaces")
 			b.alice.Answer(b.alice.Expect(0, "BYE"), 200)
@@ -105,6 +116,8 @@ func TestBorderReplacesALeg(t *testing.T) {
 	}
 	runBorder(t, "the call stays if the tags are wrong or the trunk refuses", state.Trunk{}, func(_ *testing.T, b *border) {
 		k := answers(b.alice, b.carrier, offers(b.alice, cellPhone))
+		isRefused(b.bob, offers(b.bob, cellPhone, "Replaces: "+k.replaces()), 403)
+		b.handsOver(k)
 		trunkLeg := k.got.CallID() + ";to-tag=" + k.got.FromTag() + ";from-tag=" + k.answer.ToTag()
 		for value, status := range map[string]int{"x" + k.replaces(): 481, k.replaces() + "x": 481, trunkLeg: 481, k.replaces() + ";early-only": 486} {
 			isRefused(b.bob, offers(b.bob, cellPhone, "Replaces: "+value), status)
@@ -113,10 +126,11 @@ func TestBorderReplacesALeg(t *testing.T) {
 		rejects(b.carrier, 488)
 		isRefused(b.bob, invite, 488)
 		k.end(b.alice, b.carrier)
-		isRefused(b.bob, offers(b.bob, cellPhone, "Replaces: "+k.replaces()), 603)
+		isRefused(b.bob, offers(b.bob, cellPhone, "Replaces: "+k.replaces()), 481)
 	})
 	runBorder(t, "the outside party hangs up meanwhile", state.Trunk{}, func(_ *testing.T, b *border) {
 		k := answers(b.alice, b.carrier, offers(b.alice, cellPhone))
+		b.handsOver(k)
 		invite := offers(b.bob, cellPhone, "Replaces: "+k.replaces())
 		b.carrier.Send(b.carrier.InDialog("BYE", k.got, k.answer))
 		isRefused(b.bob, invite, 603)
@@ -143,10 +157,18 @@ func TestBorderSavesAFailedTransfer(t *testing.T) {
 	runBorder(t, "a target that still rings is called without Replaces", state.Trunk{}, func(t *testing.T, b *border) {
 		k := b.customerCalls()
 		consult := trunkCall{sent: offers(b.alice, b.bob.AOR)}
-		b.bob.Answer(b.bob.Expect(0, "INVITE"), 180)
+		ringing := b.bob.Expect(0, "INVITE")
+		b.bob.Answer(ringing, 180)
 		consult.ok = b.alice.Expect(180, "INVITE")
-		refers(b.alice, k, b.bob.AOR+"?Replaces="+url.QueryEscape(consult.replaces()))
-		rejects(b.bob, 481)
+		b.alice.Send(b.alice.InDialog("REFER", k.got, k.answer, "Refer-To: <"+b.bob.AOR+"?Replaces="+url.QueryEscape(consult.replaces())+">"))
+		b.bob.Answer(wantText(t, b.bob.Expect(0, "CANCEL"), "cause=200"), 200)
+		b.bob.Answer(ringing, 487)
+		b.bob.Expect(0, "ACK")
+		isRefused(b.alice, consult.sent, 487)
+		b.Sleep(20 * time.Millisecond)
+		b.alice.ResponsesFirst()
+		b.alice.Expect(202, "REFER")
+		b.alice.Answer(b.alice.Expect(0, "NOTIFY"), 200)
 		wantText(t, picksUp(b.bob), "!Replaces", "From: <sip:+49401234567@")
 		picksUp(b.provider)
 		wantText(t, b.alice.Expect(0, "NOTIFY"), "SIP/2.0 200")

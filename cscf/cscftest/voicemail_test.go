@@ -172,7 +172,6 @@ func TestTheCallerGetsTheRefusalOfTheCallee(t *testing.T) {
 	}{
 		{"a refusal that is not about the user", bobsNumber, 488, nil},
 		{"a caller who wants no voicemail", bobsNumber, 486, []string{`Reject-Contact: *;actor="msg-taker"`}},
-		{"a call that replaces a dialog", bobsNumber, 603, []string{"Replaces: a;to-tag=b;from-tag=c"}},
 	} {
 		inEachSchema(t, tt.name, func(t *testing.T, _ *ims, alice, bob, server *Phone) {
 			invite := alice.Call("INVITE", tt.called, tt.headers...)
@@ -180,6 +179,12 @@ func TestTheCallerGetsTheRefusalOfTheCallee(t *testing.T) {
 			server.Silent()
 		})
 	}
+	inEachSchema(t, "a call that replaces a dialog", func(_ *testing.T, _ *ims, alice, bob, server *Phone) {
+		first := trunkCall{ok: connect(alice, bob, alice.Request("INVITE", bobsNumber))}
+		invite := alice.Call("INVITE", bobsNumber, "Replaces: "+first.replaces())
+		decline(alice, bob, invite, bob.Expect(0, "INVITE"), 603)
+		server.Silent()
+	})
 	inEachSchema(t, "a user without a mailbox", func(t *testing.T, _ *ims, alice, bob, server *Phone) {
 		invite := bob.Call("INVITE", "sip:alice@ims.test")
 		decline(bob, alice, invite, alice.Expect(0, "INVITE"), 486)
@@ -338,9 +343,10 @@ func TestACallStaysWithItsMediaServer(t *testing.T) {
 		return group.Home, server
 	}
 	withMediaServer(t, "an INVITE with Replaces finds it at a drained worker", func(_ *testing.T, c *ims, alice, _, first *Phone) {
-		id, server := second(c)
+		held := trunkCall{ok: connect(alice, first, alice.Request("INVITE", "sip:100@ims.test", "Call-ID: held"))}
+		id, server := second(c) // which says that it has the call
 		c.Apply(state.Command{SetMode: &state.SetMode{Worker: id, Mode: state.Drained}})
-		alice.Call("INVITE", "sip:100@ims.test", "Replaces: held;to-tag=b;from-tag=c")
+		alice.Call("INVITE", "sip:100@ims.test", "Replaces: "+held.replaces())
 		server.Expect(0, "INVITE")
 		first.Silent()
 	})

@@ -126,7 +126,7 @@ type leg struct {
 	FirstSDP []byte `cbor:",omitempty"` // once SDP is another
 	Refused  uint32 `cbor:",omitempty"` // the CSeq of our INVITE that was repeated with more codecs
 
-	Agreed, Proposed *description `cbor:",omitempty"` // if the trunk requires a session timer
+	Agreed, Proposed *description `cbor:",omitempty"` // what we have sent to a trunk
 
 	SDPSource, OfferSource netip.Addr `json:",omitzero"` // see sdp.Source
 }

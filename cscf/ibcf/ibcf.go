@@ -132,6 +132,9 @@ func (b *IBCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	if out := c.peer(in); out != nil && out.Invite.Received == number {
 		b.receiveMedia(l, c, in, m)
 		b.ack(l, c, out, m, out.Invite.CSeq)
+	} else if in.isAlone() && len(m.Body()) > 0 {
+		b.receiveMedia(l, c, in, m)
+		b.save(l, c)
 	}
 }
 

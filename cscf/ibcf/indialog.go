@@ -38,6 +38,8 @@ func (b *IBCF) inDialog(r *transaction.Request) {
 		b.takePRACK(r, c, in)
 	case (method == "INVITE" || method == "UPDATE" && len(m.Body()) > 0) && c.refreshing(r.Layer()):
 		r.Reply(491, "", nil)
+	case (method == "INVITE" || method == "UPDATE") && in.isAlone() && in.Agreed != nil:
+		b.answerRefresh(r, c, in)
 	case method == "INVITE" && (in.State == early || in.Peer == noLeg || c.Replacing != nil), method == "UPDATE" && in.Peer == noLeg && len(m.Body()) > 0:
 		r.Reply(491, "", nil)
 	case in.Peer == noLeg, method == "INFO" && b.convertKey(r, c, in):

@@ -52,9 +52,7 @@ func (b *IBCF) sendMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Messag
 		return 0
 	}
 	if part, ok := findSDP(m); ok {
-		if c.Required.Timer {
-			g.noteSent(m, part.Bytes())
-		}
+		g.noteSent(m, part.Bytes())
 		part.Replace(m, g.Origin.apply(part.Bytes()))
 	}
 	return b.alg.Pass(l, m, alg.FromCore, b.edge(c, g))

@@ -34,12 +34,10 @@ func (b *IBCF) targetOf(c *call, in *leg, refer *sipmsg.Message, r ua.Referral) 
 	st, domain := b.env.State(), b.cfg.Home.Domain
 	to = target{URI: b.cfg.Home.Target(st, r.Target), Replaces: r.Replaces, ReferredBy: r.ReferredBy}
 	local, isLocal := b.localTarget(r.Target)
-	_, joins := b.homeOf(ua.ParseReplaces(r.Replaces))
 	served := b.transferor(in, refer)
 	switch pbx, ok := st.Trunk(in.Party.Trunk); {
-	case joins && served != "": // no new call is made, and the party may have no number
-		to.URI, to.Served = sipURI(cmp.Or(userOf(r.Target), "anonymous"), domain), served
-		to.Transit = b.route(transitParams(dialplan.Decision{Steps: []dialplan.Step{{Trunk: c.Channel.Trunk}}}, false))
+	case r.Replaces != "" && served != "": // the proxy finds the dialog, whatever the URI says
+		to.Served = served
 	case isLocal:
 		to.URI = local
 	case ok && pbx.AllowRefer:
@@ -82,7 +80,7 @@ func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int)
 	switch outside := c.Legs[t.Transferee]; {
 	case t.To.URI == "" || !c.mayCall(outside):
 		return false
-	case status == 481 && t.To.Replaces != "": // the target still rings (RFC 5589 §7.6)
+	case status == 481 && t.To.Replaces != "": // the call to the target has just ended
 		t.To.Replaces, t.To.Transit = "", ""
 		if u, err := sipmsg.ParseURI(t.To.URI); err == nil && u.User != "anonymous" {
 			u.Params = u.Params.Without("gr") // all phones of the user, and the mailbox

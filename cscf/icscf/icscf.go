@@ -120,7 +120,7 @@ func (c *CSCF) Request(r *transaction.Request) {
 		r.Reply(400, "Malformed Request-URI", nil)
 		return
 	}
-	if g.Kind == state.PN && service.IsDeposit(u) { // the ring diverts to a mailbox that it lacks
+	if g.Kind == state.PN && (service.IsDeposit(u) || service.ReplacesDialog(m)) { // the ring lacks the mailbox, or the dialog
 		c.send(r, c.serverFor(u.AOR(), 0))
 		return
 	}

@@ -10,6 +10,13 @@ import (
 
 // An IBCF has to know who transfers a call, since that user's class applies.
 
+// assertCaller names the user whom this PN has authenticated, unless that one withholds the identity.
+func (p *PN) assertCaller(j *job, m *sipmsg.Message) {
+	if from, _ := m.From(); j.caller != "" && !anonymous(from.URI) && !m.WithholdsIdentity() {
+		m.Add(sipmsg.PAssertedIdentity, "<"+j.caller+">")
+	}
+}
+
 // assertCallee names the user whose phone answers a call from a trunk.
 func (p *PN) assertCallee(j *job, t *transaction.Target, resp *sipmsg.Message) {
 	if resp.Status()/100 != 2 || t.Message == nil || trunkOf(j.r.Message) == "" {

@@ -127,7 +127,7 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 		p.admitRefer(j, m, func() { p.routeOn(j, m) })
 		return
 	}
-	if p.dialled(j, m, a) || p.pickUp(j, m) {
+	if p.replaces(j, m, a.aor, func() { p.routeOn(j, m) }) || p.dialled(j, m, a) || p.pickUp(j, m) {
 		return
 	}
 	if code := reach.DialledCode(p.state(), p.cfg.Home.Domain, m); code != "" && isInitial(m) && p.identity(m.RequestURI()) != "" && !reach.WithholdOnce(m, code) {
@@ -139,9 +139,7 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 
 // routeOn sends an authenticated request to its target.
 func (p *PN) routeOn(j *job, m *sipmsg.Message) {
-	if from, _ := m.From(); !anonymous(from.URI) && !m.WithholdsIdentity() {
-		m.Add(sipmsg.PAssertedIdentity, "<"+j.caller+">")
-	}
+	p.assertCaller(j, m)
 	if isInitial(m) && p.callOut(j, m, j.caller, p.callerOf(m)) {
 		return
 	}

@@ -30,6 +30,7 @@ func (p *PN) loadCalls() {
 	handleAll(p, endingService, p.answerEnding)
 	handleAll(p, hangUpService, p.answerHangUp)
 	handleAll(p, pickupService, p.answerPickup)
+	handleAll(p, replaceService, p.answerReplace)
 	handleAll(p, busyService, p.answerBusy)
 	handleAll(p, roomService, p.answerRoom)
 }

@@ -122,8 +122,13 @@ func (p *PN) fromCluster(j *job, m *sipmsg.Message) bool {
 	case sharedRecord[[]chord.Peer](p, gatewaysKey) == nil:
 		p.refuse(j, 404)
 	default:
-		p.setStage(m, afterCluster)
-		p.route(j, m)
+		byURI := func() {
+			p.setStage(m, afterCluster)
+			p.route(j, m)
+		}
+		if !p.replaces(j, m, uriIn(m, sipmsg.PAssertedIdentity), byURI) {
+			byURI()
+		}
 	}
 	return true
 }

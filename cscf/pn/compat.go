@@ -2,8 +2,13 @@ package pn
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/service/replace"
+	"bellwether/ha/chord"
 )
 
 // keepNightRight follows the merge of an extension, which may be nil. An owner of version 0.2.0
@@ -35,4 +40,18 @@ func (p *PN) keepLaterServices(ctx context.Context, edited *state.MMTel) error {
 	}
 	merged.NoCallWaiting, merged.PickupGroup = edited.NoCallWaiting, edited.PickupGroup
 	return p.storePlan(ctx, changeSet{mmtelKey(merged.IMPI): {serviceRecord(merged.IMPI, merged)}})
+}
+
+// anyLacksReplace reports whether one of some silent PNs is of version 0.2.0. That does not tell which
+// dialogs it has, and notes no referral, so a Replaces then goes where its URI leads.
+func (p *PN) anyLacksReplace(silent []chord.Peer) bool {
+	ctx, cancel := context.WithTimeout(p.ctx, time.Second)
+	defer cancel()
+	return slices.ContainsFunc(silent, func(pn chord.Peer) bool {
+		if p.ring.IsDown(pn) {
+			return false
+		}
+		_, err := askOne[replace.Finding](ctx, p, pn, replaceService, replace.Order{})
+		return errors.Is(err, ErrUnsupported)
+	})
 }

@@ -13,7 +13,6 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
-	"bellwether/cscf/ua"
 )
 
 // A user's reach.Hunt runs at the PN that would ring the phones, and a room's at the owner of its
@@ -171,25 +170,4 @@ func (p *PN) recordMember(j *job, resp *sipmsg.Message) {
 		r.To = clip(h.User)
 		p.cdrs.add("", r.OfMember(clip(group)))
 	}
-}
-
-// referToAnswerer leads an attended transfer to the user who has answered the call that it
-// replaces. Many phones name the number that they have dialled.
-func (p *PN) referToAnswerer(m *sipmsg.Message) {
-	if m.Method() != "REFER" {
-		return
-	}
-	referral, _ := ua.ParseRefer(m)
-	replaces := ua.ParseReplaces(referral.Replaces)
-	h := p.halves.answered[halfKey{dialogID(replaces.CallID, replaces.FromTag, replaces.ToTag), callerSide}]
-	if h == nil || h.Answerer == "" {
-		return
-	}
-	value, _ := m.Value(sipmsg.ReferTo)
-	to, _ := sipmsg.ParseNameAddr(value)
-	_, headers, _ := strings.Cut(to.URI, "?")
-	if to.URI = h.Answerer + "?" + headers; sipmsg.IsSIPS(referral.Target) {
-		to.URI = strings.Replace(to.URI, "sip:", "sips:", 1)
-	}
-	m.Set(sipmsg.ReferTo, to.String())
 }

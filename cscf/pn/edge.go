@@ -71,7 +71,7 @@ func (u user) Request(r *transaction.Request) {
 	}
 	if m.ToTag() != "" && u.followsDialog(m) {
 		u.inCall(m, r.From)
-		if u.referToAnswerer(m); m.Method() == "REFER" && r.From.Group == 0 {
+		if m.Method() == "REFER" && r.From.Group == 0 {
 			u.admitRefer(j, m, func() { u.route(j, m) })
 			return
 		}
@@ -127,7 +127,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	m.Remove(sipmsg.Path)
 	p.sdpFrom(m, f)
 	switch {
-	case m.ToTag() != "" && len(tokens) == 2 && tokens[0] != tokens[1]: // the sender's own, and that of the other phone
+	case m.ToTag() != "" && len(tokens) == 2 && (tokens[0] != tokens[1] || isMedia(f)): // the sender's own, and the other party's: only the IBCF can be both
 		p.setStage(m, inDialog)
 		m.Add(sipmsg.Route, tokens[1])
 		p.sealer.followHubs(scope, m, tokens)

@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/release"
+	"bellwether/cscf/service/replace"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
@@ -72,6 +73,8 @@ type half struct {
 	Pending bool `cbor:"15,keyasint,omitzero"`
 	// Answerer is the user or the outside number that has answered a caller's diverted call.
 	Answerer string `cbor:"16,keyasint,omitzero"`
+	// Referral is who else may replace the call.
+	Referral replace.Referral `cbor:"24,keyasint,omitzero"`
 
 	key    halfKey              // once it is confirmed
 	invite *transaction.Request // until then
@@ -196,10 +199,12 @@ func (p *PN) track(j *job, targets []transaction.Target) {
 // trackCaller returns the caller's half of a job that opens a call; nil if that is not here, or
 // nobody has authenticated the caller yet.
 func (p *PN) trackCaller(j *job) *half {
-	if m := j.r.Message; j.halves[callerSide] == nil && j.r.From.Group == 0 && (j.caller != "" || j.trunkIn() != "") {
+	if m := j.r.Message; j.halves[callerSide] == nil && j.r.From.Group == 0 && (j.caller != "" || j.fromOwnAgent()) {
 		h := &half{Side: callerSide, User: j.caller, From: j.caller, To: clip(cmp.Or(p.identity(m.RequestURI()), m.RequestURI()))}
-		if trunk := j.trunkIn(); trunk != "" {
+		if j.fromOwnAgent() {
 			h.User, h.From = "", clip(cmp.Or(uriIn(m, sipmsg.PAssertedIdentity), uriIn(m, sipmsg.From)))
+		}
+		if trunk := j.trunkIn(); trunk != "" {
 			h.Trunks, h.Emergency = []string{strings.TrimSuffix(trunk, private.Outgoing)}, emergency.Marked(m)
 		}
 		p.halves.started++

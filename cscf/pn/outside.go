@@ -78,14 +78,26 @@ func (p *PN) callOut(j *job, m *sipmsg.Message, user string, at chord.Peer) bool
 	return true
 }
 
-// callIn routes an initial INVITE of the IBCF, which has chosen the target, and reports whether
+// callIn routes an initial INVITE of the IBCF or the media server, which has chosen the target, and reports whether
 // the request is one. Feature codes and outgoing routes do not apply.
 func (p *PN) callIn(j *job, m *sipmsg.Message) bool {
-	if j.r == nil || !isTrunks(j.r.From.Flow) || !isInitial(m) {
+	if j.r == nil || !isInitial(m) || !j.fromOwnAgent() {
 		return false
 	}
-	routes := slices.Collect(j.r.Message.Elements(sipmsg.Route))
-	last, _ := sipmsg.ParseNameAddr(routes[len(routes)-1])
+	if !p.replaces(j, m, uriIn(m, sipmsg.PServedUser), func() { p.toChosen(j, m) }) {
+		p.toChosen(j, m)
+	}
+	return true
+}
+
+// fromOwnAgent reports whether this PN's IBCF or media server has sent a request.
+func (j *job) fromOwnAgent() bool { return isMedia(j.r.From.Flow) && !isCluster(j.r.From.Flow) }
+
+func (p *PN) toChosen(j *job, m *sipmsg.Message) {
+	var last sipmsg.NameAddr
+	for route := range j.r.Message.Elements(sipmsg.Route) {
+		last, _ = sipmsg.ParseNameAddr(route)
+	}
 	target, _ := sipmsg.ParseURI(m.RequestURI())
 	switch d, _ := ibcf.Transit(last.URI); {
 	case len(d.Steps) > 0:
@@ -98,7 +110,6 @@ func (p *PN) callIn(j *job, m *sipmsg.Message) bool {
 		p.setStage(m, terminating)
 		p.route(j, m)
 	}
-	return true
 }
 
 // toTrunks sends a request of a dialog straight to the IBCF in its route set, and reports

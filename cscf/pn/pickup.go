@@ -25,10 +25,14 @@ type pickersPhone struct {
 func (p *PN) pickUp(j *job, m *sipmsg.Message) bool {
 	o, ok := pickup.Dialled(p.state(), p.cfg.Home.Domain, j.caller, m)
 	if ok = ok && isInitial(m) && dialog.Contact(m) != ""; ok {
-		o.Phone = rpc.Encode(pickersPhone{dialog.Contact(m), top(m, sipmsg.RecordRoute), []byte(scopeOf(m))})
-		pickup.Serve(j.r, o, p.askRinging)
+		p.servePickup(j, m, o)
 	}
 	return ok
+}
+
+func (p *PN) servePickup(j *job, m *sipmsg.Message, o pickup.Order) {
+	o.Phone = rpc.Encode(pickersPhone{dialog.Contact(m), top(m, sipmsg.RecordRoute), []byte(scopeOf(m))})
+	pickup.Serve(j.r, o, p.askRinging)
 }
 
 // askRinging asks the other PNs only if nothing rings at this one.

@@ -7,16 +7,88 @@ import (
 
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/reach"
+	"bellwether/cscf/service/replace"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
-	"bellwether/cscf/ua"
 )
 
 // admitRefer refuses a REFER whose sender may not name its target, and else calls next, maybe later.
 func (p *PN) admitRefer(j *job, m *sipmsg.Message, next func()) {
 	author, known := p.transferor(j, m)
 	m.Remove(sipmsg.PServedUser)
-	call, joined := p.callOf(m), p.joinedParty(author, m)
+	recipient, routed := p.recordedFlow(m)
+	if routed && recipient.kind() == replace.Media && known && author != "" { // which calls with the author's class
+		m.Set(sipmsg.PServedUser, "<"+author+">")
+	}
+	o, attended := replace.OfRefer(m, p.senderOf(j, author))
+	if !attended || j.fromOwnAgent() {
+		p.judgeRefer(j, m, author, known, "", next)
+		return
+	}
+	o.Transferee = p.recipientOf(m)
+	p.order(j, o, func(f replace.Finding) {
+		switch {
+		case isCluster(j.r.From.Flow): // its S-CSCF has done the rest
+			p.judgeRefer(j, m, author, known, f.Joined(), next)
+		case f.Verdict == replace.Forbidden:
+			p.refuse(j, 403)
+		default:
+			f.Retarget(m, p.shownTarget(replace.Written(m), f))
+			p.judgeRefer(j, m, author, known, f.Joined(), func() {
+				if o.Cancel = true; f.Verdict == replace.Ringing {
+					p.order(j, o, func(replace.Finding) { next() })
+				} else {
+					next()
+				}
+			})
+		}
+	})
+}
+
+// senderOf returns the names of the sender of a REFER: its author, and the flow that it has in the dialog.
+func (p *PN) senderOf(j *job, author string) replace.Names {
+	if isCluster(j.r.From.Flow) {
+		return replace.Names{replace.Gateway}
+	}
+	own, ok := p.flowOf(j.r.Message)
+	if ok && j.r.From.Group == 0 && own.Remote.Addr() == j.r.From.Flow.Remote.Addr() {
+		return replace.Names{author, own.name()}
+	}
+	return replace.Names{author}
+}
+
+// recipientOf returns the names of whom a REFER is for.
+func (p *PN) recipientOf(m *sipmsg.Message) replace.Names {
+	flow, routed := p.recordedFlow(m)
+	if !routed {
+		return replace.Names{replace.Anybody}
+	}
+	names := replace.Names{flow.name()}
+	if h := p.ownHalf(m.CallID(), m.FromTag(), m.ToTag()); h != nil && flow.kind() == replace.Phone {
+		names = append(names, h.farParty())
+	}
+	return names
+}
+
+// shownTarget returns the URI that the transferee of an attended transfer gets in place of the written one.
+func (p *PN) shownTarget(written string, f replace.Finding) string {
+	shown, domain := f.Identity, p.cfg.Home.Domain
+	if shown == "" {
+		return written
+	}
+	if anonymous(shown) {
+		shown = "sip:anonymous@" + domain
+	}
+	u, _ := sipmsg.ParseURI(written)
+	if at, _ := u.HostPort(); at.Addr() == p.cfg.SIP.Addr() || at.Addr() == p.public.Addr() {
+		return replace.AtHostOf(written, shown, domain)
+	}
+	return shown
+}
+
+// judgeRefer is the part of admitRefer for the author's class. joined is that of reach.Call.Judge.
+func (p *PN) judgeRefer(j *job, m *sipmsg.Message, author string, known bool, joined string, next func()) {
+	call := p.callOf(m)
 	verdict := call.JudgeRefer(author, m, joined)
 	if joined != "" {
 		call.GuardJoin(author, m)
@@ -64,20 +136,6 @@ func (p *PN) ownHalf(callID, localTag, remoteTag string) *half {
 		p.halves.answered[halfKey{dialogID(callID, remoteTag, localTag), calleeSide}],
 		p.halves.answered[halfKey{dialogID(callID, localTag, remoteTag), callerSide}],
 	)
-}
-
-// joinedParty returns the other party of the user's call that a REFER replaces, or "".
-func (p *PN) joinedParty(user string, m *sipmsg.Message) string {
-	referral, _ := ua.ParseRefer(m)
-	replaces := ua.ParseReplaces(referral.Replaces)
-	switch h := p.ownHalf(replaces.CallID, replaces.FromTag, replaces.ToTag); {
-	case h == nil || h.User != user:
-		return ""
-	case h.Side == calleeSide:
-		return h.From
-	default:
-		return cmp.Or(h.Answerer, h.To)
-	}
 }
 
 // targetQuery asks a gateway about the target of a REFER, which the ring's dial plan lacks. The

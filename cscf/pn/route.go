@@ -257,6 +257,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 func (p *PN) toFlow(j *job, m *sipmsg.Message, t flowToken) {
 	switch {
 	case m.Method() != "SUBSCRIBE" || t.PN != p.self || t.Remote.IsValid():
+		p.nameCallee(m)
 		p.toFlows(j, m, [][]hop{{{m.RequestURI(), t}}})
 	case m.ToTag() != "": // no notifier is behind an inner flow
 		p.refuse(j, 481)

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/service/notifier/document"
 	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/service/release"
+	"bellwether/cscf/service/replace"
 )
 
 var _ role.Responder = (*CSCF)(nil)
@@ -21,6 +22,7 @@ func (c *CSCF) Queries() role.Handlers {
 	return slices.Concat(c.notifier.Queries(), c.summaries.Queries(), role.Handlers{
 		role.Handle(release.CallsQuery, c.dialogs.respondRelease),
 		role.Handle(pickup.Query, c.respondPickup),
+		role.Handle(replace.Query, c.respondReplace),
 		role.Handle(service.DeactivateQuery, c.beforeRemoval),
 		role.Handle(service.DeregisterQuery, func(_ context.Context, d service.Deregistration) (int, error) {
 			if event := document.ContactEvent(d.Event); event == document.Rejected || event == document.Deactivated {

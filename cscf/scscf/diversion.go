@@ -183,10 +183,3 @@ func (c *CSCF) diverter(m *sipmsg.Message, half string) string {
 	}
 	return text(peering.ServedUser(m))
 }
-
-// answersFor reports whether an identity is a subscriber other than the one that a URI names.
-func (c *CSCF) answersFor(identity, uri string) bool {
-	named, _ := c.network().Identity(c.core.State(), uri)
-	impi := c.subscriberOf(identity)
-	return impi != "" && impi != c.subscriberOf(named)
-}

@@ -33,6 +33,9 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 
 func (d *dialog) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = d.Route.encode(b.Map().Bytes(1, d.Tag[:]).Bool(2, d.Confirmed).Bool(3, d.Ended).Time(4, d.Until), 5)
+	if r := d.Referral; r.Transferee != nil || r.Until != 0 {
+		b = cborenc.Array(b.Number(10).Map(), 1, r.Transferee, func(name *string, b cborenc.Buffer) cborenc.Buffer { return b.String(*name) }).Int(2, r.Until).End()
+	}
 	return d.Callee.encode(b, 6).Uint(7, uint64(d.CallerCSeq)).Uint(8, uint64(d.CalleeCSeq)).Bool(9, d.ByeDue).End()
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/ua"
 )
 
 // party is the phone at one end of a session, as far as a transfer needs it. The
@@ -116,24 +115,4 @@ func (t *dialogTable) byContact(impi, uri string) (target, bool) {
 	}
 	phone := t.contacts.entries[key].target
 	return phone, phone.identity != ""
-}
-
-// byDialog finds the phone at the other end of a user's dialog, which r names to that phone.
-// With established, the dialog is neither early nor ended.
-func (l *dialogs) byDialog(impi string, r ua.Replaces, established bool) (t target, ok bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	has := func(e *dialogSet, tag string) bool {
-		d := e.find(hashOf("", tag))
-		return d != nil && (d.Confirmed || !established)
-	}
-	if e := l.sets[hashOf(r.CallID, r.FromTag)]; e != nil && e.Owner == impi && has(e, r.ToTag) {
-		return target{e.UAS, e.Answerer}, e.Answerer != ""
-	}
-	for _, k := range l.allLegs(hashOf(r.CallID, r.ToTag)) {
-		if e := l.sets[k]; e.Callee == impi && has(e, r.FromTag) {
-			t = target{e.UAC, e.By}
-		}
-	}
-	return t, t.identity != ""
 }

@@ -18,10 +18,14 @@ const pickupTimeout = 2 * time.Second // longer than a failover
 func (c *CSCF) pickUp(r *transaction.Request, m *sipmsg.Message, picker string) bool {
 	o, ok := pickup.Dialled(c.core.State(), c.cfg.Domain, picker, m)
 	if ok {
-		o.Phone = []byte(withTarget(picker, c.targets.seal(target{c.partyOf(m), picker}, time.Now())))
-		pickup.Serve(r, o, c.askRinging)
+		c.servePickup(r, m, o)
 	}
 	return ok
+}
+
+func (c *CSCF) servePickup(r *transaction.Request, m *sipmsg.Message, o pickup.Order) {
+	o.Phone = []byte(withTarget(o.Picker, c.targets.seal(target{c.partyOf(m), o.Picker}, time.Now())))
+	pickup.Serve(r, o, c.askRinging)
 }
 
 // askRinging gives an order to the S-CSCFs of its users. One that does not answer rings nobody.

@@ -310,18 +310,30 @@ func (c *CSCF) Request(r *transaction.Request) {
 		c.register(r)
 	case registers, c.disguisesSMS(m, from.Kind):
 		r.Reply(403, "", nil)
-	case m.Method() == "REFER" && c.forbidsRefer(m, from.Kind), reach.MisusesJoin(m):
+	case reach.MisusesJoin(m):
 		r.Reply(403, dialplan.ReasonClass, nil)
+	case m.Method() == "REFER":
+		c.admitRefer(r, from.Kind, func() { c.dispatch(r, mode, from) })
+	default:
+		c.dispatch(r, mode, from)
+	}
+}
+
+// dispatch takes a request other than REGISTER. from is zero for a trusted peer.
+func (c *CSCF) dispatch(r *transaction.Request, mode token.Mode, from state.Group) {
+	switch m, peer := r.Message, r.From.Group == 0; {
 	case (mode == token.Orig || mode == token.Term || mode == token.ODI) && m.ToTag() != "":
 		r.Reply(481, "", nil) // our Record-Route is in the route set of every dialog
-	case mode == token.Orig && from.Kind == state.PCSCF && c.sentByIBCF(m):
+	case mode == token.Orig && (from.Kind == state.PCSCF && c.sentByIBCF(m) || from.Kind == state.Voicemail):
 		c.fromTrunk(r)
 	case mode == token.Orig && (from.Kind == state.PCSCF || peer || from.Kind == state.ICSCF && c.hasPeers()):
 		c.originating(r, from.Kind)
 	case mode == token.ODI && (peer || from.ID == c.cfg.Group):
 		c.returned(r)
 	case mode == token.Term && from.Kind == state.ICSCF:
-		c.terminating(r)
+		if !c.replacesFromRing(r) {
+			c.terminating(r)
+		}
 	case mode == token.Dialog && m.ToTag() != "" && from.Kind != state.ICSCF:
 		c.inDialog(r, from.Kind)
 	default:

@@ -58,24 +58,33 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 	if registered || !c.isEmergency(m) {
 		c.retarget(m, s.profile.IMPI, time.Now())
 	}
-	if m.Method() == "REFER" {
-		c.completeRefer(m, caller)
-	}
 	if second := alias(s.profile, s.identity); second != "" && from != state.ICSCF && single(m, sipmsg.PAssertedIdentity) {
 		m.Add(sipmsg.PAssertedIdentity, "<"+second+">")
 	}
 	m.Remove(sipmsg.Route)
 	if c.sms.IsAnswer(m) || posesAsCentre(m, from) {
 		c.sms.Relay(r, caller)
-	} else if !c.applyCriteria(r, m, at, Originating, s.profile.IMPI) {
-		c.routeOn(r, m, caller, caller, Originating, s.profile.IMPI)
+		return
+	}
+	next := func() {
+		if !c.applyCriteria(r, m, at, Originating, s.profile.IMPI) {
+			c.routeOn(r, m, caller, caller, Originating, s.profile.IMPI)
+		}
+	}
+	switch {
+	case !replacesDialog(m):
+		next()
+	case from == state.PCSCF:
+		c.findReplaced(r, m, c.namesOf(caller), next)
+	default:
+		c.findReplaced(r, m, nil, next)
 	}
 }
 
 // routeOn sends m, the copy of r that has had its originating services, to its target.
 // user is the served user, who may have diverted the caller. half and impi are those of follow.
 func (c *CSCF) routeOn(r *transaction.Request, m *sipmsg.Message, caller, user, half, impi string) {
-	if caller == user && c.takesSMS(r, m, caller) {
+	if c.toReplaced(r, m, user, half, impi) || caller == user && c.takesSMS(r, m, caller) {
 		return
 	}
 	if code := reach.DialledCode(c.core.State(), c.cfg.Domain, m); code != "" && caller == user && c.home(m.RequestURI()) && !reach.WithholdOnce(m, code) {
@@ -452,7 +461,6 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 	}
 	if m.Method() == "REFER" && from == state.PCSCF {
 		if sender, ok := asserted(r.Message); ok {
-			c.completeRefer(m, sender)
 			m.Set(sipmsg.PServedUser, "<"+sender+">") // a ring has a dial plan of its own
 		}
 	}

@@ -7,86 +7,105 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/reach"
+	"bellwether/cscf/service/replace"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/ua"
+	"bellwether/cscf/transaction"
 )
 
-// In an attended transfer a phone writes the Contact of the transfer target into
-// Refer-To (RFC 5589 §7.3). That is the phone's own address, often a private one,
-// to which the transferee's INVITE has no route. The transferor's S-CSCF knows the
-// transferor's dialogs, and replaces the Contact by a URI of the home domain that
-// carries the sealed target. The transferee's S-CSCF opens it, and the target's
-// S-CSCF rings that phone alone. Only a registered phone is ever reached.
+// A phone may write the Contact of the transfer target into Refer-To (RFC 5589 §7.3). That is often
+// a private address, to which the transferee's INVITE has no route. The transferor's S-CSCF puts a URI
+// of the home domain in its place, which carries the sealed target. The transferee's S-CSCF opens it,
+// and the target's S-CSCF rings that phone alone.
 
-// forbidsRefer reports whether a REFER, which has come from a kind of group, names a target that
-// its sender may not.
-func (c *CSCF) forbidsRefer(m *sipmsg.Message, from state.Kind) bool {
-	call := c.callOf(m)
-	author, ok := asserted(m)
-	if !ok || from != state.PCSCF {
-		return call.JudgeRefer("", m, "") == reach.Forbidden
+// admitRefer refuses a REFER, which has come from a kind of group, whose sender may not name its
+// target. Else it calls next, maybe later, with r.Message as the recipient is to get it.
+func (c *CSCF) admitRefer(r *transaction.Request, from state.Kind, next func()) {
+	author, _ := asserted(r.Message)
+	var sender replace.Names
+	switch {
+	case from == state.PN:
+		author, sender = "", replace.Names{replace.Gateway}
+	case from == state.PCSCF && author != "":
+		sender = c.namesOf(author)
+	default:
+		author = ""
 	}
-	m = m.Clone()
-	c.rewriteReferTo(m, author, call.Now)
-	referral, _ := ua.ParseRefer(m)
-	replaces := ua.ParseReplaces(referral.Replaces)
-	joined, _ := c.dialogs.shard(replaces.CallID).byDialog(c.subscriberOf(author), replaces, true)
-	if t, sealed := c.targets.open(referral.Target, call.Now); sealed && call.Judge(author, t.identity, joined.identity) == reach.Forbidden {
-		return true
+	o, attended := replace.OfRefer(r.Message, sender)
+	conclude := func(f replace.Finding) {
+		m, call := r.Message.Clone(), c.callOf(r.Message)
+		switch {
+		case author == "":
+		case attended && f.Verdict == replace.Forbidden:
+			r.Reply(403, "", nil)
+			return
+		case attended:
+			f.Retarget(m, c.shownTarget(replace.Written(m), f, call.Now))
+		default:
+			c.rewriteContact(m, author, call.Now)
+		}
+		t, sealed := c.targets.open(replace.Written(m), call.Now)
+		if call.JudgeRefer(author, m, f.Joined()) == reach.Forbidden || sealed && author != "" && call.Judge(author, t.identity, f.Joined()) == reach.Forbidden {
+			r.Reply(403, dialplan.ReasonClass, nil)
+			return
+		}
+		if author != "" {
+			call.GuardJoin(author, m)
+		}
+		if r.Message, o.Cancel = m, true; author != "" && f.Verdict == replace.Ringing {
+			c.order(r, o, func(replace.Finding) { next() })
+		} else {
+			next()
+		}
 	}
-	return call.JudgeRefer(author, m, joined.identity) == reach.Forbidden
+	if !attended || from == state.SCSCF || from == state.ICSCF { // the first S-CSCF has given the order
+		conclude(replace.Finding{})
+		return
+	}
+	o.Transferee = c.dialogs.shard(r.Message.CallID()).recipient(r.Message, time.Now())
+	c.order(r, o, conclude)
 }
 
-// completeRefer makes the admitted REFER of a user what its recipient is to get.
-func (c *CSCF) completeRefer(m *sipmsg.Message, sender string) {
-	call := c.callOf(m)
-	c.rewriteReferTo(m, sender, call.Now)
-	call.GuardJoin(sender, m)
+// shownTarget returns the URI that the transferee of an attended transfer gets in place of the written one.
+func (c *CSCF) shownTarget(written string, f replace.Finding, now time.Time) string {
+	u, _ := sipmsg.ParseURI(written)
+	ours := c.network().Contains(c.core.State(), u.Host)
+	if _, literal := u.HostPort(); f.Identity == "" {
+		u.Host, u.Port, u.Params = c.cfg.Domain, 0, ""
+		if literal && !ours && c.subscriberOf(u.AOR()) != "" {
+			return u.AOR() // the Contact of a call that has ended
+		}
+		return written
+	}
+	shown := c.sipURI(f.Identity)
+	if f.Withheld {
+		shown = "sip:anonymous@" + c.cfg.Domain
+	}
+	if ours {
+		shown = replace.AtHostOf(written, shown, c.cfg.Domain)
+	}
+	if f.Kind == replace.Phone && !ours || f.Withheld && (f.Kind == replace.Phone || f.Kind == replace.Other) {
+		return withTarget(shown, c.targets.seal(targetOf(f), now))
+	}
+	return shown
 }
 
-// rewriteReferTo makes the Refer-To of a REFER lead to the phone that it means,
-// if the sender, a public identity, has a session with that phone.
-func (c *CSCF) rewriteReferTo(m *sipmsg.Message, sender string, now time.Time) {
+// rewriteContact makes a Refer-To lead to the phone whose Contact it has, if the author has a session with that.
+func (c *CSCF) rewriteContact(m *sipmsg.Message, author string, now time.Time) {
 	v, _ := m.Value(sipmsg.ReferTo)
 	a, err := sipmsg.ParseNameAddr(v)
-	if err != nil {
-		return
-	}
-	user, ok := c.core.State().SubscriptionByIdentity(sender)
-	if !ok {
-		return
-	}
-	uri, headers, _ := strings.Cut(a.URI, "?")
-	referral, _ := ua.ParseRefer(m)
-	replaces := ua.ParseReplaces(referral.Replaces)
-	t, ok := c.dialogs.shard(replaces.CallID).byDialog(user.IMPI, replaces, false)
-	if ok && t.Public && c.answersOutsideFor(t.identity, uri) {
-		a.URI = withSchemeOf(uri, c.sipURI(t.identity)) + "?" + headers
-		m.Set(sipmsg.ReferTo, a.String())
-		return
-	}
-	diverted := ok && c.answersFor(t.identity, uri)
-	if !ok {
-		t, ok = c.dialogs.byContact(user.IMPI, uri)
-	}
-	if !ok || t.Public && c.home(uri) && !diverted {
+	uri, headers, hasHeaders := strings.Cut(a.URI, "?")
+	t, ok := c.dialogs.byContact(c.subscriberOf(author), uri)
+	if err != nil || !ok || t.Public && c.home(uri) {
 		return
 	}
 	shown := "sip:anonymous@" + c.cfg.Domain
 	if t.Public {
 		shown = c.sipURI(t.identity)
 	}
-	a.URI = withTarget(withSchemeOf(uri, shown), c.targets.seal(t, now))
-	if headers != "" {
+	if a.URI = withTarget(withSchemeOf(uri, shown), c.targets.seal(t, now)); hasHeaders {
 		a.URI += "?" + headers
 	}
 	m.Set(sipmsg.ReferTo, a.String())
-}
-
-// answersOutsideFor reports whether an identity is an outside number, and a URI names an internal one.
-func (c *CSCF) answersOutsideFor(identity, uri string) bool {
-	named, _ := c.network().Identity(c.core.State(), uri)
-	return dialplan.IsPublic(dialplan.UserOf(identity)) && c.subscriberOf(identity) == "" && dialplan.Exists(c.core.State(), named)
 }
 
 // retarget gives a user's initial request the Request-URI of the identity that it
@@ -102,7 +121,6 @@ func (c *CSCF) retarget(m *sipmsg.Message, impi string, now time.Time) {
 			return
 		}
 		if t, ok = c.dialogs.byContact(impi, uri); !ok {
-			c.retargetReplaces(m)
 			return
 		}
 		sealed = c.targets.seal(t, now)
@@ -115,23 +133,6 @@ func (c *CSCF) retarget(m *sipmsg.Message, impi string, now time.Time) {
 		identity = secure
 	}
 	m.SetRequestURI(withTarget(identity, sealed))
-}
-
-// retargetReplaces handles an INVITE with Replaces for a Contact that no S-CSCF has
-// rewritten, as when the transferor moved to another one between its two calls. The
-// user part may name the subscriber, of whose phones only one knows the dialog.
-func (c *CSCF) retargetReplaces(m *sipmsg.Message) {
-	u, err := sipmsg.ParseURI(m.RequestURI())
-	if _, literal := u.HostPort(); err != nil || !literal || m.Method() != "INVITE" {
-		return
-	}
-	for range m.Named("Replaces") {
-		home := sipmsg.URI{Scheme: u.Scheme, User: u.User, Host: c.cfg.Domain}
-		if _, ok := c.core.State().SubscriptionByIdentity(home.AOR()); ok {
-			m.SetRequestURI(home.String())
-		}
-		return
-	}
 }
 
 // targetContacts narrows the contacts of a user to the phone that a request is

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
@@ -56,11 +57,20 @@ func (c *CSCF) sentByIBCF(m *sipmsg.Message) bool {
 	return t.Binding == token.Trunks
 }
 
-// fromTrunk routes a call to the target that the IBCF has chosen. Feature codes and outgoing
+// fromTrunk routes a call to the target that the IBCF or a media server has chosen. Feature codes and outgoing
 // routes do not apply.
 func (c *CSCF) fromTrunk(r *transaction.Request) {
 	m := r.Message.Clone()
-	if popRoute(m); m.RouteUser() != "" {
+	popRoute(m)
+	c.findReplaced(r, m, nil, func() {
+		if !c.toReplaced(r, m, peering.ServedUser(m), Originating, "") {
+			c.toChosen(r, m)
+		}
+	})
+}
+
+func (c *CSCF) toChosen(r *transaction.Request, m *sipmsg.Message) {
+	if m.RouteUser() != "" {
 		c.toTrunk(r, m, Originating, "")
 		return
 	}

@@ -33,7 +33,7 @@ func (s *Session) receiveOffer(r dialog.Request, d *dialog.Dialog) {
 		}
 	}
 	if d.Refresh(r.Message); s.state.Phase != Early && d == &s.state.Dialog {
-		s.state.Timer.accept(r.Message, ok)
+		s.state.Timer.Accept(r.Message, ok)
 		s.restartTimer()
 	}
 	identified := s.identify(r.Message, d)

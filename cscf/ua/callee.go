@@ -70,7 +70,7 @@ func (s *Session) Answer() {
 	if !s.describeFirst(ok) {
 		return
 	}
-	s.state.Timer.accept(in.Message, ok)
+	s.state.Timer.Accept(in.Message, ok)
 	s.restartTimer()
 	s.incoming, s.state.Phase = nil, Answered
 	s.state.Success, s.state.LateOffer = ok.Bytes(), !in.agreed && sdp.Body(in.Message) == nil

@@ -23,6 +23,15 @@ func ParseReplaces(value string) Replaces {
 	return r
 }
 
+// String returns the value of the header.
+func (r Replaces) String() string {
+	value := r.CallID + ";to-tag=" + r.ToTag + ";from-tag=" + r.FromTag
+	if r.EarlyOnly {
+		value += ";early-only"
+	}
+	return value
+}
+
 // ReplacesOf returns the Replaces of an INVITE; false if it has none.
 func ReplacesOf(invite *sipmsg.Message) (Replaces, bool) {
 	value := named(invite, "Replaces")

@@ -101,8 +101,8 @@ func (t *Timer) raise(refusal *sipmsg.Message) bool {
 	return true
 }
 
-// accept takes the peer's INVITE or UPDATE, and completes the 2xx (§9).
-func (t *Timer) accept(request, ok *sipmsg.Message) {
+// Accept takes the peer's INVITE or UPDATE, and completes the 2xx (§9).
+func (t *Timer) Accept(request, ok *sipmsg.Message) {
 	interval, refresher := SessionExpires(request)
 	t.Interval, t.Min = 0, max(t.Min, MinSE(request))
 	if t.Update = t.Update || contains(request.Elements(sipmsg.Allow), "UPDATE"); interval < MinInterval {

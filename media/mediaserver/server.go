@@ -119,6 +119,9 @@ func Start(cfg Config) (*Server, error) {
 		rooms: conference.Service{Log: cfg.Log},
 	}
 	s.voicemail.Options = s.mailboxOptions
+	if cfg.Do != nil {
+		s.endpoint.Follow = s.follow
+	}
 	inherited := s.endpoint.Inherit()
 	for _, session := range inherited {
 		if former := session.FormerAddr(); former.Addr() == cfg.Public {

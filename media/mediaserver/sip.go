@@ -123,10 +123,13 @@ func (s *Server) invite(r *transaction.Request, invite dialog.Request) {
 		return
 	}
 	asked, shard := serviceOf(invite.Message), s.shard(r.Layer())
+	replaced, found := s.replacedBy(invite.Message)
+	if replaced != nil {
+		asked.URI = replaced.Service().URI
+	}
 	go func() {
 		dialogue, status := s.route(asked)
 		shard.Post(func() {
-			replaced, found := s.replacedBy(invite.Message)
 			if !found {
 				status = 481
 			}

@@ -76,6 +76,8 @@ func TestAnAttendedTransferReachesTheMobileThatHasAnswered(t *testing.T) {
 		outside, second := connect("1003", acme)
 
 		replaces := second.CallID() + ";to-tag=" + second.ToTag() + ";from-tag=" + second.FromTag()
+		colleague.dial(number("1003"), "Replaces: "+replaces) // nobody has referred it yet
+		colleague.expect(403)
 		refer := inDialog(desk, "REFER", "sip:"+colleague.contact, first, true)
 		refer.Set(sipmsg.ReferTo, "<"+number("1003")+"?Replaces="+url.QueryEscape(replaces)+">")
 		desk.send(refer)

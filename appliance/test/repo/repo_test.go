@@ -84,6 +84,7 @@ var imports = map[string][]string{
 	"media/mediaserver/filestore":          {"media/mediaserver/kv", "controller/api", "controller/machine/...", "ha"},
 	"cscf/service/emergency/emergencytest": {"controller/api", "cscf/sipmsg"},
 
+	"cscf/service/replace":         {"cscf/role", "cscf/sipmsg", "cscf/ua"},
 	"cscf/service/adminquery":      {"controller/api", "cscf/role", "cscf/service"},
 	"controller/machine/virtual":   {"controller/api", "controller/front/fastpath", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},

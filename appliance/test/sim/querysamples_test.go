@@ -22,6 +22,7 @@ import (
 	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/service/release"
+	"bellwether/cscf/service/replace"
 	"bellwether/media/mediaserver/voicemailworker"
 	"bellwether/media/relay/control"
 	"bellwether/media/webcall"
@@ -45,6 +46,7 @@ var samples = []sample{
 	pin(service.DeregisterQuery, state.SCSCF, "deregister rejected a b@c", "2"),
 	pin(service.DeactivateQuery, state.SCSCF, "deactivate p9 ", ""),
 	pin(pickup.Query, state.SCSCF, `pickup {"users":["a"],"picker":"","phone":null}`, `[{"call_id":"","user":"","since":"0001-01-01T00:00:00Z"}]`),
+	pin(replace.Query, state.SCSCF, "replace \xa2\x01\xa4fCallIDaaeToTagabgFromTagaciEarlyOnly\xf4\x02\x81ad", "\xa2\x01\x05\x02ae"),
 	pin(notifier.Query, state.SCSCF, "notifier \xa2\x01\x09\x02\xf5", "\xa1\x03\xf5"),
 	pin(mwi.Query, state.SCSCF, "mwi \xa2\x01\x07\x03\xa1\x61\xff\xa1\x01\x02", ""),
 

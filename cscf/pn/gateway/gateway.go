@@ -276,6 +276,8 @@ func (g fromRing) decide(env *role.Env, m *sipmsg.Message) (next state.Kind, ref
 	target, _ := sipmsg.ParseURI(uri)
 	trunks, _ := st.TrunkGroup()
 	switch calls, sos := dialplan.RingUse(st); {
+	case m.Method() == "INVITE" && service.ReplacesDialog(m): // an S-CSCF finds the dialog
+		m.Remove(sipmsg.PServedUser)
 	case d.Emergency && sos, !d.Emergency && len(d.Steps) > 0 && (calls || d.HelpLine && sos):
 		m.SetRequestURI(uri)
 		m.Set(sipmsg.Route, "<sip:"+env.Sealer.Seal(token.Token{Mode: token.Binding, Group: trunks.ID, Binding: token.Trunks})+"@"+g.Home.Domain+";lr>")

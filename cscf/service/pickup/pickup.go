@@ -98,6 +98,21 @@ func Dialled(st *state.State, domain, picker string, m *sipmsg.Message) (Order, 
 	return o, member
 }
 
+// OfReplaces returns the order for an INVITE whose Replaces names a call that rings a subscriber (RFC 5359 §2.16).
+func OfReplaces(st *state.State, domain, picker, ringing string, m *sipmsg.Message) Order {
+	o := Order{Picker: picker}
+	for value := range m.Named("Replaces") {
+		o.CallID, _, _ = strings.Cut(value, ";")
+	}
+	self, _ := st.PrivateIdentity(picker)
+	for _, impi := range fellows(st, domain, self) {
+		if impi == ringing && impi != self {
+			o.Users = []string{impi}
+		}
+	}
+	return o
+}
+
 // Serve answers the INVITE of a code. ask gives an order to whoever rings its users, and blocks.
 func Serve(r *transaction.Request, o Order, ask func(Order) []Ringing) {
 	if len(o.Users) == 0 {

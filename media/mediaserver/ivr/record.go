@@ -42,7 +42,8 @@ type record struct {
 	PeerLeft bool         `cbor:"5,keyasint,omitempty"`
 	Dialogue string       `cbor:"6,keyasint,omitempty"`
 	Position []byte       `cbor:"7,keyasint,omitempty"`
-	Frame    uint32       `cbor:"8,keyasint"` // the number of the RTP frame at Began
+	Frame    uint32       `cbor:"8,keyasint"`           // the number of the RTP frame at Began
+	Referral *uint32      `cbor:"9,keyasint,omitempty"` // the CSeq of the caller's REFER, until its result
 }
 
 // Headers need not be UTF-8.

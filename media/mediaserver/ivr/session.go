@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/cscf/service/release"
@@ -46,6 +47,8 @@ type Endpoint struct {
 
 	Codecs   *codec.Budget
 	Wideband func(Service) bool // whether G.722 is better for it than G.711; may be nil
+
+	Follow func(Transfer) // takes a caller's REFER, and does not block; nil: that is refused
 }
 
 // Shard runs the SIP events of a call, one at a time.
@@ -65,7 +68,7 @@ type Service struct {
 	Number   string `cbor:"4,keyasint,omitempty"` // to be spoken
 }
 
-// Session is the Line of a received INVITE. Answer or Resume comes first, and then Run. The
+// Session is the Line of an INVITE. Answer, Dial or Resume comes first, and then Run. The
 // methods that take a Shard or a SIP message are called in the shard.
 type Session struct {
 	*rtpSession
@@ -78,6 +81,7 @@ type Session struct {
 	closed    chan struct{} // closed when a BYE was received or answered
 	referred  chan error    // capacity 1
 	shard     Shard
+	remoteTag atomic.Pointer[string] // once the INVITE of Dial is answered
 
 	// Of the dialogue's goroutine.
 	inherited []byte // audio
@@ -92,6 +96,10 @@ type Session struct {
 	active   time.Time // of the last request
 	began    time.Time // of the call, with a monotonic reading
 	deleted  bool
+
+	servedUser string    // of the last request
+	transfer   *Transfer // that Dial follows
+	unanswered bool      // a predecessor has dialled, and the 2xx may yet come
 }
 
 // NewSession returns the session for an INVITE.
@@ -136,9 +144,13 @@ func (s *Session) Resume(shard Shard) bool {
 	s.listening = len(s.inherited) > 0 // RTP may be faster than the answer
 	s.attach(shard, true)
 	s.sdp.restore(s.record.Media)
+	if s.unanswered = s.record.rings(); s.unanswered {
+		return true
+	}
 	if s.sip.Restore(s.record.SIP); s.sip.Phase() == ua.Ended {
 		s.Hangup("the predecessor has hung up")
 	}
+	s.report(503) // its result is lost
 	s.sip.Reinvite()
 	return true
 }
@@ -173,7 +185,13 @@ func (s *Session) attach(shard Shard, resumed bool) {
 		}
 	}
 	if !resumed {
-		cfg.Established = connect
+		cfg.Established = func() {
+			s.established()
+			connect()
+		}
+	}
+	if s.endpoint.Follow != nil {
+		cfg.Refer = s.receiveRefer
 	}
 	s.sip = ua.New(cfg)
 }
@@ -193,9 +211,15 @@ func (s *Session) edit(m *sipmsg.Message) {
 		m.Push(sipmsg.RecordRoute, route)
 		m.Set(sipmsg.PAssertedIdentity, "<"+service.AOR()+">") // for the call record
 	}
+	if s.transfer != nil && m.IsRequest() && m.ToTag() == "" {
+		s.transfer.introduce(m)
+	}
 }
 
 func (s *Session) ended(e ua.End) {
+	if s.transfer != nil {
+		s.transfer.Report(max(e.Status, 400))
+	}
 	if s.record.PeerLeft = e.Cause == ua.PeerLeft; e.Cause != ua.Refused {
 		s.save()
 	}
@@ -222,7 +246,8 @@ func (s *Session) Handle(r dialog.Request) bool {
 		return false
 	}
 	s.active = time.Now()
-	if s.sip.Handle(r); s.sip.Phase() == ua.Early && !s.sdp.unmet {
+	s.servedUser, _ = r.Value(sipmsg.PServedUser)
+	if s.sip.Handle(r); s.sip.Phase() == ua.Early && !s.sdp.unmet && s.transfer == nil {
 		s.sip.Answer()
 	}
 	return true
@@ -230,7 +255,11 @@ func (s *Session) Handle(r dialog.Request) bool {
 
 // Stray takes a 2xx to an INVITE that has no transaction.
 func (s *Session) Stray(m *sipmsg.Message) {
-	if s.sip != nil && m.FromTag() == s.ID().ToTag {
+	switch {
+	case s.sip == nil || m.FromTag() != s.ID().ToTag:
+	case s.unanswered && s.call.Err() == nil:
+		s.adopt(m)
+	default:
 		s.sip.Stray(m)
 	}
 }
@@ -238,7 +267,11 @@ func (s *Session) Stray(m *sipmsg.Message) {
 // ID names the dialog.
 func (s *Session) ID() ua.Replaces {
 	d := &s.first.SIP.Dialog
-	return ua.Replaces{CallID: d.CallID, ToTag: d.LocalTag, FromTag: d.RemoteTag}
+	id := ua.Replaces{CallID: d.CallID, ToTag: d.LocalTag, FromTag: d.RemoteTag}
+	if tag := s.remoteTag.Load(); tag != nil {
+		id.FromTag = *tag
+	}
+	return id
 }
 
 // Service returns what the caller has asked for.
@@ -313,7 +346,7 @@ func (s *Session) supervise() {
 func (s *Session) check() {
 	heard, held := s.activity()
 	timeout := rtpTimeout
-	if held || s.sip.Referring() {
+	if held || s.sip.Referring() || s.record.Referral != nil {
 		timeout = holdTimeout
 	}
 	switch {

@@ -1,9 +1,9 @@
 package ivr
 
 import (
-	"strings"
 	"time"
 
+	"bellwether/cscf/service/replace"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -25,22 +25,6 @@ func (r Referral) referredBy() string {
 	return "<" + r.By + ">"
 }
 
-// asDialled writes the domain in a URI as the caller has written it in To. A phone that
-// knows only a server's address may be unable to resolve the domain.
-func asDialled(uri, domain, to string) string {
-	target, err := sipmsg.ParseURI(uri)
-	called, _ := sipmsg.ParseNameAddr(to)
-	dialled, _ := sipmsg.ParseURI(called.URI)
-	if err != nil || !strings.EqualFold(target.Host, domain) || dialled.Host == "" {
-		return uri
-	}
-	target.Scheme, target.Host, target.Port = dialled.Scheme, dialled.Host, dialled.Port
-	if transport, ok := dialled.Params.Value("transport"); ok {
-		target.Params = target.Params.With("transport", transport)
-	}
-	return target.String()
-}
-
 // Transfer implements Line, by a blind transfer (RFC 3515, RFC 5589 §6). A phone that
 // hangs up has taken the transfer over, so that is no error.
 func (s *Session) Transfer(r Referral) error {
@@ -49,7 +33,10 @@ func (s *Session) Transfer(r Referral) error {
 	}
 	inherited := s.referring
 	if s.referring = false; !inherited {
-		s.post(func() { s.sip.Refer(asDialled(r.Target, s.endpoint.Domain, s.sip.State().Dialog.From), r.referredBy()) })
+		s.post(func() {
+			dialled, _ := sipmsg.ParseNameAddr(s.sip.State().Dialog.From)
+			s.sip.Refer(replace.AtHostOf(dialled.URI, r.Target, s.endpoint.Domain), r.referredBy())
+		})
 	}
 	select {
 	case err := <-s.referred:

@@ -25,8 +25,13 @@ func (g *group) nextHop(m *sipmsg.Message) (transaction.Peer, bool) {
 		to, err := g.env.Route(state.SCSCF, m)
 		return to, err == nil
 	}
-	top, _ := m.TopRoute()
-	u, _ := sipmsg.ParseURI(top.URI)
-	next, ok := g.env.Sealer.Open(u.User)
+	next, ok := g.env.Sealer.Open(m.RouteUser())
+	if ok && next.Group == g.env.Group.ID { // the route set of a call that the server has made
+		m.Pop(sipmsg.Route)
+		next, ok = g.env.Sealer.Open(m.RouteUser())
+	}
+	if ok && m.ToTag() == "" { // such a call begins at the S-CSCF of its REFER
+		m.Set(sipmsg.Route, "<sip:"+g.env.Sealer.Seal(token.Token{Mode: token.Orig, Group: next.Group})+"@"+mediaserver.Host+";lr>")
+	}
 	return transaction.Peer{Group: next.Group}, ok && next.Mode == token.Dialog
 }
