@@ -156,13 +156,14 @@ type datagram struct {
 
 type venueSocket struct {
 	machine.UDPConn
-	venue  *venue
-	addr   netip.AddrPort
-	queue  chan datagram
-	closed chan struct{}
+	venue   *venue
+	addr    netip.AddrPort
+	queue   chan datagram
+	closed  chan struct{}
+	closing sync.Once
 }
 
-func (v *venue) ListenUDP(at netip.AddrPort) (machine.UDPConn, error) {
+func (v *venue) BindUDP(at netip.AddrPort) (machine.UDPConn, error) {
 	v.port += 2
 	s := &venueSocket{venue: v, addr: netip.AddrPortFrom(at.Addr(), v.port), queue: make(chan datagram), closed: make(chan struct{})}
 	v.sockets.Store(s.addr, s)
@@ -170,7 +171,7 @@ func (v *venue) ListenUDP(at netip.AddrPort) (machine.UDPConn, error) {
 }
 
 func (s *venueSocket) LocalAddr() net.Addr { return net.UDPAddrFromAddrPort(s.addr) }
-func (s *venueSocket) Close() error        { close(s.closed); return nil }
+func (s *venueSocket) Close() error        { s.closing.Do(func() { close(s.closed) }); return nil }
 
 func (s *venueSocket) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	select {
