@@ -108,6 +108,7 @@ type ALG struct {
 	onKey   atomic.Pointer[func(Key)]
 
 	gatewayHasAMR atomic.Bool
+	nats          natSources
 
 	mu      sync.Mutex
 	calls   map[string][]*leg // by Call-ID, with those that ended a moment ago

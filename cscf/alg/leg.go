@@ -210,7 +210,7 @@ func (g *leg) side(st *state.State, side Direction, index int, m media, mux bool
 	s := session.Side{Local: netip.AddrPortFrom(g.Local[side], g.port(side, index)), Mux: mux, Version: m.Version, KeepAlive: g.KeepAlive}
 	s.Splice = g.Trunk != "" && m.Mode == terminated // a transfer changes the phone, and direct media the trunk's source
 	s.Splice = s.Splice || g.Transcodes && m.readable()
-	if s.Public, s.Signalling = g.CorePublic, g.CoreNAT; side == access {
+	if s.Public, s.Signalling = g.CorePublic, cmp.Or(g.CoreNAT, m.Source); side == access {
 		s.Public, s.Signalling, s.Pinhole = g.Public, g.Peer.Addr().Unmap(), g.Pinhole
 	}
 	if s.Sender = s.Signalling; side == core || g.Transit {

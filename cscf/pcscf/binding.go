@@ -34,7 +34,7 @@ type binding struct {
 	// registers no flows.
 	Phone uint64
 	Since time.Time // of its last REGISTER
-	// HiddenNAT: the Via of that REGISTER showed a NAT, and the contacts do not.
+	// HiddenNAT: the Via of a REGISTER from that source showed a NAT, and the contacts do not.
 	HiddenNAT bool
 	// SIM: that REGISTER was authenticated by AKA or by IPsec.
 	SIM bool

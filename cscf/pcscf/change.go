@@ -95,8 +95,8 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 				}
 			}
 		}
-		b.HiddenNAT = reg.nat && !b.behindNAT()
 		old := t.at(reg.id)
+		b.HiddenNAT = (reg.nat || old != nil && old.HiddenNAT && old.Flow.Remote == b.Flow.Remote) && !b.behindNAT()
 		switch {
 		case t.bindings[reg.id].order.outdates(reg.order, true):
 			last = old // the 200 waits until the newer binding is durable

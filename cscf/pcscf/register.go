@@ -29,7 +29,10 @@ func (c *CSCF) register(r *transaction.Request) {
 	c.noteForeignDomain(m, aor)
 	reg := registration{aor: strings.Clone(aor), flow: r.From.Flow, order: order{request: c.table.arrivals.Add(1)}}
 	via, _ := m.TopVia()
-	reg.nat = via.BehindNAT(reg.flow.Remote.Addr())
+	if via.BehindNAT(reg.flow.Remote.Addr()) {
+		c.alg.NoteNAT(reg.flow.Remote)
+	}
+	reg.nat = c.alg.IsNAT(reg.flow.Remote)
 	outbound := supports(m, "outbound") && firstHop(m)
 	stays := false // the contact that names the binding is not being removed
 	for v := range m.Elements(sipmsg.Contact) {

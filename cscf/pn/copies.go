@@ -92,6 +92,9 @@ func (p *PN) resumeFlows(keys []string) {
 		for _, c := range readAccount(key, plain(p.ring.Copy(key).Records)).contacts {
 			if t := readToken(c.Path[0]); t.PN == p.self && t.Transport == sipmsg.UDP {
 				p.sockets.registered(sipmsg.Flow{Transport: t.Transport, Remote: t.Remote}, !t.Direct, 0, c.Expires)
+				if !t.Direct {
+					p.alg.NoteNAT(t.Remote)
+				}
 			}
 		}
 	}

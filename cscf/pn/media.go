@@ -66,6 +66,9 @@ func (p *PN) sdpFrom(m *sipmsg.Message, f sipmsg.Flow) {
 	if !isMedia(f) {
 		sdp.SetSource(m, f.Remote.Addr())
 		p.lan.noteRequest(m, f.Remote.Addr())
+		if via, _ := m.TopVia(); m.Method() == "REGISTER" && via.BehindNAT(f.Remote.Addr()) {
+			p.alg.NoteNAT(f.Remote)
+		}
 	}
 }
 
@@ -115,7 +118,7 @@ func (p *PN) mediaTarget(j *job, t transaction.Target) (refusal int) {
 	f := t.To.Flow
 	token, _ := t.Any.(flowToken)
 	// A token has no room to say that a phone at a public address has no NAT.
-	nat := namesOther(m.RequestURI(), f) || !state.IsPrivate(f.Remote.Addr()) || f.Transport == sipmsg.UDP && !token.Direct
+	nat := namesOther(m.RequestURI(), f) || !state.IsPrivate(f.Remote.Addr()) || f.Transport == sipmsg.UDP && !token.Direct || p.alg.IsNAT(f.Remote)
 	e := alg.Edge{ID: edgeID(f), Flow: f, User: f.Remote.String(), NAT: nat, Emergency: isEmergency(m)}
 	if token.PN != p.self { // its own PN is down, so it is not known who else reaches it
 		p.lan.note(f.Remote.Addr(), p.cfg.Public)
@@ -149,7 +152,7 @@ func (p *PN) mediaOfCaller(j *job, m *sipmsg.Message) (refusal int) {
 	f := j.r.From.Flow
 	contact, _ := sipmsg.ParseNameAddr(top(m, sipmsg.Contact))
 	j.media.sender = &alg.Edge{
-		ID: edgeID(f), Flow: f, User: j.caller, NAT: namesOther(contact.URI, f),
+		ID: edgeID(f), Flow: f, User: j.caller, NAT: namesOther(contact.URI, f) || p.alg.IsNAT(f.Remote),
 		Emergency: j.emergency || j.caller != "" && isEmergency(m), Unauthenticated: j.caller == "",
 	}
 	return p.invite(j, m, crossing{*j.media.sender, alg.FromAccess})

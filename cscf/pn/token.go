@@ -143,7 +143,7 @@ func (p *PN) tokenOf(m *sipmsg.Message, f sipmsg.Flow) flowToken {
 	// Behind a NAT, STUN or the router may have put the public address into the Contact.
 	private := f.Remote.Addr().IsPrivate() || f.Remote.Addr().IsLoopback()
 	via, _ := m.TopVia()
-	direct := f.Transport == sipmsg.UDP && private && addr == f.Remote && !via.BehindNAT(f.Remote.Addr())
+	direct := f.Transport == sipmsg.UDP && private && addr == f.Remote && !via.BehindNAT(f.Remote.Addr()) && !p.alg.IsNAT(f.Remote)
 	return flowToken{PN: p.self, Transport: f.Transport, Remote: f.Remote, Conn: f.Conn, Direct: direct}
 }
 

@@ -19,6 +19,7 @@ const (
 	maxYield  = 3 * time.Second
 
 	silenceDelay = 300 * time.Millisecond // in which a peer normally begins to send
+	staleTime    = silenceDelay / 2       // in which a packet may be from before the trunk's new SDP
 	maxSilence   = 10 * time.Second
 	maxUnheard   = time.Hour     // of any other sound without a packet of either peer: the BYE was lost
 	maxBacklog   = 5 * frameTime // that is made up for after a stall
@@ -120,7 +121,7 @@ func (s *side) play(now time.Time) (more bool) {
 func (s *side) hasPlayedEnough(now time.Time) bool {
 	played := now.Sub(s.player.since)
 	if s.Play.Sound == session.Silence {
-		return played > maxSilence || s.rtp.Source().IsValid()
+		return played > maxSilence || s.rtp.Heard().Sub(s.player.since) > staleTime
 	}
 	return min(played, now.Sub(s.meter.last), now.Sub(s.other.meter.last)) > maxUnheard
 }
@@ -177,7 +178,9 @@ func (s *side) replaces(packet []byte, now time.Time) bool {
 	p := &s.player
 	switch {
 	case s.Play.Sound == session.Silence:
-		s.Play = session.Play{}
+		if now.Sub(p.since) > staleTime {
+			s.Play = session.Play{}
+		}
 		return false
 	case !s.Play.Yields:
 		return true

@@ -104,6 +104,9 @@ func (l *Latch) Nominate(source netip.AddrPort) { l.source = source }
 // Source returns where the peer sends from; zero until a packet is accepted.
 func (l *Latch) Source() netip.AddrPort { return l.source }
 
+// Heard returns the time of the last accepted packet.
+func (l *Latch) Heard() time.Time { return l.heard }
+
 // SSRC returns that of the last accepted packet.
 func (l *Latch) SSRC() uint32 { return l.ssrc }
 
