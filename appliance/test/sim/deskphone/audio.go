@@ -23,7 +23,8 @@ const (
 	keySize    = 30
 	frame      = chain.Rate / 50 // samples
 	loopFrames = 250
-	keyFrames  = 5 // of a key, without the retransmissions of its end
+	leadFrames = 25 // in which an encoder settles, so that the loop has no seam
+	keyFrames  = 5  // of a key, without the retransmissions of its end
 )
 
 // audio is a line's stream.
@@ -98,7 +99,7 @@ var loops sync.Map // of func() [][]byte, by source and codec
 // loop returns the frames of a source's tone, or for "" of silence.
 func loop(source, name string) [][]byte {
 	encode, _ := loops.LoadOrStore([2]string{source, name}, sync.OnceValue(func() (frames [][]byte) {
-		pcm := make([]int16, loopFrames*frame)
+		pcm := make([]int16, (leadFrames+loopFrames)*frame)
 		if source != "" {
 			pcm = chain.Tone(source, len(pcm))
 		}
@@ -107,7 +108,7 @@ func loop(source, name string) [][]byte {
 			payload, _ := encoder.Encode(nil, samples) // else the tone is not heard
 			frames = append(frames, payload)
 		}
-		return frames
+		return frames[leadFrames:]
 	}))
 	return encode.(func() [][]byte)()
 }
