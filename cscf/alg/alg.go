@@ -67,6 +67,7 @@ type Edge struct {
 	User   string // whose quota of ports is charged
 	Policy string // "always", "nat" or "never"; "": state.MediaRelaySetting
 	NAT    bool   // a NAT was seen before, as at registration
+	SIM    bool   // the phone is a handset, which has AMR
 	SDES   bool   // offer RTP/SAVP
 	Pinned bool   // the session stays at the ALG's own address
 
@@ -174,7 +175,7 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 		a.passDirect(l, g, m, from, e, holds)
 		return 0
 	}
-	if from == access && !e.Transit && (wanted || g != nil && method == "INVITE" && m.Status()/100 == 2) {
+	if from == access && !e.Transit && (wanted || g != nil && method == "INVITE" && (m.Status()/100 == 2 || e.isPhone() && RefusesMedia(m.Status()))) {
 		private.SetMedia(m, private.Media{Relayed: true})
 	}
 	switch {
@@ -264,7 +265,7 @@ func tagsOf(m *sipmsg.Message, from Direction) (tags [2]string) {
 func (a *ALG) begin(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
 	g := a.newLeg(m, from, e)
 	a.place(g, m, e)
-	g.Transcodes = a.widensFirstOffer(g, m)
+	g.Transcodes = a.widensFirstOffer(g, m, e)
 	refusal = 503
 	if a.allocate(g, 0) { // also without SDP, since an offer in the response cannot be refused
 		refusal = a.negotiate(g, "", m, from)

@@ -14,8 +14,7 @@ import (
 )
 
 // A session knows AMR only if the gateway had its program when the session began. With the
-// program, a call that may need it is relayed even without a NAT: when a phone refuses its codecs,
-// and when it takes only AMR to a trunk.
+// program, a call that is known to need it is relayed even without a NAT.
 
 var (
 	codecsWithAMR = slices.Concat(relayCodecs, formatsOf(codecs.AMRCodecs))
@@ -44,6 +43,30 @@ func withoutAMR(described []media) {
 // needsAMR reports whether a stream has AMR, and no other codec of the relay.
 func (m media) needsAMR() bool {
 	return slices.ContainsFunc(m.Formats, isAMR) && commonFormat(m, media{Formats: relayCodecs}).Rate == 0
+}
+
+// lacksKnownCodec reports whether an initial INVITE has no codec that the party at an edge is known
+// to have: AMR for a handset, and G.711 for a trunk or a browser.
+func (a *ALG) lacksKnownCodec(invite *sipmsg.Message, from Direction, e Edge) bool {
+	switch {
+	case from != core || !a.HasAMR():
+		return false
+	case e.SIM:
+		audio := voiceOf(invite)
+		return audio.convertible() && !slices.ContainsFunc(audio.Formats, isAMR)
+	}
+	return (e.Trunk != "" || e.webRTC()) && voiceOf(invite).needsAMR()
+}
+
+// codecFor returns the codec of an offer that is converted to another: its first. But AMR-WB costs
+// twice as much as AMR, and adds nothing to G.711.
+func (m media) codecFor(other session.Format) session.Format {
+	first := commonFormat(m, m)
+	i := slices.IndexFunc(m.Formats, func(f session.Format) bool { return f.Name == codecs.AMR })
+	if i >= 0 && first.Name == codecs.AMRWB && (other.Name == codecs.PCMA || other.Name == codecs.PCMU) {
+		return m.Formats[i]
+	}
+	return first
 }
 
 // voiceOf returns the first audio stream of a message; zero if there is none.

@@ -45,8 +45,11 @@ type leg struct {
 
 	Transcodes bool           `json:",omitempty"` // where the sides have no common codec
 	shares     [2]codec.Share // see charge
-	Retried    uint32         `json:",omitempty"` // the caller's CSeq of the INVITE that the phone got twice
+	Retried    uint32         `json:",omitempty"` // the caller's CSeq of the INVITE that the phone got again
 	AMR        bool           `json:",omitempty"` // see amr.go
+
+	RetriedAgain bool `json:",omitempty"` // the phone got that INVITE three times
+	OtherProfile bool `json:",omitempty"` // it has refused the first one; see changeProfile
 
 	Host   state.GroupID `json:",omitempty"` // see control.Poll
 	Ports  session.PortRange

@@ -153,7 +153,7 @@ func (a *ALG) exchange(g *leg, d *dialog, text string, m *sipmsg.Message, from D
 		if refusal = a.plan(g, d, described, from); refusal != 0 && m.IsRequest() {
 			return nil, refusal
 		}
-		g.planCodecs(d, described, from)
+		a.planCodecs(g, d, described, from)
 		outdated := sameKind && cseq < o.CSeq
 		if o = (&offer{Media: described, CSeq: cseq, InResponse: !m.IsRequest()}); !outdated {
 			d.Offers[from] = o
@@ -199,7 +199,9 @@ func (a *ALG) plan(g *leg, d *dialog, offered []media, from Direction) (refusal 
 			}
 		}
 		possible = possible || m.Mode != disabled
-		if m.Mode == terminated || m.Kind != session.Opaque && g.isWebRTC(access) {
+		if m.Mode == terminated && !g.Terminates { // only to transcode, so both sides are encrypted alike
+			m.Forward = profile{m.Proto, m.Suite}
+		} else if m.Mode == terminated || m.Kind != session.Opaque && g.isWebRTC(access) {
 			m.Forward = g.profileFor(d, from.other(), i)
 		}
 		if m.Mode != terminated || g.isWebRTC(from) {
@@ -220,7 +222,7 @@ func (g *leg) modeOf(m media, from Direction) mode {
 			return terminated
 		}
 		return disabled
-	case isRTP && g.Terminates && g.canTerminate(m, from) && !m.ZRTP && m.Fingerprint == "":
+	case isRTP && g.Terminates && g.canTerminate(m, from) && !m.ZRTP && m.Fingerprint == "", g.Transcodes && m.hasOnlySDES():
 		return terminated
 	}
 	return m.Mode

@@ -169,7 +169,7 @@ func TestAGuestTranscodesWithinItsHostsBudget(t *testing.T) {
 		a, b := c.nodes[0], c.nodes[1]
 		a.budget.SetLimit(codec.Cost("opus"))
 		transcodes := func(h half) bool {
-			ok, _ := h.node.alg.Transcode(nil, h.callID, h.edge)
+			ok := h.node.alg.Transcode(nil, h.callID, h.edge)
 			c.Settle()
 			return ok
 		}

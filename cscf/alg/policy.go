@@ -25,7 +25,7 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 		return true
 	case bytes.Contains(m.Body(), []byte("\na=fingerprint:")):
 		return false // a DTLS server sends nothing first, so the relay could not reach it behind a NAT
-	case e.behindNAT(m, from), e.Trunk != "" && from == core && a.HasAMR() && voiceOf(m).needsAMR():
+	case e.behindNAT(m, from), a.lacksKnownCodec(m, from, e):
 		return true
 	}
 	if srtp := srtpSetting(st); srtp == state.SRTPOptional || srtp == state.SRTPWithTLS && e.Flow.Transport == sipmsg.TLS {

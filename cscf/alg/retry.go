@@ -3,6 +3,7 @@ package alg
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,9 +14,13 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// A phone that refuses the codecs of a relayed call gets the INVITE once more from its own proxy.
-// With the same CSeq that would be a merged request (RFC 3261 §8.2.2.2). It is one lower, so
+// Media is settled at the edge of the party that refuses it, below the services. A phone gets the
+// INVITE again from its own proxy: with the relay's codecs, and then with the other RTP profile.
+// With the same CSeq that would be a merged request (RFC 3261 §8.2.2.2). Each is one lower, so
 // that the caller's later requests need no new numbers.
+
+// MaxRetries is the number of INVITEs that a phone can get after the first.
+const MaxRetries = 2
 
 // RefusesMedia reports whether a status may mean that an offer has no acceptable codec.
 func RefusesMedia(status int) bool { return status == 488 || status == 606 || status == 415 }
@@ -35,44 +40,108 @@ func OfferOf(m *sipmsg.Message) Offer {
 // Retry is transaction.Forward.Again for an initial INVITE that was sent to a phone. If the relay
 // cannot transcode at present, the refusal gets a Warning with the cause.
 func (a *ALG) Retry(r *transaction.Request, sent, refusal *sipmsg.Message, o Offer, e Edge) *sipmsg.Message {
-	switch number, _ := sent.CSeq(); {
+	number, _ := sent.CSeq()
+	received, _ := r.Message.CSeq()
+	switch {
 	case a.ExplainRefusal(sent, refusal):
 		return nil
-	case !RefusesMedia(refusal.Status()), number == 0, len(o.body) == 0, e.webRTC():
-		return nil
-	case o.trunk && o.relayed && !e.Emergency: // the IBCF tries again, and may find a common codec
+	case !RefusesMedia(refusal.Status()), number == 0, received-number >= MaxRetries, len(o.body) == 0, e.webRTC():
 		return nil
 	}
 	m := r.Unsent(sent)
 	contentType, _ := m.Value(sipmsg.ContentType)
 	m.SetBody(contentType, o.body)
+	m.Set(sipmsg.CSeq, fmt.Sprint(received, " INVITE"))
 	sdp.SetSource(m, o.source)
-	if !a.admitRetry(r.Layer(), m, refusal, o, e) || a.Pass(r.Layer(), m, core, e) != 0 {
+	if !a.admitRetry(r.Layer(), attempt{o, m, sent, refusal}, e) || a.Pass(r.Layer(), m, core, e) != 0 {
 		return nil
 	}
 	return m
 }
 
-// admitRetry begins a session if only the caller has one, or if either party may be a handset.
-func (a *ALG) admitRetry(l *transaction.Layer, m, refusal *sipmsg.Message, o Offer, e Edge) bool {
+// attempt is an INVITE that a phone has refused.
+type attempt struct {
+	Offer
+	received, sent, refusal *sipmsg.Message
+}
+
+// admitRetry changes the phone's session for the next INVITE, and reports whether there is one. It
+// begins a session if there is none, also against media.relay if the call is relayed anyway.
+func (a *ALG) admitRetry(l *transaction.Layer, t attempt, e Edge) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	g, _ := a.find(m, core, e)
-	if policy, _ := a.cfg.State().Setting(state.MediaRelaySetting); g == nil && (o.relayed || a.HasAMR()) && policy != state.RelayNever {
-		a.begin(l, m.Clone(), core, e)
-		g, _ = a.find(m, core, e)
+	st := a.cfg.State()
+	policy, _ := st.Setting(state.MediaRelaySetting)
+	g, _ := a.find(t.received, core, e)
+	if g == nil && (policy != state.RelayNever || t.relayed || st.IsServiceAddr(firstAddress(t.received))) {
+		a.begin(l, t.received.Clone(), core, e)
+		g, _ = a.find(t.received, core, e)
 	}
-	if g == nil || g.ended || !g.Transcodes && !g.mayHaveLackedCodec() {
+	received, _ := t.received.CSeq()
+	sent, _ := t.sent.CSeq()
+	switch {
+	case g == nil || g.ended:
+		return false
+	case g.Retried == received && g.phonesCSeq() < sent: // a predecessor has taken this refusal
+		return true
+	}
+	changed := a.offerMoreCodecs(g, t)
+	if !changed {
+		changed = g.changeProfile(t)
+	}
+	if changed {
+		g.Retried, g.RetriedAgain = received, sent != received
+		g.forgetForks()
+	}
+	return changed
+}
+
+// offerMoreCodecs reports whether the next offer has more codecs.
+func (a *ALG) offerMoreCodecs(g *leg, t attempt) bool {
+	audio := voiceOf(t.received)
+	if audio.hasOnlySDES() || g.Terminates && audio.Suite != "" {
+		audio.Mode = terminated
+	}
+	if !g.AMR {
+		audio.Formats = slices.DeleteFunc(audio.Formats, isAMR)
+	}
+	if g.Transcodes || !g.lacksCodec(g.Dialogs[0], []media{audio}, core) {
 		return false
 	}
-	if !g.Transcodes { // else a predecessor has taken this refusal
-		if obstacle := a.beginTranscoding(g); obstacle != "" {
-			refusal.Add(sipmsg.Warning, `399 bellwether "No common codec, and `+obstacle+`"`)
-			return false
-		}
+	if obstacle := a.beginTranscoding(g); obstacle != "" {
+		t.refusal.Add(sipmsg.Warning, `399 bellwether "No common codec, and `+obstacle+`"`)
+		return false
 	}
-	g.Retried, _ = m.CSeq()
+	if audio.hasOnlySDES() && !g.Terminates && !t.trunk {
+		a.cfg.Log.Info("offer more codecs to a phone; if it answers, the relay decrypts and encrypts the audio", "call", g.CallID)
+	}
 	return true
+}
+
+// changeProfile reports whether the next offer has the other of RTP/AVP and RTP/SAVP. Between phones
+// that needs media.srtp to end encryption at the relay, and no phone gets less than that setting asks.
+func (g *leg) changeProfile(t attempt) bool {
+	offered, refused := voiceOf(t.received), voiceOf(t.sent)
+	switch {
+	case g.OtherProfile, !t.trunk && !g.Terminates, !offered.Mode.relayed():
+		return false
+	case !g.canTerminate(offered, core), offered.ZRTP, offered.Fingerprint != "":
+		return false
+	case !isSecure(refused.Proto):
+		g.Profile = profile{protoSRTP, defaultSuite}
+	case isSecure(g.Profile.Proto):
+		return false
+	}
+	g.Terminates, g.OtherProfile = true, true
+	return true
+}
+
+// phonesCSeq returns the number of the last INVITE that Retry has made.
+func (g *leg) phonesCSeq() uint32 {
+	if g.RetriedAgain {
+		return g.Retried - 2
+	}
+	return g.Retried - 1
 }
 
 // Superseded reports whether a phone's response is to an INVITE that Retry has replaced.
@@ -84,12 +153,12 @@ func (a *ALG) Superseded(m *sipmsg.Message, e Edge) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	g, _ := a.find(m, access, e)
-	return g != nil && g.Retried != 0 && g.Retried == number
+	return g != nil && g.Retried != 0 && g.phonesCSeq() < number && number <= g.Retried
 }
 
-// raiseCSeq gives the phone's response to a second INVITE the caller's number.
+// raiseCSeq gives the phone's response to a repeated INVITE the caller's number.
 func (g *leg) raiseCSeq(m *sipmsg.Message, from Direction) {
-	if number, method := m.CSeq(); from == access && !m.IsRequest() && method == "INVITE" && number == g.Retried-1 {
+	if number, method := m.CSeq(); from == access && !m.IsRequest() && method == "INVITE" && number == g.phonesCSeq() {
 		m.Set(sipmsg.CSeq, fmt.Sprint(g.Retried, " INVITE"))
 	}
 }
@@ -102,12 +171,12 @@ func (g *leg) lowerCSeq(m *sipmsg.Message, from Direction) {
 	switch number, method := m.CSeq(); m.Method() {
 	case "INVITE", "ACK":
 		if number == g.Retried {
-			m.Set(sipmsg.CSeq, fmt.Sprint(number-1, " ", method))
+			m.Set(sipmsg.CSeq, fmt.Sprint(g.phonesCSeq(), " ", method))
 		}
 	case "PRACK":
 		rack, _ := m.Value(sipmsg.RAck)
 		if f := strings.Fields(rack); len(f) == 3 && f[1] == strconv.FormatUint(uint64(g.Retried), 10) {
-			m.Set(sipmsg.RAck, fmt.Sprint(f[0], " ", g.Retried-1, " ", f[2]))
+			m.Set(sipmsg.RAck, fmt.Sprint(f[0], " ", g.phonesCSeq(), " ", f[2]))
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	sdes "bellwether/media/offer"
+	"bellwether/media/relay/session"
 )
 
 // readCrypto reads a=crypto (RFC 4568 §9.1). The first that the gateway supports counts,
@@ -20,6 +21,11 @@ func (m *media) readCrypto(value string) {
 	if c.HasMKI() {
 		m.Keys = c.Keys
 	}
+}
+
+// hasOnlySDES reports whether audio must be encrypted, and by a key that the gateway can read.
+func (m media) hasOnlySDES() bool {
+	return m.Mode == forwarded && m.Kind == session.Audio && isSecure(m.Proto) && m.Suite != "" && !m.ZRTP && m.Fingerprint == ""
 }
 
 // hasMoved reports whether a stream has another address. A hold by RFC 2543 has none.

@@ -11,32 +11,35 @@ import (
 	"bellwether/media/relay/session"
 )
 
-// A session transcodes only after an offer was refused, or for a handset's emergency call. From then
-// on, an offer that its receiver is not known to take gets the relay's other codecs; see widen.go.
+// A session transcodes only after an offer was refused, or is known to lack its receiver's codecs. From
+// then on, an offer that its receiver is not known to take gets the relay's other codecs; see widen.go.
 
-// widensFirstOffer reports whether a new session is that of a handset's emergency call to a trunk.
-// A provider may refuse AMR with any status, so such a call does not wait for a 488, nor for
-// processor time.
-func (a *ALG) widensFirstOffer(g *leg, invite *sipmsg.Message) bool {
-	return g.Emergency && g.Trunk != "" && g.Caller == core && g.AMR && !a.hostOf(g.Host).codecsDown && voiceOf(invite).needsAMR()
+// widensFirstOffer reports whether a new session does not wait for a 488. A provider may refuse AMR
+// with any status, so an emergency call does not wait for processor time either.
+func (a *ALG) widensFirstOffer(g *leg, invite *sipmsg.Message, e Edge) bool {
+	h := a.hostOf(g.Host)
+	return g.AMR && a.lacksKnownCodec(invite, g.Caller, e) && !h.codecsDown && (g.Emergency || h.hasCodecTime())
 }
 
 // Transcode is called when an offer of a call was refused for its media. It reports whether the
 // offer is worth passing again: there are codecs to add, and the processor time is set aside.
-// already says that an earlier call has done so. l is as in Pass.
-func (a *ALG) Transcode(l *transaction.Layer, callID string, e Edge) (ok, already bool) {
+// l is as in Pass.
+func (a *ALG) Transcode(l *transaction.Layer, callID string, e Edge) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	g := a.atEdge(callID, e)
-	if g == nil || g.Transcodes || !g.mayHaveLackedCodec() {
-		already = g != nil && g.Transcodes
-		return already, already
+	if g == nil || !g.mayHaveLackedCodec() {
+		return false
+	}
+	if g.Transcodes { // a predecessor has taken this refusal
+		return true
 	}
 	if a.beginTranscoding(g) != "" {
-		return false, false
+		return false
 	}
+	g.forgetForks()
 	a.save(l, g)
-	return true, false
+	return true
 }
 
 // beginTranscoding admits a session, or says why not. Without the codec process even an emergency
@@ -52,29 +55,22 @@ func (a *ALG) beginTranscoding(g *leg) (obstacle string) {
 		a.cfg.Log.Warn("refuse a call without a common codec: the node has no processor time left to transcode it", "call", g.CallID)
 		return "no processor time left to transcode"
 	}
-	if g.Transcodes = true; g.confirmed() == nil {
-		g.Dialogs, g.Active = g.Dialogs[:1], "" // the callee may use the tag of an early dialog again
-	}
+	g.Transcodes = true
 	return ""
 }
 
-// CanTranscode reports whether the relay could convert the audio of the trunk in an answered call.
-func (a *ALG) CanTranscode(callID string, e Edge) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	g := a.atEdge(callID, e)
-	if g == nil || !g.Plays || a.hostOf(g.Host).codecsDown {
-		return false
+// forgetForks prepares for a repeated INVITE, to which the callee may use the tag of an early dialog again.
+func (g *leg) forgetForks() {
+	if g.confirmed() == nil {
+		g.Dialogs, g.Active = g.Dialogs[:1], ""
 	}
-	sides, _, _ := g.dialog(g.Active).voice()
-	return sides[access].convertible()
 }
 
 // mayHaveLackedCodec reports whether an unanswered offer would get more codecs.
 func (g *leg) mayHaveLackedCodec() bool {
 	d := cmp.Or(g.confirmed(), g.Dialogs[0])
 	for from, o := range d.Offers {
-		if g.Plays && o != nil && !o.Answered && g.lacksCodec(d, o.Media, Direction(from)) {
+		if g.Plays && o != nil && !o.Answered && g.lacksCodec(d, o.Media, Direction(from)) && !o.Media[voice(o.Media)].Widened {
 			return true
 		}
 	}
@@ -89,7 +85,9 @@ func (a *ALG) charge(g *leg) {
 	}
 	sides, _, _ := g.dialog(g.Active).voice()
 	names := [2]string{cmp.Or(sides[access].Codec.Name, codecs.Opus), sides[core].Codec.Name}
-	if codec.Cost(names[0])+codec.Cost(names[1]) == 0 {
+	if g.confirmed() != nil && sides[access].Mode.relayed() && sides[access].Codec.Rate == 0 { // they have a common one
+		names[0] = ""
+	} else if codec.Cost(names[0])+codec.Cost(names[1]) == 0 {
 		names[0] = codecs.G722
 	}
 	for i, name := range names {

@@ -18,7 +18,7 @@ const (
 func (w *world) transcodes(callID, media string) bool {
 	w.caller, w.edge.Trunk, w.edge.Policy = core, "t", state.RelayAlways
 	w.equal(w.invite(callID, far(media)), 0)
-	ok, _ := w.alg.Transcode(nil, callID, w.edge)
+	ok := w.alg.Transcode(nil, callID, w.edge)
 	return ok
 }
 

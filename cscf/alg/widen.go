@@ -45,8 +45,14 @@ func (g *leg) lacksCodec(d *dialog, offered []media, from Direction) bool {
 		slices.ContainsFunc(audio, func(f session.Format) bool { return !has(offered[i].Formats, f) })
 }
 
-// planCodecs takes a new offer.
-func (g *leg) planCodecs(d *dialog, offered []media, from Direction) {
+// planCodecs takes a new offer. A trunk keeps a codec that it has named, since a provider may refuse
+// a re-INVITE without one with any status, or end the call.
+func (a *ALG) planCodecs(g *leg, d *dialog, offered []media, from Direction) {
+	if g.Trunk != "" && from == core && d.Confirmed && !g.Transcodes && !g.ended {
+		if sides, _, _ := d.voice(); sides[access].convertible() && g.lacksCodec(d, offered, from) {
+			a.beginTranscoding(g)
+		}
+	}
 	if !g.Transcodes {
 		return
 	}
@@ -96,7 +102,7 @@ func (g *leg) missingFormats(s sdp.Section, m media, inUse []session.Format) (ad
 	return added
 }
 
-// narrow leaves in an answer only what the offerer has. Without a common codec, that is its first.
+// narrow leaves in an answer only what the offerer has. Without a common codec, see codecFor.
 func narrow(s *sdp.Section, answer, offer *media) {
 	offer.Codec = session.Format{}
 	// The first format may be a common one that the relay does not know.
@@ -107,7 +113,8 @@ func narrow(s *sdp.Section, answer, offer *media) {
 		})
 		return
 	}
-	offer.Codec, answer.Codec = commonFormat(*offer, *offer), commonFormat(*answer, *answer)
+	answer.Codec = commonFormat(*answer, *answer)
+	offer.Codec = offer.codecFor(answer.Codec)
 	removeFormats(s, func(string) bool { return true })
 	addFormats(s, offer.Codec)
 	if events := offer.events(offer.Codec.Rate); events.Rate != 0 && (answer.AddedEvents != 0 || answer.events(0).Rate != 0) {

@@ -74,13 +74,15 @@ func TestAHandsetCallsAPartyWithoutAMR(t *testing.T) {
 			b.wantConversion(t, "")
 			callee, uri := party(b)
 			k := trunkCall{sent: offersFormats(b.alice, uri, amrtest.Offer)}
-			rejects(callee, 488)
+			if callee == b.bob {
+				rejects(callee, 488)
+			}
 			k.got = wantText(t, callee.Expect(0, "INVITE"), " 105 100 8 0 9 111 ")
 			callee.Send(withFormats(callee.Response(k.got, 200), callee, deskFormats))
-			k.ok = wantText(t, b.alice.Expect(200, "INVITE"), "AVP 104 105\r\nb=AS:38\r", "a=fmtp:104 mode-set=0,1,2;", "105 telephone-event/16000")
+			k.ok = wantText(t, b.alice.Expect(200, "INVITE"), "AVP 102 100\r\nb=AS:37\r", "102 AMR/8000", "100 telephone-event/8000")
 			b.alice.Send(b.alice.InDialog("ACK", k.sent, k.ok))
 			callee.Expect(0, "ACK")
-			b.wantConversion(t, "PCMA AMR-WB;mode-set=0,1,2")
+			b.wantConversion(t, "PCMA AMR")
 
 			b.alice.Send(withFormats(b.alice.InDialog("UPDATE", k.sent, k.ok), b.alice, "108\r\na=rtpmap:108 AMR/8000\r\na=fmtp:108 octet-align=1"))
 			callee.Send(withFormats(callee.Response(wantText(t, callee.Expect(0, "UPDATE"), "AVP 108 8 "), 200), callee, "8"))
@@ -114,10 +116,10 @@ func TestAHandsetsEmergencyCallOffersG711AtOnce(t *testing.T) {
 		k := trunkCall{sent: offersFormats(b.alice, sos, amrtest.Offer)}
 		k.got = wantText(t, b.provider.Expect(0, "INVITE"), "INVITE sip:110@", " 105 100 8 0 ")
 		b.provider.Send(withFormats(b.provider.Response(k.got, 200), b.provider, deskFormats))
-		k.ok = wantText(t, b.alice.Expect(200, "INVITE"), "AVP 104 105\r")
+		k.ok = wantText(t, b.alice.Expect(200, "INVITE"), "AVP 102 100\r")
 		b.alice.Send(b.alice.InDialog("ACK", k.sent, k.ok))
 		b.provider.Expect(0, "ACK")
-		b.wantConversion(t, "PCMA AMR-WB;mode-set=0,1,2")
+		b.wantConversion(t, "PCMA AMR")
 		k.end(b.alice, b.provider)
 		b.wantConversion(t, "")
 	})
@@ -138,7 +140,7 @@ func TestAPartyWithoutAMRCallsAHandset(t *testing.T) {
 	for name, c := range map[string]struct{ relay, uri, converts string }{
 		"a desk phone":    {"", aliceAOR, "AMR-WB;mode-set=0,1,2 PCMA"},
 		"a trunk":         {state.RelayNAT, "tel:" + mainNumber, "AMR-WB;mode-set=0,1,2 PCMA"},
-		"a relayed trunk": {state.RelayAlways, "tel:" + mainNumber, "PCMA AMR-WB;mode-set=0,1,2"},
+		"a relayed trunk": {state.RelayAlways, "tel:" + mainNumber, "AMR-WB;mode-set=0,1,2 PCMA"},
 	} {
 		runBorder(t, name, state.Trunk{Relay: c.relay}, func(t *testing.T, b *border) {
 			b.wantConversion(t, "")
@@ -168,6 +170,24 @@ func TestAPartyWithoutAMRCallsAHandset(t *testing.T) {
 	})
 }
 
+func TestAHandsetWithASIMIsOfferedAMRAtOnce(t *testing.T) {
+	for name, uri := range map[string]string{"from a desk phone": aliceAOR, "from a trunk": "tel:" + mainNumber} {
+		runBorder(t, name, state.Trunk{Relay: state.RelayAlways}, func(t *testing.T, b *border) {
+			b.wantConversion(t, "")
+			sim := b.card(b.alice.IMPI)
+			b.alice.Send(b.alice.RegisterRequest())
+			b.alice.Send(answerBySIM(t, b.alice, sim, b.alice.Expect(401, "REGISTER")))
+			b.alice.Expect(200, "REGISTER")
+			caller := map[bool]*cscftest.Phone{true: b.bob, false: b.provider}[uri == aliceAOR]
+			offersFormats(caller, uri, deskFormats)
+			invite := wantText(t, b.alice.Expect(0, "INVITE"), "112 AMR/8000/1")
+			b.alice.Send(withFormats(b.alice.Response(invite, 200), b.alice, "112\r\na=rtpmap:112 AMR/8000/1"))
+			wantText(t, caller.Expect(200, "INVITE"), "AVP 8\r")
+			b.wantConversion(t, "AMR PCMA")
+		})
+	}
+}
+
 func TestTwoHandsetsTalkWithoutTranscoding(t *testing.T) {
 	for _, policy := range []string{"nat", state.RelayAlways} {
 		runBorder(t, "media.relay "+policy, state.Trunk{}, func(t *testing.T, b *border) {
@@ -185,18 +205,14 @@ func TestTwoHandsetsTalkWithoutTranscoding(t *testing.T) {
 }
 
 func TestATrunksCallIsTransferredToAHandset(t *testing.T) {
-	runBorder(t, "it is offered AMR last", state.Trunk{Relay: state.RelayAlways}, func(t *testing.T, b *border) {
+	runBorder(t, "the trunk keeps its codec", state.Trunk{Relay: state.RelayAlways}, func(t *testing.T, b *border) {
 		b.wantConversion(t, "")
 		refers(b.alice, b.customerCalls(), b.bob.AOR)
-		invite := b.bob.Expect(0, "INVITE")
-		for ; !bytes.Contains(invite.Body(), []byte(" AMR/8000")); invite = b.bob.Expect(0, "INVITE") {
-			b.bob.Answer(invite, 488, overLTE)
-			b.bob.Expect(0, "ACK")
-		}
-		b.bob.Send(withFormats(b.bob.Response(wantText(t, invite, "121 AMR/8000"), 200), b.bob, "121\r\na=rtpmap:121 AMR/8000"))
-		rejects(b.provider, 488)
-		wantText(t, picksUp(b.provider), "AVP 121 0 ")
-		b.wantConversion(t, "PCMU AMR")
+		rejects(b.bob, 488, overLTE)
+		invite := wantText(t, b.bob.Expect(0, "INVITE"), "112 AMR/8000")
+		b.bob.Send(withFormats(b.bob.Response(invite, 200), b.bob, "112\r\na=rtpmap:112 AMR/8000"))
+		wantText(t, picksUp(b.provider), "AVP 0\r")
+		b.wantConversion(t, "AMR PCMU")
 	})
 }
 
@@ -236,7 +252,9 @@ func TestAFailoverToANodeWithoutAMR(t *testing.T) {
 			b.wantConversion(t, "")
 			callee := map[string]*cscftest.Phone{bobAOR: b.bob, cellPhone: b.carrier}[uri]
 			invite := offersFormats(b.alice, uri, amrtest.Offer)
-			rejects(callee, 488)
+			if callee == b.bob {
+				rejects(callee, 488)
+			}
 			connect(b.alice, callee, invite, deskFormats)
 			failOver(t, b)
 			for _, p := range []*cscftest.Phone{b.alice, callee} {

@@ -23,7 +23,7 @@ func withG722(m *sipmsg.Message, p *cscftest.Phone) *sipmsg.Message {
 	return m
 }
 
-func TestARefusedOfferIsRepeatedOnceWithMoreCodecs(t *testing.T) {
+func TestARefusedOfferIsRepeatedWithMoreCodecs(t *testing.T) {
 	for name, parties := range map[string]func(*border) (caller, callee *cscftest.Phone, uri string){
 		"outgoing": func(b *border) (_, _ *cscftest.Phone, _ string) { return b.alice, b.carrier, cellPhone },
 		"incoming": func(b *border) (_, _ *cscftest.Phone, _ string) { return b.provider, b.alice, "tel:" + mainNumber },
@@ -43,6 +43,9 @@ func TestARefusedOfferIsRepeatedOnceWithMoreCodecs(t *testing.T) {
 				callee.Drain()
 				if callee.Send(withG722(callee.Response(again, status), callee)); status != 200 {
 					callee.Expect(0, "ACK")
+					if callee == b.alice {
+						wantText(t, rejects(callee, 488), "RTP/SAVP 0 8 9 111\r", "a=crypto:1 ", "CSeq: 1 ")
+					}
 					isRefused(caller, invite, status)
 					return
 				}
@@ -162,7 +165,8 @@ func TestAPhoneThatRefusesARelayedCallGetsMoreCodecs(t *testing.T) {
 			isRefused(alice, invite, 488)
 		})
 	}
-	try("not without the relay", func(_ *testing.T, c *ims, _, bob *cscftest.Phone) {
+	try("not if media.relay is never", func(_ *testing.T, c *ims, _, bob *cscftest.Phone) {
+		c.Apply(state.Command{Set: &state.Set{Name: state.MediaRelaySetting, Value: state.RelayNever}})
 		carol := c.carol()
 		registered(carol)
 		invite := call(carol, "7", "")

@@ -402,11 +402,11 @@ func TestTransferOfATrunkCall(t *testing.T) {
 	scenario("the target has its answer in a reliable 183", func(t *testing.T, _ *ims, provider, _, bob *Phone, _ trunkCall, ringing *sipmsg.Message) {
 		early := withAudio(bob.Response(ringing, 183, "Require: 100rel", "RSeq: 7"), bob, "")
 		bob.Send(early)
-		bob.Answer(wantText(t, bob.Expect(0, "PRACK"), "RAck: 7 1 INVITE"), 200)
+		bob.Answer(wantText(t, bob.Expect(0, "PRACK"), "RAck: 7 3 INVITE"), 200)
 		bob.Send(early)
 		bob.Silent()
 		bob.Answer(ringing, 200)
-		wantText(t, bob.Expect(0, "ACK"), "CSeq: 1 ACK")
+		wantText(t, bob.Expect(0, "ACK"), "CSeq: 3 ACK")
 		wantText(t, provider.Expect(0, "INVITE"), "c=IN IP4 192.0.2.2")
 	})
 	scenario("the provider refuses the target's offer", func(t *testing.T, _ *ims, provider, alice, bob *Phone, k trunkCall, ringing *sipmsg.Message) {

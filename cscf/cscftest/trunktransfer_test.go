@@ -205,7 +205,9 @@ func TestBorderSavesAFailedTransfer(t *testing.T) {
 		b.alice.Expect(200, "UPDATE")
 		refers(b.alice, k, b.bob.AOR)
 		wantText(t, rejects(b.bob, 488), "AVP 9 96\r", "a=rtpmap:96 opus")
-		wantText(t, rejects(b.bob, 488), "AVP 9 96 8 0\r")
+		for _, offer := range []string{"/AVP 9 96 8 0\r", "SAVP 9 96 8 0\r", "/AVP 9 96 8 0\r", "SAVP 9 96 8 0\r"} { // with the relay's G.711, then the trunk's
+			wantText(t, rejects(b.bob, 488), offer)
+		}
 		wantText(t, b.alice.Expect(0, "NOTIFY"), "SIP/2.0 488")
 	})
 }

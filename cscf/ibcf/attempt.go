@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/alg"
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
@@ -141,7 +142,10 @@ func (b *IBCF) coreTargets(c *call, a attempt) []string {
 // coreLeg is the leg of an INVITE from the outside party to a target in the cluster.
 func (b *IBCF) coreLeg(c *call, target string) leg {
 	u, _ := sipmsg.ParseURI(target)
-	return leg{Contact: c.Outside, Dialog: dialog.Dialog{From: c.Outside, To: nameAddr("", u.AOR()), Target: target, Routes: []string{b.scscfRoute(c.CallID)}}}
+	return leg{Contact: c.Outside, Dialog: dialog.Dialog{
+		From: c.Outside, To: nameAddr("", u.AOR()), Target: target, Routes: []string{b.scscfRoute(c.CallID)},
+		CSeq: alg.MaxRetries, // leaves lower numbers to the phone's edge
+	}}
 }
 
 // enterCore adds to an initial INVITE or its response what a P-CSCF would, and the trunk's name.

@@ -127,6 +127,7 @@ type leg struct {
 	Refused  uint32 `cbor:",omitempty"` // the CSeq of our INVITE that was repeated with more codecs
 
 	Agreed, Proposed *description `cbor:",omitempty"` // what we have sent to a trunk
+	Streams          int          `cbor:",omitempty"` // of the last SDP from the core, if the trunk has more
 
 	SDPSource, OfferSource netip.Addr `json:",omitzero"` // see sdp.Source
 }

@@ -33,10 +33,16 @@ func (b *IBCF) receiveMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Mes
 	}
 	g.noteAnswer(m)
 	refusal := b.alg.Pass(l, m, alg.FromAccess, b.edge(c, g))
-	if refusal == 0 {
-		g.keepSDP(m)
+	if refusal != 0 {
+		return refusal
 	}
-	return refusal
+	g.keepSDP(m)
+	if peer := c.peer(g); peer != nil && peer.Streams != 0 {
+		if part, ok := findSDP(m); ok {
+			part.Replace(m, withoutDisabledStreams(part.Bytes(), peer.Streams))
+		}
+	}
+	return 0
 }
 
 func (g *leg) keepSDP(m *sipmsg.Message) {
@@ -52,10 +58,25 @@ func (b *IBCF) sendMedia(l *transaction.Layer, c *call, g *leg, m *sipmsg.Messag
 		return 0
 	}
 	if part, ok := findSDP(m); ok {
-		g.noteSent(m, part.Bytes())
-		part.Replace(m, g.Origin.apply(part.Bytes()))
+		complete := c.withAllStreams(g, part.Bytes())
+		g.noteSent(m, complete)
+		part.Replace(m, g.Origin.apply(complete))
 	}
 	return b.alg.Pass(l, m, alg.FromCore, b.edge(c, g))
+}
+
+// withAllStreams completes a description for a trunk whose call another party has taken over.
+func (c *call) withAllStreams(outside *leg, description []byte) []byte {
+	peer := c.peer(outside)
+	if peer == nil || !outside.Origin.Rewrite {
+		return description
+	}
+	peer.Streams = 0
+	if own := countStreams(description); own < countStreams(outside.SDP) {
+		peer.Streams = own
+		return withStreamsOf(description, outside.SDP)
+	}
+	return description
 }
 
 // setRingback lets the outside party hear a ringing tone while the target of a blind transfer is called.

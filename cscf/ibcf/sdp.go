@@ -1,6 +1,7 @@
 package ibcf
 
 import (
+	"bytes"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -36,6 +37,35 @@ func withoutDirection(description []byte) []byte {
 		name, _ := sdp.SplitLine(line)
 		return name == "sendonly" || name == "recvonly" || name == "inactive"
 	}))
+}
+
+// The number of m= lines in a session never falls (RFC 3264 §8). A phone that takes a call over may
+// have fewer than the trunk, which then gets the others as disabled. The phone does not see those.
+
+// countStreams returns the number of m= lines.
+func countStreams(description []byte) int { return bytes.Count(description, []byte("\nm=")) }
+
+// withStreamsOf appends the further streams of an earlier description, with port 0.
+func withStreamsOf(description, earlier []byte) []byte {
+	own := countStreams(description)
+	d, err := sdp.Parse(string(earlier), maxSections)
+	if err != nil || own >= len(d.Sections) {
+		return description
+	}
+	lines := slices.Collect(sdp.Lines(string(description)))
+	for _, s := range d.Sections[own:] {
+		lines = append(lines, "m="+strings.Join(slices.Concat(s.Fields[:1], []string{"0"}, s.Fields[2:]), " "), "c=IN IP4 0.0.0.0")
+	}
+	return sdp.Join(lines)
+}
+
+// withoutDisabledStreams removes those at the end of a description, down to a number.
+func withoutDisabledStreams(description []byte, keep int) []byte {
+	d, err := sdp.Parse(string(description), maxSections)
+	for i := len(d.Sections) - 1; err == nil && i >= keep && d.Sections[i].Port == 0; i-- {
+		description = description[:bytes.LastIndex(description, []byte("\nm="))+1]
+	}
+	return description
 }
 
 // origin keeps the o= line of a session the same when another phone takes over (RFC 3264 §8).

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"bellwether/cscf/alg"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -24,8 +23,8 @@ type target struct {
 	Replaces   string `cbor:",omitempty"`
 	ReferredBy string `cbor:",omitempty"`
 	G711       bool   `cbor:",omitempty"` // is offered though the trunk has not named it
-	Wideband   bool   `cbor:",omitempty"` // so are G.722 and Opus
-	AMR        bool   `cbor:",omitempty"` // and with those, AMR
+	Wideband   bool   `cbor:",omitempty"` // only version 0.2.0 sets it
+	AMR        bool   `cbor:",omitempty"` // the same
 	Recall     bool   `cbor:",omitempty"` // it is the transferor
 }
 
@@ -71,7 +70,7 @@ func (b *IBCF) callTarget(l *transaction.Layer, c *call, t *transfer, tag string
 		}
 		setAllow(m)
 		m.Add(sipmsg.Supported, "100rel")
-		setOffer(m, outside.offerFor(to), outside.SDPSource)
+		setOffer(m, outside.fullOffer(to.G711), outside.SDPSource)
 	})
 }
 
@@ -88,8 +87,6 @@ func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int)
 		}
 	case (status == 488 || status == 606) && !t.To.G711 && !slices.Equal(outside.fullOffer(true), outside.fullOffer(false)):
 		t.To.G711 = true
-	case alg.RefusesMedia(status) && b.mayOfferWideband(c, t):
-		t.To.G711, t.To.Wideband, t.To.AMR = true, true, b.alg.HasAMR()
 	default:
 		return false
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"bellwether/cscf/alg"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/sipmsg/sdp"
@@ -163,8 +162,6 @@ func (b *IBCF) ownInviteFailed(l *transaction.Layer, c *call, out *leg, refusal 
 	switch t := c.Transfer; {
 	case out.Trunk != "" && (refusal.Status() == 491 || refusal.Status() == 408 && c.Emergency):
 		b.repeatLater(c, out)
-	case out.Offer != nil && out.State == confirmed && alg.RefusesMedia(refusal.Status()) && b.beginTranscoding(l, c):
-		b.reinvite(l, out)
 	case out.Trunk != "" && (out.Offer != nil || c.Reinviting != nil): // else a predecessor has taken the refusal
 		b.reinviteRefused(l, c, out, refusal.Status())
 	case t != nil && c.Legs[t.Target] == out:

@@ -20,7 +20,7 @@ func (b *binding) edge(flow sipmsg.Flow) alg.Edge {
 	if b == nil {
 		return alg.Edge{Flow: flow}
 	}
-	return alg.Edge{ID: cmp.Or(b.Phone, b.ID), Flow: flow, User: b.AOR}
+	return alg.Edge{ID: cmp.Or(b.Phone, b.ID), Flow: flow, User: b.AOR, SIM: b.SIM}
 }
 
 // behindNAT reports whether the phone's REGISTER named an address other than its source.

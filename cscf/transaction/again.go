@@ -6,23 +6,20 @@ import "bellwether/cscf/sipmsg"
 // other ranks before it, and a successor still acknowledges it.
 const superseded = 503
 
-// isSecondTry reports whether an outgoing request is one of Forward.Again. The role may also give
-// that at once, for an INVITE that is repeated to a successor.
-func (r *Request) isSecondTry(f *Forward, m *sipmsg.Message) bool {
+// try returns how many tries of Forward.Again an outgoing request is after the first. The role may
+// also give a later one at once, for an INVITE that is repeated to a successor.
+func (r *Request) try(f *Forward, m *sipmsg.Message) int {
 	if f.Again == nil {
-		return false
+		return 0
 	}
 	received, _ := r.Message.CSeq()
 	sent, _ := m.CSeq()
-	return sent != received
+	return int(received - sent)
 }
 
-// branchIndex gives a second try a branch of its own.
+// branchIndex gives each try a branch of its own.
 func (r *Request) branchIndex(f *Forward, m *sipmsg.Message, index int) int {
-	if r.isSecondTry(f, m) {
-		return index + maxTargets
-	}
-	return index
+	return index + r.try(f, m)*maxTargets
 }
 
 // objectsToRepetition recognises what a phone may say to a second try as such. The caller then gets
@@ -31,18 +28,19 @@ func objectsToRepetition(status int) bool {
 	return status == 400 || status == 481 || status == 482 || status == 491 || status/100 == 5
 }
 
-// tryAgain reports whether a second try has replaced a refused branch.
+// tryAgain reports whether a further try has replaced a refused branch.
 func (b *branch) tryAgain() bool {
 	r, f, t, l := b.req, b.forward, b.target, b.layer
 	if f.Again == nil || r.decided || r.Finished() {
 		return false
 	}
-	if r.isSecondTry(f, t.Message) {
-		if objectsToRepetition(b.final.Status()) {
-			b.final = b.final.Response(488, "", "")
-		}
+	repeated := r.try(f, t.Message) > 0
+	if repeated {
 		cseq, _ := r.Message.Value(sipmsg.CSeq)
 		b.final.Set(sipmsg.CSeq, cseq)
+	}
+	if repeated && objectsToRepetition(b.final.Status()) {
+		b.final = b.final.Response(488, "", "")
 		return false
 	}
 	if b.cancelled || b.abandoned {

@@ -258,8 +258,8 @@ type Forward struct {
 	// 430 if it was looked for in vain, 487 if upstream had cancelled before. It may
 	// Reply; otherwise the status counts as the branch's response. nil is allowed.
 	Failed func(r *Request, t *Target, status int)
-	// Again sees a target's refusal of an INVITE at once, and may return a second and last try, with
-	// another CSeq number. The layer puts the first number back only in a refusal. nil is allowed.
+	// Again sees a target's refusal of an INVITE at once, and may return a further try, with the
+	// next lower CSeq number. The layer puts the first number back only in a refusal. nil is allowed.
 	Again func(t *Target, refusal *sipmsg.Message) *sipmsg.Message
 }
 

@@ -9,7 +9,7 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// Media is what an edge says about its relay, in Bellwether-Media: in an INVITE or its 2xx that it
+// Media is what an edge says about its relay, in Bellwether-Media: in an INVITE, its 2xx or a phone's 488 that it
 // relays, and in a BYE or its response what it has measured.
 type Media struct {
 	Relayed bool       // the message has the header
