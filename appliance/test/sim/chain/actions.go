@@ -63,12 +63,17 @@ func verbNamed(name string) (verb, bool) {
 func (w *world) possible(a Action) bool {
 	v, _ := verbNamed(a.Verb)
 	p := w.party(a.Party)
-	return (a.Verb == "wait" || p != nil && !p.unplugged) && v.possible(w, p, a.Target)
+	return (a.Verb == "wait" || p != nil && !p.unplugged && !p.lacks(a.Verb)) && v.possible(w, p, a.Target)
 }
 
 func (w *world) apply(a Action) {
 	v, _ := verbNamed(a.Verb)
 	v.apply(w, w.party(a.Party), a)
+}
+
+// lacks reports whether a party's program cannot do a verb, or "replaces": take part in another's join.
+func (p *party) lacks(what string) bool {
+	return p != nil && slices.Contains(p.habits.List("lacks"), what)
 }
 
 func isRinging(_ *world, p *party, _ string) bool { return p.incoming() != nil }
@@ -105,8 +110,9 @@ func (w *world) answerCall(p *party, _ Action) {
 	w.answer(h.call, l)
 }
 
-func (w *world) reject(p *party, _ Action) {
-	l := p.incoming()
+func (w *world) reject(p *party, _ Action) { w.refuse(p.incoming()) }
+
+func (w *world) refuse(l *leg) {
 	h := l.ringing
 	h.legs = without(h.legs, l)
 	w.remove(l)
@@ -179,6 +185,9 @@ func (w *world) canJoin(p *party, _ string) bool {
 		return false
 	}
 	a, second := lines[0].peer.party, lines[1]
+	if a.lacks("replaces") || second.peer != nil && second.peer.party.lacks("replaces") {
+		return false
+	}
 	if c := second.call; c != nil {
 		return a != nil && !second.answered && c.target != UserOf(a.name) &&
 			first(a.legs, func(l *leg) bool { return l.ringing != nil && l.ringing.call == c }) == nil

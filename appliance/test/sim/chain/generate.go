@@ -11,7 +11,10 @@ import (
 // Faults are the names that a Stage knows, for a cluster and for a ring.
 type Faults struct{ Cluster, Ring []string }
 
-type generator struct{ *rand.Rand }
+type generator struct {
+	*rand.Rand
+	equipment Site // nil: it is drawn too
+}
 
 func (g generator) chance(percent int) bool { return g.IntN(100) < percent }
 
@@ -22,11 +25,20 @@ const maxDraws = 2000
 
 // Draw returns the chain of a seed: on a ring if its lowest bit is set, and with a fault if the next is.
 // The seeds take turns at AllPairs, so that rare ones occur too.
-func Draw(seed uint64, faults Faults, pace Pace) (s Script) {
-	g, pairs := generator{rand.New(rand.NewPCG(seed, 3))}, AllPairs()
-	pair := pairs[seed%uint64(len(pairs))]
+func Draw(seed uint64, faults Faults, pace Pace) Script {
+	g, pairs := generator{Rand: rand.New(rand.NewPCG(seed, 3))}, AllPairs()
+	return g.chainWith(pairs[seed%uint64(len(pairs))], seed&1 != 0, seed&2 != 0, faults, pace)
+}
+
+// DrawFor returns a chain without a fault for some equipment, as in Site.With.
+func DrawFor(seed uint64, equipment Site, pace Pace) Script {
+	g := generator{rand.New(rand.NewPCG(seed, 3)), equipment}
+	return g.chainWith(pick(g, AllPairs()), false, false, Faults{}, pace)
+}
+
+func (g generator) chainWith(pair Pair, ring, faulty bool, faults Faults, pace Pace) (s Script) {
 	for range maxDraws {
-		s = g.chain(seed&1 != 0, seed&2 != 0, pair, faults, pace)
+		s = g.chain(ring, faulty, pair, faults, pace)
 		if slices.Contains(Pairs(s.Actions), pair) {
 			break
 		}
@@ -36,6 +48,9 @@ func Draw(seed uint64, faults Faults, pace Pace) (s Script) {
 
 func (g generator) chain(ring, faulty bool, pair Pair, faults Faults, pace Pace) Script {
 	s := Script{Site: g.site(ring, faulty)}
+	if g.equipment != nil {
+		s.Site = s.Site.With(g.equipment)
+	}
 	weights := map[string]int{}
 	for _, v := range allVerbs { // half of them are off, so that rare ones meet
 		if v.name == "dial" || v.name == "answer" || slices.Contains(pair[:], kindOf(v.name)) || g.chance(50) {
@@ -177,7 +192,7 @@ func (w *world) choices(v verb) (all []Action) {
 			if v.name == "wait" {
 				a.Party = ""
 			}
-			if !p.unplugged && v.possible(w, p, target) {
+			if !p.unplugged && !p.lacks(v.name) && v.possible(w, p, target) {
 				all = append(all, slices.Repeat([]Action{a}, times)...)
 			}
 		}

@@ -178,6 +178,18 @@ func (w *world) ring(h *hunt, p *party) {
 	default:
 		l := p.addLeg()
 		l.ringing, h.legs, c.rung = h, append(h.legs, l), append(c.rung, p)
+		w.limitRinging(l)
+	}
+}
+
+// limitRinging has a phone refuse a call that has rung for as long as its habit says.
+func (w *world) limitRinging(l *leg) {
+	if d, err := time.ParseDuration(l.party.habits.Value("rings")); err == nil {
+		l.ringing.timers = append(l.ringing.timers, w.after(d, w.pace.Slack/2, func() {
+			if slices.Contains(l.party.legs, l) {
+				w.refuse(l)
+			}
+		}))
 	}
 }
 

@@ -32,7 +32,10 @@ type Damage struct {
 type Pace struct {
 	Slack  time.Duration // from an action to the last of its effects
 	Listen time.Duration
-	Trace  func(format string, args ...any)
+	// Patience is for a Stage in real time. A check may be repeated for so long, and a chain is over
+	// as soon as nothing is left of it: the Stage has to wait for LastTimer after its last chain.
+	Patience time.Duration
+	Trace    func(format string, args ...any)
 }
 
 const (
@@ -40,8 +43,8 @@ const (
 	faultGuard = 9 * time.Second
 	// retransmission is the longest pause of SIP after an outage that is shorter than faultGuard.
 	retransmission = 4 * time.Second
-	// lastTimer is how long a transaction may outlast its call.
-	lastTimer = timerB + 3*time.Second
+	// LastTimer is how long a transaction may outlast its call.
+	LastTimer = timerB + 3*time.Second
 )
 
 // Result is what has come of a script.
@@ -114,7 +117,21 @@ func (p *player) step(a Action) error {
 		p.giveUp(append(exposed, p.exposed(damage, a)...))
 	}
 	time.Sleep(p.settle(0) - p.now())
-	return p.compare(p.stage.Listen(p.pace.Listen))
+	until := p.now() + p.pace.Patience
+	if t := p.nextTimer(); t != nil {
+		until = min(until, t.from-2*p.pace.Listen-p.pace.Slack)
+	}
+	return p.retry(until, func() error { return p.compare(p.stage.Listen(p.pace.Listen)) })
+}
+
+// retry repeats a check that fails before some time.
+func (p *player) retry(until time.Duration, check func() error) error {
+	for {
+		if err := check(); err == nil || p.now() >= until {
+			return err
+		}
+		time.Sleep(p.pace.Listen / 4)
+	}
 }
 
 // begin applies an action that has taken some time.
@@ -155,7 +172,7 @@ func (p *player) giveUp(parties []*party) {
 	}
 	time.Sleep(retransmission)
 	p.hangUpAll(parties)
-	time.Sleep(lastTimer)
+	time.Sleep(LastTimer)
 	p.hangUpAll(slices.DeleteFunc(slices.Clone(p.parties), func(q *party) bool { return len(q.legs) > 0 })) // a call may have rung anybody
 	p.event = span{p.now(), p.now() + p.pace.Slack}
 }
@@ -177,7 +194,14 @@ func (p *player) hangUpAll(parties []*party) {
 func (p *player) finishChain() error {
 	p.pace.Trace("%v: all hang up", p.now())
 	p.hangUpAll(p.parties)
-	time.Sleep(lastTimer)
+	until := p.now() + LastTimer
+	if p.pace.Patience == 0 {
+		time.Sleep(LastTimer)
+	}
+	return p.retry(until, p.checkEnd)
+}
+
+func (p *player) checkEnd() error {
 	if err := errors.Join(p.compare(p.stage.Listen(0)), p.stage.Leftovers()); err != nil || p.damaged {
 		return err
 	}

@@ -131,6 +131,13 @@ var (
 		{"single", 20},      // refuses a second call
 		{"anonymous", 5},
 	}, partyHabits...)
+	// programHabits are those of real programs, which are never drawn.
+	programHabits = []string{
+		"lacks",     // =verbs
+		"rings",     // =a time, after which it refuses the call
+		"own-music", // plays its tone to a party whom it holds
+		"pbx",       // the handset behind it does not know of a transfer
+	}
 	providerHabits = append([]habit{
 		{"codecs=pcma", 40}, {"codecs=g722,pcma", 20},
 		{"waits", 40},   // for the first packet after each description
@@ -151,6 +158,21 @@ func (s Site) Phones() []string {
 
 // Parties returns Phones and Outside.
 func (s Site) Parties() []string { return slices.Concat(s.Phones(), Outside) }
+
+// With returns the site's numbers, mailboxes and services with other equipment: nodes, provider and
+// phones have the habits that it names.
+func (s Site) With(equipment Site) Site {
+	with := Site{Group: s[Group], Route: s[Route]}
+	maps.Copy(with, equipment)
+	for _, user := range Users {
+		for _, word := range s[user] {
+			if key, _, _ := strings.Cut(word, "="); key == "mailbox" || (Action{Verb: key}).IsSetting() {
+				with[user] = append(slices.Clone(with[user]), word)
+			}
+		}
+	}
+	return with
+}
 
 // Members returns those of the Group or the Route.
 func (s Site) Members(number string) []string { return s[number].List("members", "22", "23") }
@@ -181,7 +203,7 @@ func (s Site) check(subject string) error {
 	}
 	for _, word := range s[subject] {
 		key, _, _ := strings.Cut(word, "=")
-		if key != "codecs" && !slices.Contains(further, key) && !slices.ContainsFunc(known, func(h habit) bool { return h.word == word }) {
+		if key != "codecs" && !slices.Contains(programHabits, key) && !slices.Contains(further, key) && !slices.ContainsFunc(known, func(h habit) bool { return h.word == word }) {
 			return fmt.Errorf("%s has no habit %q", subject, word)
 		}
 	}

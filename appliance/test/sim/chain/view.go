@@ -63,7 +63,7 @@ func (w *world) expect(p *party) (e expectation) {
 			slices.Sort(e.Ringing)
 		case l.held:
 			e.Held++
-		case l.call != nil && p.outside() && l.answered:
+		case l.call != nil && (p.outside() || p.habits.Has("pbx")) && l.answered:
 			e.State = Talking // its ringing tone has pauses
 		case l.call != nil:
 			e.State = Alerting
@@ -106,6 +106,9 @@ func (w *world) hear(e *expectation, l *leg) {
 		}
 	case far.held:
 		e.Sound = w.hasMusic(l)
+		if far.party.habits.Has("own-music") {
+			e.Tones = []string{far.party.name}
+		}
 	default:
 		e.Tones, e.leastTones = []string{far.party.name}, 1
 	}
