@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,7 +40,8 @@ var baresipPresence = regexp.MustCompile(`changed status from .* to .*(Online|Of
 // baresipDriver follows the calls of a baresip.
 type baresipDriver struct {
 	*baresip.Phone
-	phone *phone
+	phone    *phone
+	observer atomic.Pointer[func(baresip.Event)]
 
 	mu      sync.Mutex
 	callIDs map[string]string // by peer
@@ -97,6 +99,9 @@ func startBaresipWith(t *testing.T, ns netns.Namespace, a account, config, accou
 
 func (b *baresipDriver) onEvent(e baresip.Event) {
 	b.phone.log(e.Raw)
+	if observe := b.observer.Load(); observe != nil {
+		(*observe)(e)
+	}
 	if e.ID != "" {
 		b.handle(e.Type, e.Param, e.ID, userOf(e.PeerURI))
 	}

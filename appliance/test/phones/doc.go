@@ -7,6 +7,7 @@
 // report; no audio crosses the NATs. All namespaces are private to the test process,
 // have no route to any other network, and end with it. The build tag soak adds
 // every pair of phones, both layouts of the NATs, and the loss of the phones' own node.
-// The tag interop adds Asterisk, as a provider and as a PBX.
+// The tag interop adds Asterisk, as a provider and as a PBX, and plays the chains of
+// sim/chain with all three programs.
 // A failed test prints each phone's output with its SIP messages.
 package phones

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"bellwether/appliance/test/e2e/linphone"
@@ -40,7 +41,8 @@ var (
 // linphoneDriver follows the calls of a linphonec.
 type linphoneDriver struct {
 	*linphone.Phone
-	phone *phone
+	phone    *phone
+	observer atomic.Pointer[func(line string)]
 
 	mu      sync.Mutex
 	callIDs map[string]string // by peer
@@ -49,6 +51,11 @@ type linphoneDriver struct {
 // startLinphone starts linphonec with hosts as its /etc/hosts, and ca as its trusted authority.
 func startLinphone(t *testing.T, ns netns.Namespace, a account, hosts, ca string) *phone {
 	t.Helper()
+	return startLinphoneWith(t, ns, a, hosts, fmt.Sprintf(linphoneConfig, ca))
+}
+
+func startLinphoneWith(t *testing.T, ns netns.Namespace, a account, hosts, config string) *phone {
+	t.Helper()
 	p := newPhone("linphonec", a)
 	l := &linphoneDriver{phone: p, callIDs: map[string]string{}}
 	p.driver = l
@@ -56,12 +63,15 @@ func startLinphone(t *testing.T, ns netns.Namespace, a account, hosts, ca string
 	withHosts := []string{"unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, writeFile(t, home, "hosts", hosts)}
 	o := p.options(t, append(ns.Prefix(), withHosts...), l.parse)
 	o.Dir = home
-	l.Phone = linphone.Start(t, o, fmt.Sprintf(linphoneConfig, ca), "-d", "1")
+	l.Phone = linphone.Start(t, o, config, "-d", "1")
 	l.Send(t, fmt.Sprintf("register sip:%s@%s sip:%[2]s;transport=%s %s", a.user, a.server, a.transport, a.password))
 	return p
 }
 
 func (l *linphoneDriver) parse(line string) {
+	if observe := l.observer.Load(); observe != nil {
+		(*observe)(line)
+	}
 	if !linphoneDebug.MatchString(line) || linphoneSIP.MatchString(line) {
 		l.phone.log(line)
 	}

@@ -47,6 +47,7 @@ type Config struct {
 	Endpoints string        // sections of pjsip.conf
 	DialPlan  string        // the context default, which other contexts may follow
 	Files     process.Files // such as queues.conf
+	Modules   string        // further ones, separated by spaces
 }
 
 // Account is an endpoint that registers one contact, with e2e.Password.
@@ -87,7 +88,7 @@ func (s *Server) configure(t testing.TB, c Config) {
 	must(t, os.Mkdir(dir+"/moh", 0o700))
 	files := process.Files{
 		"asterisk.conf":    fmt.Sprintf("[directories]\nastmoddir=%s/asterisk/modules\n", filepath.Dir(s.loader)),
-		"modules.conf":     "[modules]\nautoload=no\nload=" + strings.Join(strings.Fields(modules), ".so\nload=") + ".so\n",
+		"modules.conf":     "[modules]\nautoload=no\nload=" + strings.Join(strings.Fields(modules+" "+c.Modules), ".so\nload=") + ".so\n",
 		"logger.conf":      "[logfiles]\nconsole=warning,error,notice,verbose,dtmf\n",
 		"rtp.conf":         "[general]\nrtpstart=20000\nrtpend=20999\nicesupport=no\n",
 		"pjsip.conf":       "[global]\ntype=global\ndebug=yes\n[udp]\ntype=transport\nbind=0.0.0.0\n" + c.Endpoints + "\n",
@@ -153,15 +154,19 @@ func (s *Server) Console(t testing.TB, line string) string {
 	return string(out)
 }
 
-// AwaitIdle waits until no call is left. The channel that routes MESSAGE stays for good.
+// Idle returns an error if a call is left. The channel that routes MESSAGE stays for good.
+func (s *Server) Idle(t testing.TB) error {
+	t.Helper()
+	if out := s.Console(t, "core show channels"); !strings.Contains(out, "\n0 active calls") || strings.Contains(out, "\nPJSIP/") {
+		return fmt.Errorf("calls are left at %s:\n%s", s.Name, out)
+	}
+	return nil
+}
+
+// AwaitIdle waits until no call is left.
 func (s *Server) AwaitIdle(t testing.TB) {
 	t.Helper()
-	eventually.NoError(t, soak.HangTimeout, func() error {
-		if out := s.Console(t, "core show channels"); !strings.Contains(out, "\n0 active calls") || strings.Contains(out, "\nPJSIP/") {
-			return fmt.Errorf("calls are left at Asterisk:\n%s", out)
-		}
-		return nil
-	})
+	eventually.NoError(t, soak.HangTimeout, func() error { return s.Idle(t) })
 }
 
 func must(t testing.TB, err error) {

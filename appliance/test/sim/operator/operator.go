@@ -70,7 +70,7 @@ func (o Operator) Provision(site chain.Site) error {
 	ctx, ring := o.Context, int(chain.RingTime.Seconds())
 	group := api.RingGroupChange{
 		Number: chain.Group, Name: new("Sales"), Members: dialled(site.Members(chain.Group)...), RingSeconds: &ring,
-		Overflow: &dialled(site[chain.Group].Value("overflow"))[0],
+		Overflow: &dialled(site[chain.Group].Value("overflow"))[0], Strategy: new(state.RingAll),
 	}
 	if site[chain.Group].Has("linear") {
 		group.Strategy = new(state.Linear)
@@ -94,6 +94,27 @@ func (o Operator) Provision(site chain.Site) error {
 		errorOf(o.Admin.SetRingGroup(ctx, group)),
 		eventually.Poll(patience, func() error { return errorOf(o.Admin.SetAttendant(ctx, chain.Menu, menu)) }),
 		eventually.Poll(patience, func() error { return errorOf(o.Admin.PutRoutes(ctx, api.RouteChange{Routes: routes})) }))...)
+}
+
+// Clear removes the services, mailboxes and the route that the next site may not have.
+func (o Operator) Clear(site chain.Site) error {
+	errs := []error{
+		errorOf(o.Admin.RemoveRoutes(o.Context, api.RouteRemoval{Route: api.Route{Incoming: true, Match: chain.Public(chain.Route)}})),
+		errorOf(o.Admin.SetRingGroup(o.Context, api.RingGroupChange{Number: chain.Group, Overflow: new(api.TargetOff)})),
+	}
+	for _, user := range chain.Users {
+		off := new(api.TargetOff)
+		errs = append(errs, errorOf(o.Admin.SetUserServices(o.Context, api.ServicesChange{
+			User: user, Forward: off, ForwardBusy: off, ForwardNoAnswer: off, ForwardUnreachable: off, AlsoRing: off, PickupGroup: off,
+			DoNotDisturb: new(false), NoCallWaiting: new(false),
+		})))
+	}
+	for _, user := range chain.Users {
+		if site[user].Has("mailbox") {
+			errs = append(errs, o.Admin.RemoveMailbox(o.Context, user))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // Set carries out an action that changes a user's services.
