@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
@@ -158,6 +159,9 @@ func (h *hunt) toCore(a attempt, m *sipmsg.Message) (targets []transaction.Targe
 		}
 		if len(a.Users) > 1 || !h.last() { // one user's mailbox must not take the call from the others
 			invite.Add(sipmsg.RejectContact, `*;actor="msg-taker"`)
+		}
+		if !h.last() && !a.Callback {
+			service.MarkFallback(invite)
 		}
 		if to, ok := h.nextHop(out, invite); ok {
 			targets = append(targets, transaction.Target{Message: invite, To: to})

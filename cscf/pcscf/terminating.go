@@ -10,6 +10,7 @@ import (
 	"bellwether/cscf/alg"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/routing/nexthop"
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -62,9 +63,11 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow sipmsg.Flow, tried ...sipmsg.Flow) {
 	answered, sips, noQueue := b.called(m), needsTLS(r.Message), nexthop.NoQueue(r.Message)
 	var looked search
+	out := m.Clone()
+	timeout := service.TakeResponseTimeout(out)
 	r.Forward(transaction.Forward{
 		Groups: [][]transaction.Target{{{
-			Message: m.Clone(), To: transaction.Peer{Flow: flow},
+			Message: out, To: transaction.Peer{Flow: flow}, ResponseTimeout: timeout,
 			Reach: func() transaction.Peer {
 				if now := c.table.reach(c.table.latest(b)); !sips || now.Transport.Secure() {
 					return transaction.Peer{Flow: now}

@@ -276,7 +276,7 @@ func (p *PN) toFlows(j *job, m *sipmsg.Message, groups [][]hop) {
 
 // targets returns a request for each flow that is not gone.
 func (p *PN) targets(m *sipmsg.Message, groups [][]hop) (all [][]transaction.Target) {
-	for _, group := range groups {
+	for i, group := range groups {
 		var targets []transaction.Target
 		for _, h := range group {
 			next := m.Clone()
@@ -285,7 +285,14 @@ func (p *PN) targets(m *sipmsg.Message, groups [][]hop) (all [][]transaction.Tar
 			if !ok {
 				continue
 			}
-			if targets = append(targets, transaction.Target{Message: next, To: to, Any: h.flow}); h.flow.PN != p.self && to.Group == 0 && m.Method() != "ACK" {
+			if i < len(groups)-1 {
+				service.MarkFallback(next)
+			}
+			t := transaction.Target{Message: next, To: to, Any: h.flow}
+			if isPhone(to) {
+				t.ResponseTimeout = service.TakeResponseTimeout(next)
+			}
+			if targets = append(targets, t); h.flow.PN != p.self && to.Group == 0 && m.Method() != "ACK" {
 				p.after(directTimeout, func() {
 					if p.layer.Unanswered(next) {
 						p.layer.Unreachable(to)

@@ -75,6 +75,7 @@ func (p *PN) offered(j *job, m *sipmsg.Message, a account, phones [][]hop, s sta
 	case d.RingTime == 0:
 		p.toFlows(j, m, phones)
 	default:
+		service.MarkFallback(m)
 		if targets := p.targets(m, phones); len(targets) == 0 {
 			j.call.Unreachable()
 		} else {

@@ -35,6 +35,9 @@ func (c *CSCF) newServiceCall(r *transaction.Request, m *sipmsg.Message, u servi
 	if len(groups) == 0 {
 		return nil
 	}
+	if d.RingTime > 0 {
+		service.MarkFallback(m)
+	}
 	call := &serviceCall{decision: d, c: c}
 	call.Call = service.Call{Proxy: call, Request: r, Invite: m, User: u, MediaGroups: groups}
 	return call

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/service/registration"
@@ -292,6 +293,7 @@ func (c *CSCF) forks(m *sipmsg.Message, contacts []contact) ([][]transaction.Tar
 		fork.Set(sipmsg.Route, routeFor(m, strings.Join(a.Path, ", ")))
 		if a.Q > contacts[len(contacts)-1].Q {
 			nexthop.SetNoQueue(fork)
+			service.MarkFallback(fork)
 		}
 		to, err := c.next(fork)
 		if err != nil {

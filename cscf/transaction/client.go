@@ -35,7 +35,11 @@ func (c *client) start() {
 		c.interval = l.cfg.T1
 		c.retry.set(l, c.interval, c) // Timer A or E
 	}
-	c.end.set(l, 64*l.cfg.T1, c) // Timer B or F
+	timeout := 64 * l.cfg.T1 // Timer B or F
+	if c.branch.hasResponseTimeout() {
+		timeout = c.branch.target.ResponseTimeout
+	}
+	c.end.set(l, timeout, c)
 	var m *sipmsg.Message
 	if c.branch != nil {
 		m = c.branch.target.Message

@@ -55,6 +55,8 @@ func (c *client) expireInvite() {
 	switch {
 	case c.missed() && !b.cancelled:
 		c.fail(430)
+	case b.hasResponseTimeout():
+		b.giveUpSilent()
 	case c.state == trying, c.state == proceeding && b.cancelled:
 		c.fail(408)
 	case c.state == proceeding:

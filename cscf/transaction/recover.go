@@ -124,7 +124,7 @@ func (r *Request) resume(f *Forward) {
 	target := func(m *sipmsg.Message, at keptAt, index int) Target {
 		t := Target{Message: m, To: at.peer()}
 		if index < len(current) && current[index].To.Group == 0 && t.To.Group == 0 {
-			t.To, t.Reach = current[index].To, current[index].Reach
+			t.To, t.Reach, t.ResponseTimeout = current[index].To, current[index].Reach, current[index].ResponseTimeout
 		}
 		return t
 	}
@@ -141,6 +141,7 @@ func (r *Request) resume(f *Forward) {
 	for _, kb := range rec.Live {
 		m, _ := sipmsg.Parse(kb.Message)
 		t := target(m, kb.To, kb.Index)
+		t.ResponseTimeout = r.layer.inheritedTimeout(kb, t.ResponseTimeout)
 		r.live = append(r.live, r.revive(f, kb, &t))
 	}
 	for _, kg := range rec.Waiting {

@@ -231,6 +231,8 @@ type Target struct {
 	Leg bool
 	// ExtraBreadth is how many further shares of Max-Breadth a target gets, if that has room.
 	ExtraBreadth int
+	// ResponseTimeout, unless 0, is how long an INVITE waits for any response. It then counts as 430.
+	ResponseTimeout time.Duration
 }
 
 // Forward is where a request goes and what the role wants to see of it.

@@ -3,6 +3,7 @@ package reach
 import (
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -117,7 +118,7 @@ func (h *Hunt) current() (s Step) {
 func (h *Hunt) next() bool {
 	for h.step++; h.step < len(h.Plan.Steps) && !h.Request.Cancelled(); h.step++ {
 		s := h.current()
-		if s.On != 0 && s.On != h.event {
+		if !s.follows(h.event) {
 			continue
 		}
 		if h.until = 0; s.Ring > 0 {
@@ -139,7 +140,11 @@ func (h *Hunt) forward(branches []transaction.Target) {
 }
 
 func (h *Hunt) branches(s Step) (all []transaction.Target) {
+	fallback := h.hasFallback()
 	add := func(m *sipmsg.Message, phones bool, extra int) {
+		if fallback {
+			service.MarkFallback(m)
+		}
 		if t, ok := h.Proxy.Spiral(m, h.Plan.Identity, phones); ok {
 			route, _ := m.Value(sipmsg.Route)
 			m.Set(sipmsg.Route, fmt.Sprintf("%s;%s="+positionFormat+">", strings.TrimSuffix(route, ">"), positionParam, h.step, h.event, h.until, h.deflected))
@@ -156,6 +161,12 @@ func (h *Hunt) branches(s Step) (all []transaction.Target) {
 		}
 	}
 	return all
+}
+
+// hasFallback reports whether another step follows if the targets of the current one are unreachable.
+func (h *Hunt) hasFallback() bool {
+	e := h.eventAfter(service.Unreachable)
+	return slices.ContainsFunc(h.Plan.Steps[h.step+1:], func(s Step) bool { return s.follows(e) && s.rings() })
 }
 
 // invite returns the INVITE for a target.
@@ -203,10 +214,18 @@ func (h *Hunt) timeOut() {
 
 // failed ends the current step, and reports whether another one follows.
 func (h *Hunt) failed(e service.Event) bool {
-	if h.stop(); h.event == 0 || h.current().Members {
-		h.event = e
-	}
+	h.stop()
+	h.event = h.eventAfter(e)
 	return h.next()
+}
+
+// eventAfter is what holds once the current step has ended with e. The end of a forwarding says
+// nothing new about the served user.
+func (h *Hunt) eventAfter(e service.Event) service.Event {
+	if h.event == 0 || h.current().Members {
+		return e
+	}
+	return h.event
 }
 
 func (h *Hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg.Message) transaction.Verdict {

@@ -62,6 +62,12 @@ type Step struct {
 	Ring    time.Duration // 0: until they refuse
 }
 
+func (s Step) follows(e service.Event) bool { return s.On == 0 || s.On == e }
+
+func (s Step) rings() bool {
+	return s.Phones || slices.ContainsFunc(s.Targets, func(t Target) bool { return t.Refusal == "" })
+}
+
 // Plan is the way of a call to one identity.
 type Plan struct {
 	Identity string // that is served
