@@ -92,6 +92,16 @@ func (p *PN) redirected(j *job, t *transaction.Target, m, resp *sipmsg.Message) 
 	return true
 }
 
+// deflects returns transaction.Forward.Decisive for the targets of a request. Only a user's phones are several.
+func (p *PN) deflects(m *sipmsg.Message, groups [][]transaction.Target) func(*transaction.Target, *sipmsg.Message) bool {
+	if len(groups) == 1 && len(groups[0]) == 1 || !isInitial(m) {
+		return nil
+	}
+	return func(_ *transaction.Target, refusal *sipmsg.Message) bool {
+		return p.callOf(m).Deflects(p.cfg.Home, p.identity(m.RequestURI()), refusal)
+	}
+}
+
 // transferOut serves an outside party whom a user transfers to a trunk, and reports whether m is one.
 func (p *PN) transferOut(j *job, m *sipmsg.Message) bool {
 	user := uriIn(m, sipmsg.PServedUser)

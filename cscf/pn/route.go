@@ -320,8 +320,9 @@ func (p *PN) forward(j *job, m *sipmsg.Message, groups [][]transaction.Target) {
 	p.track(j, slices.Concat(groups...))
 	down, gone := false, false
 	j.r.Forward(transaction.Forward{
-		Groups: groups,
-		Again:  p.withMoreCodecs(j),
+		Groups:   groups,
+		Decisive: p.deflects(m, groups),
+		Again:    p.withMoreCodecs(j),
 		Failed: func(_ *transaction.Request, t *transaction.Target, status int) {
 			down = down || status == 503 && t.To.Group != 0
 			gone = gone || status == 503 && t.To.Group == 0

@@ -120,6 +120,17 @@ func (c *CSCF) redirecting(identity string, next responseFunc) responseFunc {
 	}
 }
 
+// deflects returns transaction.Forward.Decisive for the phones of a user.
+func (c *CSCF) deflects(m *sipmsg.Message, s served) func(*transaction.Target, *sipmsg.Message) bool {
+	if len(s.contacts) < 2 || m.Method() != "INVITE" {
+		return nil
+	}
+	identity := s.identity.URI
+	return func(_ *transaction.Target, refusal *sipmsg.Message) bool {
+		return c.callOf(m).Deflects(c.network(), identity, refusal)
+	}
+}
+
 // toMedia serves a branch of a hunt that is for a mailbox or a room, and reports whether m is one.
 func (c *CSCF) toMedia(r *transaction.Request, m *sipmsg.Message, u sipmsg.URI) bool {
 	room, isRoom := strings.CutPrefix(u.User, service.ConferencePrefix)

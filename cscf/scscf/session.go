@@ -254,7 +254,7 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call
 	leg := c.legOf(r, Terminating)
 	nexthop.Until(r, func() error {
 		if r.Recovered() { // its forks are those that were rung
-			r.Forward(transaction.Forward{Response: c.redirecting(s.identity.URI, call.ring(follow, done, leg))})
+			r.Forward(transaction.Forward{Decisive: c.deflects(m, s), Response: c.redirecting(s.identity.URI, call.ring(follow, done, leg))})
 			return nil
 		}
 		groups, err := c.forks(m, s.contacts)
@@ -262,7 +262,7 @@ func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call
 			return err
 		}
 		c.dialogs.shard(m.CallID()).through(setKey(m.CallID(), m.FromTag(), leg), Terminating, groups[0][0].To.Group, false)
-		r.Forward(transaction.Forward{Groups: groups, Response: c.redirecting(s.identity.URI, call.ring(follow, done, leg))})
+		r.Forward(transaction.Forward{Groups: groups, Decisive: c.deflects(m, s), Response: c.redirecting(s.identity.URI, call.ring(follow, done, leg))})
 		return nil
 	}, func(err error) {
 		c.log.Warn("route to a P-CSCF", "user", s.profile.IMPI, "err", err)

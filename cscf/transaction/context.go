@@ -165,6 +165,7 @@ func (r *Request) refused(b *branch, m *sipmsg.Message) {
 			r.waiting = nil
 			r.cancelLive("")
 		}
+		r.endOthers(r.finals[len(r.finals)-1])
 	}
 	r.settle()
 }

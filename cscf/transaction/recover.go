@@ -179,6 +179,9 @@ func (r *Request) resume(f *Forward) {
 			b.cancel(r.reason)
 		}
 	}
+	for _, f := range r.finals {
+		r.endOthers(f)
+	}
 	r.settle()
 }
 

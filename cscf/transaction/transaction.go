@@ -243,6 +243,9 @@ type Forward struct {
 	// SeveralUsers says that the targets are not one user's. A 6xx speaks for one user
 	// (RFC 3261 §21.6), so it ends only its branch, and any other response is better.
 	SeveralUsers bool
+	// Decisive reports whether a refusal speaks for the targets that are still pending, as a 6xx
+	// does. nil is allowed.
+	Decisive func(t *Target, refusal *sipmsg.Message) bool
 	// Response sees every response that would go upstream, also those that
 	// the layer made (408, 500 for a 503), and every repeat of a 2xx to an
 	// INVITE. It may edit m in place. nil means Pass.

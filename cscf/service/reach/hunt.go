@@ -136,7 +136,18 @@ func (h *Hunt) forward(branches []transaction.Target) {
 	if h.until != 0 {
 		h.after(time.Until(time.UnixMilli(h.until)), h.timeOut)
 	}
-	h.Request.Forward(transaction.Forward{Groups: [][]transaction.Target{branches}, Response: h.response, SeveralUsers: true})
+	h.Request.Forward(transaction.Forward{Groups: [][]transaction.Target{branches}, Response: h.response, Decisive: h.deflects, SeveralUsers: true})
+}
+
+// toPhones reports whether a branch of the current step is that of the served user's phones. The
+// refusal that a predecessor has taken has no request, and only theirs can be a 3xx to follow.
+func (h *Hunt) toPhones(t *transaction.Target) bool {
+	s := h.current()
+	return s.Phones && (len(s.Targets) == 0 || t.Message == nil || t.Message.RequestURI() == h.Invite.RequestURI())
+}
+
+func (h *Hunt) deflects(t *transaction.Target, refusal *sipmsg.Message) bool {
+	return h.toPhones(t) && h.Call.Deflects(h.Network, h.Plan.Identity, refusal)
 }
 
 func (h *Hunt) branches(s Step) (all []transaction.Target) {
@@ -246,9 +257,8 @@ func (h *Hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg
 	if reason, _ := m.Value(sipmsg.ReasonHeader); status == 487 && reason == release.Operator {
 		return h.Proxy.Pass(nil, m)
 	}
-	own := s.Phones && (len(s.Targets) == 0 || t.Message != nil && t.Message.RequestURI() == h.Invite.RequestURI())
 	p, redirected := h.Call.Redirection(h.Network, h.Plan.Identity, m)
-	if redirected = redirected && own; redirected && p.deflects() {
+	if redirected = redirected && h.toPhones(t); redirected && p.deflects() {
 		h.follow(p)
 		return transaction.Drop
 	}

@@ -113,6 +113,13 @@ func (c Call) Redirection(network home.Network, identity string, resp *sipmsg.Me
 	return c.deflection(identity, cmp.Or(routed, unknown)), !toCaller
 }
 
+// Deflects reports whether a response of one phone of an identity sends the call elsewhere, so that
+// the others stop ringing.
+func (c Call) Deflects(network home.Network, identity string, resp *sipmsg.Message) bool {
+	p, redirected := c.Redirection(network, identity, resp)
+	return redirected && p.deflects() && slices.ContainsFunc(p.Steps, Step.rings)
+}
+
 // Transfer returns the plan for an outside party whom an identity transfers to a Request-URI; false
 // if that is an internal target.
 func (c Call) Transfer(identity, uri string) (Plan, bool) {
