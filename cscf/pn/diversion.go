@@ -175,7 +175,7 @@ func (p *PN) recordMember(j *job, resp *sipmsg.Message) {
 	if h == nil || !cdr.MemberMissed(resp.Status(), j.r.CancelReason()) || !j.opensCall() {
 		return
 	}
-	if group := reach.GroupOf(p.state(), j.r.Message); group != "" {
+	if group := reach.GroupOf(p.state(), p.cfg.Home.Domain, j.r.Message); group != "" {
 		r := recordOf(j.r.Message, resp, h, "", string(p.self), time.Now())
 		r.To = clip(h.User)
 		p.cdrs.add("", r.OfMember(clip(group)))

@@ -13,7 +13,7 @@ func (l *dialogs) memberDue(e *dialogSet, m *sipmsg.Message) {
 	if !e.OtherLeg || e.Callee == "" || e.Bill != "" || l.c.cfg.Charge == nil {
 		return
 	}
-	if group := reach.GroupOf(l.c.core.State(), m); group != "" {
+	if group := reach.GroupOf(l.c.core.State(), l.c.cfg.Domain, m); group != "" {
 		e.RingGroup, e.MemberBill = text(group), cdr.NewID()
 		l.serves(e)
 	}

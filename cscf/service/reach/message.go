@@ -21,7 +21,13 @@ func CallOf(st *state.State, domain string, m *sipmsg.Message, now time.Time) Ca
 	for element := range m.Elements(sipmsg.PAssertedIdentity) {
 		c.Caller = cmp.Or(c.Caller, identityIn(element))
 	}
+	if by, ok := m.Value(sipmsg.ReferredBy); ok { // its host may be any name of the domain, or the phone's
+		c.Transferor = dialplan.Identity(st, domain, dialplan.UserOf(identityIn(by)))
+	}
 	for a := range service.Diversions(m) {
+		if !isOwn(st, domain, a) {
+			continue
+		}
 		for range min(service.CountDiversions(a), MaxDiversions-len(c.Diverters)) {
 			c.Diverters = append(c.Diverters, identityIn(a.String()))
 		}
@@ -34,12 +40,18 @@ func CallOf(st *state.State, domain string, m *sipmsg.Message, now time.Time) Ca
 	return c
 }
 
+// isOwn reports whether an entry of Diversion is of the home network, and not of a provider.
+func isOwn(st *state.State, domain string, entry sipmsg.NameAddr) bool {
+	u, _ := sipmsg.ParseURI(entry.URI)
+	return strings.EqualFold(u.Host, domain) || dialplan.HasUser(st, u.AOR())
+}
+
 // GroupOf returns the identity of the ring group that rings a member with an INVITE, or "".
-func GroupOf(st *state.State, m *sipmsg.Message) string {
+func GroupOf(st *state.State, domain string, m *sipmsg.Message) string {
 	if !st.HasExtensions() || !service.RejectsMailbox(m) || service.ReplacesDialog(m) {
 		return ""
 	}
-	return cmp.Or(CallOf(st, "", m, time.Time{}).Groups...)
+	return cmp.Or(CallOf(st, domain, m, time.Time{}).Groups...)
 }
 
 func identityIn(nameAddr string) string {

@@ -86,13 +86,14 @@ type Call struct {
 
 	EmergencyNumbers []string // of the configuration, beside those of the dial plan
 
-	Caller    string   // canonical identity
-	Anonymous bool     // the caller withholds it
-	Diverters []string // the identities that have diverted the call, one for each diversion
-	Groups    []string // those of them that are ring groups and ring their members, the last one first
-	Member    bool     // the callee is one of several, and others take the call if it does not
-	OnePhone  bool     // the call is for one dialog or phone
-	Callback  bool     // of the emergency services, which no phone may deflect
+	Caller     string   // canonical identity
+	Transferor string   // who has sent the caller here, by Referred-By
+	Anonymous  bool     // the caller withholds it
+	Diverters  []string // the identities of the home network that have diverted the call, one for each diversion
+	Groups     []string // those of them that are ring groups and ring their members, the last one first
+	Member     bool     // the callee is one of several, and others take the call if it does not
+	OnePhone   bool     // the call is for one dialog or phone
+	Callback   bool     // of the emergency services, which no phone may deflect
 }
 
 // Applies reports whether an identity may have a Plan. It is the check that every call pays for.
@@ -181,7 +182,7 @@ func (c Call) userPlan(p Plan, u state.MMTel) (Plan, bool) {
 		u.ForwardBusy, u.ForwardNoAnswer, u.ForwardUnreachable = "", "", ""
 	}
 	switch {
-	case u.ForwardAlways != "" && !c.isCaller(c.Stored(p.Identity, u.ForwardAlways)): // who takes the calls can put one through
+	case u.ForwardAlways != "" && !c.comesFrom(c.Stored(p.Identity, u.ForwardAlways)): // who takes the calls can put one through
 		c.divert(&p, Step{Reason: Unconditional}, u.ForwardAlways)
 	case u.DoNotDisturb:
 		p.Event = service.Busy
@@ -276,6 +277,11 @@ func (c Call) isCaller(t Target) bool {
 		return t.Decision.Number == dialplan.UserOf(c.Caller)
 	}
 	return t.Kind == Internal && c.sameUser(t.URI, c.Caller)
+}
+
+// comesFrom reports whether a target is the caller, or has transferred the call.
+func (c Call) comesFrom(t Target) bool {
+	return c.isCaller(t) || t.Kind == Internal && c.sameUser(t.URI, c.Transferor)
 }
 
 func (c Call) sameUser(a, b string) bool {
