@@ -21,6 +21,18 @@ func TestBorderDivertsACall(t *testing.T) {
 		offers(b.bob, b.alice.AOR, "Diversion: <sip:+4989123@pbx>")
 		wantText(t, rejects(b.carrier, 486), "From: <sip:030222@", byAlice, "!89123@")
 	})
+	runBorder(t, "after a 403 the provider gets the number of who forwards, once", state.Trunk{}, func(t *testing.T, b *border) {
+		b.Apply(state.MMTel{IMPI: "alice", ForwardAlways: cellNumber}.Put())
+		invite := offers(b.provider, "tel:"+mainNumber, "History-Info: <sip:+4989123@pbx>;index=1")
+		wantText(t, rejects(b.carrier, 403), customer, "History-Info: <sip:+4989123@pbx>;index=1\r", "<sip:030111@198.51.100.2>;index=1.1, <sip:", ";cause=302>;index=1.1.1;mp=1.1")
+		wantText(t, rejects(b.carrier, 403), "P-Asserted-Identity: <sip:030111@", "!401234567", byAlice)
+		isRefused(b.provider, invite, 480)
+	})
+	runBorder(t, "no phone sees who has diverted a call and withholds that", state.Trunk{}, func(t *testing.T, b *border) {
+		offers(b.provider, "tel:"+mainNumber, `Diversion: "Secret" <sip:+4989123@pbx>;privacy=full, <sip:+4989456@pbx>;privacy=off`,
+			"History-Info: <sip:+4989123@pbx?Privacy=history>;index=1, <sip:+4989456@pbx>;index=1.1")
+		wantText(t, rejects(b.alice, 486), "!+4989123", "!Secret", "<sip:+4989456@pbx>;privacy=off", "<sip:+4989456@pbx>;index=1.1")
+	})
 	runBorder(t, "a group rings two mobiles under its own number, within the default limits", state.Trunk{}, func(t *testing.T, b *border) {
 		b.Apply(state.Command{Set: &state.Set{Name: state.MaxMinutesSetting, Value: "1"}})
 		b.Apply(state.Extension{Number: "60", Group: &state.RingGroup{Members: []state.Target{cellNumber, "+491717654321"}, Strategy: state.RingAll, RingSeconds: 20}}.Put())

@@ -27,6 +27,7 @@ type attempt struct {
 	Trunk, Number, Domain, CallerID string
 	Flow                            sipmsg.Flow
 	Forwards                        bool `cbor:",omitempty"` // an incoming route leads to another public number
+	OwnNumber                       bool `cbor:",omitempty"` // CallerID is shown also for a diverted call
 
 	Users   []string
 	Mailbox string
@@ -120,6 +121,7 @@ func (b *IBCF) trunkInvite(c *call, t *state.Trunk, a attempt, m *sipmsg.Message
 		invite.AddNamed(cmp.Or(t.CallerIDHeader, "P-Asserted-Identity"), id)
 	}
 	b.addDiversion(invite, m, t, a)
+	addHistory(invite, m, domain)
 	b.allowRefer(out, invite)
 	c.addOptions(out, invite)
 	if withheld {

@@ -55,7 +55,7 @@ func (b *IBCF) diverted(m *sipmsg.Message) bool {
 // shownNumber is the caller id of an attempt. That of a diverted call is the original caller's.
 func (b *IBCF) shownNumber(c *call, t *state.Trunk, a attempt, m *sipmsg.Message) string {
 	st, p := b.env.State(), partyOf(m)
-	if c.Emergency || anonymous(m) || p.Trunk == "" && !b.diverted(m) {
+	if a.OwnNumber || c.Emergency || anonymous(m) || p.Trunk == "" && !b.diverted(m) {
 		return a.CallerID
 	}
 	number := userOf(firstAddress(m, sipmsg.PAssertedIdentity).URI)
@@ -67,6 +67,32 @@ func (b *IBCF) shownNumber(c *call, t *state.Trunk, a attempt, m *sipmsg.Message
 		return a.CallerID
 	}
 	return dialplan.Format(st, t, number)
+}
+
+// showOwnNumber takes a trunk's 403, with which many providers refuse a caller id that is not the
+// customer's. If the call is a diverted one, it adds an attempt with the number that diverts it, and
+// reports true.
+func (h *hunt) showOwnNumber() bool {
+	c, m := h.c, h.r.Message
+	a := c.Attempts[c.Attempt]
+	t, ok := h.env.State().Trunk(a.Trunk)
+	if !ok || a.OwnNumber || c.Emergency || anonymous(m) {
+		return false
+	}
+	shown := h.shownNumber(c, t, a, m)
+	if !h.diverted(m) {
+		by, byRoute := ownDiversion(m, domainOf(t))
+		if !byRoute || partyOf(m).Trunk == "" {
+			return false
+		}
+		a.CallerID = userOf(by.URI)
+	}
+	if a.CallerID == shown {
+		return false
+	}
+	a.OwnNumber = true
+	c.Attempts = slices.Insert(c.Attempts, c.Attempt+1, a)
+	return true
 }
 
 // addDiversion gives the INVITE to a trunk the diversions of m. Those of the home domain become

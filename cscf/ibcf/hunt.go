@@ -153,6 +153,7 @@ func (h *hunt) toCore(a attempt, m *sipmsg.Message) (targets []transaction.Targe
 		h.enterCore(h.c, h.c.caller().Trunk, invite)
 		a.markCallback(i, invite)
 		if a.Trunk != "" {
+			restoreDiversion(invite, m)
 			h.divertByRoute(h.c, a, invite)
 			step := dialplan.Step{Trunk: a.Trunk, Number: a.Number, Domain: a.Domain, CallerID: a.CallerID}
 			invite.Add(sipmsg.Route, h.route(transitParams(dialplan.Decision{Steps: []dialplan.Step{step}, Emergency: h.c.Emergency}, false)))
@@ -288,7 +289,7 @@ func (h *hunt) advance(m *sipmsg.Message) bool {
 	case a.Callback: // whatever the refusal, the number's routes follow
 	case a.Trunk == "":
 		h.redirect(m)
-	case h.outgoing() && h.followRedirection(m):
+	case h.outgoing() && (h.followRedirection(m) || code == 403 && h.showOwnNumber()):
 		h.releaseMedia(c)
 	case code != 487 && !c.Emergency && (!trunkFailed(code) || code == 408 && c.Alerting):
 		return false

@@ -49,7 +49,7 @@ func (g *leg) copyContent(to, from *sipmsg.Message) {
 	copyElements(to, from, sipmsg.Supported, extensions)
 	if g.Trunk == "" {
 		copyElements(to, from, sipmsg.Allow, relayed, "REFER", "NOTIFY")
-		copyHeaders(to, from, "Diversion", "History-Info")
+		copyHistory(to, from)
 		private.CopyMedia(to, from)
 	} else {
 		copyElements(to, from, sipmsg.Allow, relayed)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/report/failure"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/release"
@@ -274,9 +275,22 @@ func (h *Hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg
 		e = service.Unreachable
 	}
 	if !h.failed(e) {
-		h.refuse()
+		h.refuseAfter(m)
 	}
 	return transaction.Drop
+}
+
+// refuseAfter is refuse for the response of the last target. The refusal counts as relayed, so
+// that the list of failures names the hop and the cause of that response.
+func (h *Hunt) refuseAfter(last *sipmsg.Message) {
+	if !failure.Refused("INVITE", last.Status()) {
+		h.refuse()
+		return
+	}
+	resp := h.Request.Message.Response(h.Plan.refusal(h.event), "", last.ToTag())
+	if h.Proxy.Pass(nil, resp) == transaction.Pass {
+		h.Request.Pass(resp)
+	}
 }
 
 // ring shows the caller one early dialog for all targets, and not the early media of any.
