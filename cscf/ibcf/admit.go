@@ -84,7 +84,7 @@ func (b *IBCF) outgoing(r *transaction.Request, c *call) {
 		})
 		return
 	}
-	if b.loops(c, m) {
+	if b.loops(c, m) || b.ringsAlready(r, c) {
 		r.Reply(482, "", nil)
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
 )
 
 const (
@@ -144,4 +145,17 @@ func (b *IBCF) loops(c *call, m *sipmsg.Message) bool {
 		}
 	})
 	return count > maxDiversions || len(alike) >= maxAlike
+}
+
+// ringsAlready reports whether another branch of a hunt is calling the same number, as when that is a
+// member of a group and also the target of a member's forwarding. A phone refuses such a merged
+// request itself (RFC 3261 §8.2.2.2), but a trunk gets another From tag for each.
+func (b *IBCF) ringsAlready(r *transaction.Request, c *call) bool {
+	return slices.ContainsFunc(b.calls.withCallID(c.CallID), func(other *call) bool {
+		if other.Status != 0 || other.Number != c.Number || other.caller().RemoteTag != c.caller().RemoteTag || !transaction.InLeg(r.Message) {
+			return false
+		}
+		pending := pendingRequest(r.Layer(), other.ID)
+		return pending != nil && !pending.Cancelled()
+	})
 }
