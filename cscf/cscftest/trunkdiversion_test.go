@@ -26,6 +26,8 @@ func TestBorderDivertsACall(t *testing.T) {
 		invite := offers(b.provider, "tel:"+mainNumber, "History-Info: <sip:+4989123@pbx>;index=1")
 		wantText(t, rejects(b.carrier, 403), customer, "History-Info: <sip:+4989123@pbx>;index=1\r", "<sip:030111@198.51.100.2>;index=1.1, <sip:", ";cause=302>;index=1.1.1;mp=1.1")
 		wantText(t, rejects(b.carrier, 403), "P-Asserted-Identity: <sip:030111@", "!401234567", byAlice)
+		wantText(t, rejects(b.provider, 403), "P-Asserted-Identity: <sip:+49401234567@") // the next route
+		wantText(t, rejects(b.provider, 403), "P-Asserted-Identity: <sip:+4930111@")
 		isRefused(b.provider, invite, 480)
 	})
 	runBorder(t, "no phone sees who has diverted a call and withholds that", state.Trunk{}, func(t *testing.T, b *border) {

@@ -131,8 +131,10 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 	})
 	inEachSchema(t, "a phone that is unplugged does not delay the mailbox", func(t *testing.T, c *ims, alice, _, server *Phone) {
 		invite := alice.Call("INVITE", bobsNumber)
-		c.Sleep(ringTime)
-		c.converse(alice, server, invite, expectAt(t, server, "INVITE", bobsBox+"408"))
+		c.Sleep(4 * time.Second)
+		server.Silent()
+		c.Sleep(time.Second / 2)
+		c.converse(alice, server, invite, expectAt(t, server, "INVITE", bobsBox+"480"))
 	})
 	inEachSchema(t, "a successor keeps the ring time, also if the upgrade has ended meanwhile", func(t *testing.T, c *ims, alice, bob, server *Phone) {
 		alice.Call("INVITE", bobsNumber)
