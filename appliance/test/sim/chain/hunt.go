@@ -12,6 +12,7 @@ const (
 	maxDiversions = 5
 	// A phone that does not respond holds up the next step for silentTime, and a caller for whom there is none for timerB.
 	silentTime = 6 * time.Second
+	mergedTime = 6 * time.Second // until a phone that refuses merged requests takes the same call again
 	timerB     = 32 * time.Second
 	timerC     = 3 * time.Minute
 )
@@ -24,6 +25,7 @@ type call struct {
 	recall     bool   // it returns to the transferor
 	root       *hunt
 	rung       []*party
+	offered    []*party // also those that have refused or redirected it
 	began      time.Duration
 	timer      *timer
 }
@@ -166,14 +168,27 @@ func (w *world) advance(h *hunt) {
 func (w *world) ring(h *hunt, p *party) {
 	c := h.call
 	h.pending++
-	switch {
+	if slices.Contains(c.offered, p) && p.habits.Has("refuses-merged") && !p.outside() && !p.unplugged && !p.ringsFor(c) {
+		h.timers = append(h.timers, w.after(0, mergedTime, func() { w.offer(h, p) }))
+		return
+	}
+	c.offered = append(c.offered, p)
+	w.offer(h, p)
+}
+
+func (p *party) ringsFor(c *call) bool {
+	return first(p.legs, func(l *leg) bool { return l.ringing != nil && l.ringing.call == c }) != nil
+}
+
+func (w *world) offer(h *hunt, p *party) {
+	switch c := h.call; {
 	case w.isBusy(UserOf(p.name)):
 		w.refused(h, busy)
 	case p.unplugged:
 		h.timers = append(h.timers, w.after(0, w.patience(h), func() { w.refused(h, unreachable) }))
 	case p.habits.Has("single") && len(p.legs) > 0:
 		w.refused(h, busy)
-	case !w.compatible(c.caller.party, p), first(p.legs, func(l *leg) bool { return l.ringing != nil && l.ringing.call == c }) != nil:
+	case !w.compatible(c.caller.party, p), p.ringsFor(c):
 		w.refused(h, unreachable)
 	default:
 		l := p.addLeg()

@@ -191,7 +191,7 @@ func (a *Agent) receiveRequest(m *sipmsg.Message, from netip.AddrPort) {
 		return
 	}
 	key := transactionOf(m, m.Method())
-	if s := a.servers[key]; s != nil {
+	if s := a.servers[key]; s != nil && (!s.terminated || s.response.Status() != 482) { // no merged request has begun a call
 		a.write(s.response, from)
 		return
 	}
