@@ -28,6 +28,8 @@ type branch struct {
 	cancelSent bool            // it was sent
 	abandoned  bool            // see Request.Abandon
 	timedOut   bool            // Timer C cancelled it
+	merged     bool            // see awaitTimerI
+	paused     bool            // by that
 	lost       bool            // nothing can be sent to its peer
 	sought     time.Time       // until when its target is looked for; zero: it is not
 	reason     string          // the CANCEL's Reason
@@ -127,6 +129,9 @@ func (b *branch) cancel(reason string) {
 	}
 	b.cancelled = true
 	b.reason = reason
+	if b.paused {
+		b.retry.set(b.layer, 0, &b.client)
+	}
 	if b.state == proceeding {
 		b.sendCancel()
 	}

@@ -35,11 +35,7 @@ func (c *client) start() {
 		c.interval = l.cfg.T1
 		c.retry.set(l, c.interval, c) // Timer A or E
 	}
-	timeout := 64 * l.cfg.T1 // Timer B or F
-	if c.branch.hasResponseTimeout() {
-		timeout = c.branch.target.ResponseTimeout
-	}
-	c.end.set(l, timeout, c)
+	c.end.set(l, c.timeout(), c)
 	var m *sipmsg.Message
 	if c.branch != nil {
 		m = c.branch.target.Message
@@ -48,6 +44,14 @@ func (c *client) start() {
 	if sure && !c.to.InProcess { // an engine may be succeeded: see Moved
 		c.raw = nil
 	}
+}
+
+// timeout is Timer B or F.
+func (c *client) timeout() time.Duration {
+	if c.branch.hasResponseTimeout() {
+		return c.branch.target.ResponseTimeout
+	}
+	return 64 * c.layer.cfg.T1
 }
 
 // enlist registers the transaction.
@@ -99,6 +103,8 @@ func (c *client) expire(t *timer) {
 		c.expireInvite()
 	case t == &c.end:
 		c.expireOther()
+	case c.branch != nil && c.branch.paused:
+		c.branch.endPause()
 	case c.missed():
 		c.branch.probe()
 	case c.invite:

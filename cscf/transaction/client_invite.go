@@ -13,7 +13,7 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 		}
 	case c.state == accepted && status/100 == 2:
 		b.req.succeeded(b, m)
-	case c.state > proceeding:
+	case c.state > proceeding, b != nil && b.paused:
 		// Nothing but repeats is expected after a final response.
 	case status < 200:
 		c.state = proceeding
@@ -42,7 +42,7 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 		c.retry.clear()
 		to, _ := m.Value(sipmsg.To)
 		b.final, b.ack = m, b.hopRequest("ACK", to, "")
-		if b.tryAgain() {
+		if b.tryAgain() || b.awaitTimerI() {
 			return
 		}
 		b.req.keep()

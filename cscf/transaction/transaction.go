@@ -233,6 +233,8 @@ type Target struct {
 	ExtraBreadth int
 	// ResponseTimeout, unless 0, is how long an INVITE waits for any response. It then counts as 430.
 	ResponseTimeout time.Duration
+	// Phone says that To is the callee itself, whose 482 may be for an earlier branch of the call.
+	Phone bool
 }
 
 // Forward is where a request goes and what the role wants to see of it.
