@@ -46,6 +46,13 @@ func officeCalls() []officeCall {
 	}
 	internal := state.Command{DialPlan: &state.DialPlanChange{PutCaller: &state.Caller{IMPI: "bob", Class: state.ClassInternal}}}
 	conditional := bob(state.MMTel{ForwardBusy: "carol", ForwardNoAnswer: "dave", RingSeconds: 10})
+	routes := func(routes ...state.Route) []state.Command {
+		for i := range routes {
+			routes[i].Incoming, routes[i].Match, routes[i].Priority = true, mainNumber, i
+		}
+		return all(state.PutRoutes(routes...))
+	}
+	routeGroup := routes(state.Route{Users: []string{"sip:carol@ims.test", bobsNumber}, RingSeconds: 10}, state.Route{Mailbox: bobsNumber}, state.Route{Users: []string{bobsNumber}})
 	return []officeCall{
 		{name: "forwarded always", set: bob(state.MMTel{ForwardAlways: "carol"}), want: "carol 200"},
 		{name: "forwarded to a mobile", set: bob(state.MMTel{ForwardAlways: mobile}), want: "provider 200", outside: "bob 200"},
@@ -83,6 +90,9 @@ func officeCalls() []officeCall {
 		{name: "an overflow is no level of groups", set: all(ringGroup("60", state.RingAll, "61", "bob"), ringGroup("61", state.RingAll, "", "62"), ringGroup("62", state.RingAll, "", "carol")), dials: "60", does: does{"bob": "486"}, want: "bob carol 200", members: "60>bob 486"},
 		{name: "from outside to a group and its own mailbox", set: append(bob(state.MMTel{ForwardAlways: "60"}), ringGroup("60", state.RingAll, "mailbox:60", "carol", "dave")), dials: mainNumber, does: does{"carol": "rings", "dave": "rings"}, want: "carol dave mailbox:60@10 200", members: "60>carol 487 60>dave 487"},
 		{name: "a group with a mobile", set: all(ringGroup("60", state.RingAll, "", mobile, "carol")), dials: "60", does: does{"carol": "rings"}, want: "carol provider 200", outside: "60 200"},
+		{name: "a route to several users, and its mailbox", set: routeGroup, dials: mainNumber, does: does{"bob": "rings", "carol": "603"}, want: "bob carol mailbox:bob@10 200", members: mainNumber + ">bob 487 " + mainNumber + ">carol 603"},
+		{name: "the same from inside", set: routeGroup, dials: "03055501000", does: does{"bob": "rings", "carol": "603"}, want: "bob carol mailbox:bob@10 200", members: mainNumber + ">bob 487 " + mainNumber + ">carol 603"},
+		{name: "a route's overflow to a user, whose mailbox answers", set: routes(state.Route{Users: []string{"sip:carol@ims.test"}, RingSeconds: 10}, state.Route{Users: []string{bobsNumber}}), dials: mainNumber, does: does{"carol": "unplugged", "bob": "486"}, want: "bob mailbox:bob 200", members: mainNumber + ">carol 480"},
 		{name: "a room", set: all(state.Extension{Number: "70", Room: &state.Room{}}.Put()), dials: "70", want: "conf=70 200"},
 		// Virtual time begins on a Saturday.
 		{name: "a number that is open", set: hours(mainNumber, state.OpeningHours{Week: "sat-sun 00:00-24:00"}), dials: mainNumber, want: "bob 200"},

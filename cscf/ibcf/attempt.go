@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/ua/dialog"
@@ -32,6 +33,7 @@ type attempt struct {
 	Users   []string
 	Mailbox string
 	Ring    time.Duration
+	Steps   sipmsg.Params `cbor:",omitempty"` // of reach.StepsParams: the core hunts over them
 
 	Callback bool              `cbor:",omitempty"` // it rings emergency callers
 	Phones   []emergency.Phone `cbor:",omitempty"` // theirs, one for each of Users
@@ -41,15 +43,32 @@ func attemptOf(s dialplan.Step) attempt {
 	return attempt{Trunk: s.Trunk, Number: s.Number, Domain: s.Domain, CallerID: s.CallerID, Users: s.Users, Mailbox: s.Mailbox, Ring: s.Ring}
 }
 
-func coreAttempts(steps []dialplan.Step) (all []attempt) {
-	for _, s := range steps[:min(len(steps), maxAttempts)] {
+// coreAttempts are those of an incoming call. Steps to users and mailboxes that follow each other
+// are one attempt, over which the core hunts.
+func coreAttempts(st *state.State, steps []dialplan.Step) (all []attempt) {
+	for len(steps) > 0 && len(all) < maxAttempts {
+		s, n := steps[0], hunted(steps)
+		if (n > 1 || len(s.Users) > 1) && dialplan.HuntsRoutes(st) {
+			all, steps = append(all, attempt{Steps: reach.StepsParams(steps[:n])}), steps[n:]
+			continue
+		}
 		a := attemptOf(s)
 		if r := s.Route; r != nil && s.Trunk != "" && dialplan.IsPublic(r.Match) {
 			a.Forwards = r.Incoming && dialplan.IsPublic(r.Prepend) && r.Rewrite(r.Match) != r.Match
 		}
-		all = append(all, a)
+		all, steps = append(all, a), steps[1:]
 	}
 	return all
+}
+
+// hunted counts the first steps that a hunt can take: it leads to no feature code, and to no trunk by name.
+func hunted(steps []dialplan.Step) int {
+	for i, s := range steps {
+		if s.Trunk != "" || len(s.Users) == 1 && service.IsAnyMailbox(s.Users[0]) {
+			return i
+		}
+	}
+	return len(steps)
 }
 
 // trunkAttempts lists the servers of each step. Trunks that are down come last.
@@ -135,6 +154,8 @@ func (b *IBCF) coreTargets(c *call, a attempt) []string {
 	switch {
 	case a.Trunk != "":
 		return []string{sipURI(cmp.Or(c.Number, a.Number), b.cfg.Home.Domain)}
+	case a.Steps != "":
+		return []string{sipURI(cmp.Or(c.Number, "unknown"), b.cfg.Home.Domain)}
 	case a.Mailbox != "":
 		return []string{service.DepositURI(b.cfg.Home.Domain, a.Mailbox, 302)}
 	}

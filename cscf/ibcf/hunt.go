@@ -2,7 +2,6 @@ package ibcf
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"bellwether/cscf/alg"
@@ -158,8 +157,11 @@ func (h *hunt) toCore(a attempt, m *sipmsg.Message) (targets []transaction.Targe
 			step := dialplan.Step{Trunk: a.Trunk, Number: a.Number, Domain: a.Domain, CallerID: a.CallerID}
 			invite.Add(sipmsg.Route, h.route(transitParams(dialplan.Decision{Steps: []dialplan.Step{step}, Emergency: h.c.Emergency}, false)))
 		}
+		if a.Steps != "" {
+			invite.Add(sipmsg.Route, h.route(a.Steps))
+		}
 		if len(a.Users) > 1 || !h.last() { // one user's mailbox must not take the call from the others
-			invite.Add(sipmsg.RejectContact, `*;actor="msg-taker"`)
+			service.RejectMailbox(invite)
 		}
 		if !h.last() && !a.Callback {
 			service.MarkFallback(invite)
@@ -249,7 +251,7 @@ func (h *hunt) failed(m *sipmsg.Message) {
 	case h.widen(m), h.advance(m):
 		h.credentials = credentials{}
 		h.try()
-	case m.Status() == 487: // the ring time is over
+	case m.Status() == 487, m.Status() < 400 && !h.outgoing(): // the ring time is over, or the core has not followed a 3xx
 		h.refuse(h.r.Message.Response(480, "", ""))
 	default:
 		h.refuse(m)
@@ -288,7 +290,6 @@ func (h *hunt) advance(m *sipmsg.Message) bool {
 		return false
 	case a.Callback: // whatever the refusal, the number's routes follow
 	case a.Trunk == "":
-		h.redirect(m)
 	case h.outgoing() && (h.followRedirection(m) || code == 403 && h.showOwnNumber()):
 		h.releaseMedia(c)
 	case code != 487 && !c.Emergency && (!trunkFailed(code) || code == 408 && c.Alerting):
@@ -307,14 +308,6 @@ func (h *hunt) advance(m *sipmsg.Message) bool {
 	}
 	c.Attempt = next
 	return true
-}
-
-// redirect follows a phone's call forwarding to another user, but not to a trunk.
-func (h *hunt) redirect(m *sipmsg.Message) {
-	c := h.c
-	if target, ok := h.localTarget(firstAddress(m, sipmsg.Contact).URI); ok && m.Status()/100 == 3 && len(c.Attempts) < maxAttempts {
-		c.Attempts = slices.Insert(c.Attempts, c.Attempt+1, attempt{Users: []string{target}, Ring: c.Attempts[c.Attempt].Ring})
-	}
 }
 
 // localTarget is the Request-URI for a URI that a phone names; false if it needs a trunk.

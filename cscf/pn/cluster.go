@@ -85,7 +85,7 @@ func (p *PN) withCluster(st *state.State, d dialplan.Decision, requestURI string
 	u, _ := sipmsg.ParseURI(requestURI)
 	number, ours := countryCode.ReplaceAllString(u.User, "$1"), identity != "" || u.Scheme == "tel"
 	switch {
-	case d.Local != "" && dialplan.Exists(st, p.identity(d.Local)):
+	case d.Local != "" && (dialplan.Exists(st, p.identity(d.Local)) || dialplan.IsRouteGroup(st, p.identity(d.Local))):
 	case d.Emergency || plan.Emergency != nil && sipmsg.Emergency(requestURI) || ours && slices.Contains(plan.Emergency, number):
 		d.Emergency, d.Cluster = true, plan.Emergency != nil
 	default:

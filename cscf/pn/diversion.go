@@ -117,6 +117,15 @@ func (p *PN) transferOut(j *job, m *sipmsg.Message) bool {
 	return outside
 }
 
+// huntRoutes serves an INVITE of the IBCF for the routes of a number, and reports whether m is one.
+func (p *PN) huntRoutes(j *job, m *sipmsg.Message) bool {
+	steps := reach.StepsOf(j.r.Message)
+	if len(steps) > 0 {
+		p.startHunt(j, m, p.callOf(m).RoutePlan(dialplan.UserOf(m.RequestURI()), steps))
+	}
+	return len(steps) > 0
+}
+
 // routeDiverted takes a branch of a hunt.
 func (p *PN) routeDiverted(j *job, m *sipmsg.Message) {
 	user := uriIn(m, sipmsg.PServedUser)

@@ -103,6 +103,7 @@ func (p *PN) toChosen(j *job, m *sipmsg.Message) {
 	case len(d.Steps) > 0:
 		d.Number, j.emergency = target.User, d.Emergency
 		p.hunt(j, m, d, *p.plan.sites.Load())
+	case p.huntRoutes(j, m):
 	case service.IsDeposit(target):
 		p.toFlow(j, m, flowToken{PN: p.self, Transport: sipmsg.UDP})
 	case p.transferOut(j, m):

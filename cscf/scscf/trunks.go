@@ -8,6 +8,7 @@ import (
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
@@ -61,6 +62,11 @@ func (c *CSCF) sentByIBCF(m *sipmsg.Message) bool {
 // routes do not apply.
 func (c *CSCF) fromTrunk(r *transaction.Request) {
 	m := r.Message.Clone()
+	if steps := reach.StepsOf(m); len(steps) > 0 {
+		m.Remove(sipmsg.Route)
+		c.hunt(r, m, Originating, c.callOf(m).RoutePlan(dialplan.UserOf(m.RequestURI()), steps))
+		return
+	}
 	popRoute(m)
 	c.findReplaced(r, m, nil, func() {
 		if !c.toReplaced(r, m, peering.ServedUser(m), Originating, "") {

@@ -98,22 +98,15 @@ func TestAGroupsCallIsNotMissedWhileAMemberTalks(t *testing.T) {
 	here.set("dial.country", "DE")
 	acme := here.provider("acme", func(*api.TrunkSettings) {})
 	here.route(api.Route{Match: "+4930555001", Users: []string{"1001", "1002"}})
-	alice := newPhone(t, "1001", ring[0], false)
+	alice, bob := newPhone(t, "1001", ring[0], false), newPhone(t, "1002", ring[0], false)
 	alice.register(200)
+	bob.register(200)
 	here.explains(api.RouteQuery{Number: "+4930555001", FromTrunk: "acme"}, "is accepted.*sip:1002")
-	lists := func(result string, legs int) {
-		t.Helper()
-		eventually.NoError(t, soak.HangTimeout, func() error {
-			page, err := here.EndedCalls(t.Context(), api.CallRecordQuery{})
-			if c := page.Calls; err != nil || len(c) != 1 || c[0].Result() != result || len(c[0].Legs) != legs || legs == 2 && !c[0].Audio().Measured() {
-				return fmt.Errorf("the calls are %+v, %v; want one, %s", c, err, result)
-			}
-			return nil
-		})
-	}
 	near, answer := alice.listenRTP()
 	far, offer := acme.listenRTP()
 	acme.ring("+4930555001", offer)
+	bob.respond(bob.expect("INVITE"), 486)
+	bob.expect("ACK")
 	invite := alice.expect("INVITE")
 	alice.answer(invite, answer)
 	ok := acme.expect(200)
@@ -121,14 +114,22 @@ func TestAGroupsCallIsNotMissedWhileAMemberTalks(t *testing.T) {
 	alice.expect("ACK")
 	near.isHeardBy(t, far, invite)
 	far.isHeardBy(t, near, ok)
-	lists("in progress", 1)
 	eventually.NoError(t, soak.HangTimeout, func() error {
 		if list, err := here.Calls(t.Context(), api.CallQuery{}); len(list.Calls) != 1 || !list.Calls[0].Audio.Measured() {
 			return fmt.Errorf("the calls are %+v, %v", list, err)
 		}
 		return nil
 	})
+	if page, err := here.EndedCalls(t.Context(), api.CallRecordQuery{}); err != nil || len(page.Calls) != 0 {
+		t.Errorf("the ended calls are %+v, %v; want none", page.Calls, err)
+	}
 	acme.send(inDialog(acme, "BYE", target, ok, true))
 	alice.respond(alice.expect("BYE"), 200)
-	lists("answered", 2)
+	eventually.NoError(t, soak.HangTimeout, func() error {
+		page, err := here.EndedCalls(t.Context(), api.CallRecordQuery{})
+		if c := page.Calls; err != nil || len(c) != 1 || c[0].Missed || c[0].Outcome != "answered" || len(c[0].Legs) != 2 || !c[0].Audio().Measured() {
+			return fmt.Errorf("the calls are %+v, %v; want an answered one with the busy member's leg", c, err)
+		}
+		return nil
+	})
 }

@@ -141,7 +141,7 @@ func (a *Admin) outcome(d dialplan.Decision, q api.RouteQuery) string {
 	switch {
 	case d.Cluster && len(d.Steps) == 0 && !d.Emergency:
 		return number + " has no route in the ring, and goes to the cluster"
-	case d.Local != "" && dialplan.Exists(a.State, identity):
+	case d.Local != "" && (dialplan.Exists(a.State, identity) || dialplan.IsRouteGroup(a.State, identity)):
 		return number + " stays in the " + a.network() + ": " + identity
 	case d.Local != "" && (service.IsFeatureCode(number) || reach.DialledMailbox(a.State, identity) != ""):
 		return number + " stays in the " + a.network() + ": voicemail"

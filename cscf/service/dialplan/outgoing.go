@@ -144,6 +144,9 @@ func (c *call) owner(number string) string {
 			break
 		}
 	}
+	if groupRoute(c.st, number) != nil {
+		return "sip:" + number + "@" + c.domain
+	}
 	return ""
 }
 

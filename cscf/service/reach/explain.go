@@ -67,7 +67,7 @@ func (c Call) explain(hops []Hop, identity string) []Hop {
 			if hops = append(hops, Hop{depth, when(p, i), t.Name, c.describe(t, s)}); t.Kind == Internal && c.Usable(t) {
 				next := c
 				next.Diverters, next.Member = append(slices.Clone(c.Diverters), identity), c.Member || s.Members
-				if s.Members && p.Name != "" {
+				if e, _ := c.State.Extension(name); s.Members && e.Group != nil {
 					next.Groups = append([]string{identity}, c.Groups...)
 				}
 				hops = next.explain(hops, t.URI)
@@ -128,7 +128,7 @@ func (c Call) describe(t Target, s Step) string {
 		return "attendant"
 	case dialplan.HasUser(c.State, t.URI):
 		return "user" + forTime(s)
-	case e.Group != nil:
+	case e.Group != nil, dialplan.IsRouteGroup(c.State, t.URI):
 		return "ring group" + forTime(s)
 	}
 	return "conference room"

@@ -202,8 +202,8 @@ func (h *Hunt) invite(s Step, t Target) *sipmsg.Message {
 	if s.Members {
 		WithoutReliability(m)
 	}
-	if s.Members && h.Plan.Name != "" {
-		showGroup(m, h.Plan.Name)
+	if s.Shown != "" {
+		showGroup(m, s.Shown)
 	}
 	m.SetRequestURI(t.URI)
 	return m

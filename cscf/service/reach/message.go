@@ -31,10 +31,13 @@ func CallOf(st *state.State, domain string, m *sipmsg.Message, now time.Time) Ca
 		for range min(service.CountDiversions(a), MaxDiversions-len(c.Diverters)) {
 			c.Diverters = append(c.Diverters, identityIn(a.String()))
 		}
-		if reason, _ := a.Params.Value("reason"); Reason(reason) == Unconditional && len(c.Groups) < MaxGroupDepth {
-			if e, _ := st.Extension(dialplan.UserOf(a.URI)); e.Group != nil {
-				c.Groups = append(c.Groups, identityIn(a.String()))
-			}
+		reason, _ := a.Params.Value("reason")
+		switch e, _ := st.Extension(dialplan.UserOf(a.URI)); {
+		case Reason(reason) != Unconditional:
+		case e.Group != nil && len(c.Groups) < MaxGroupDepth:
+			c.Groups = append(c.Groups, identityIn(a.String()))
+		case e.Group == nil && a.Display != "": // a user's entry has no name
+			c.Route = cmp.Or(c.Route, identityIn(a.String()))
 		}
 	}
 	return c
@@ -46,12 +49,13 @@ func isOwn(st *state.State, domain string, entry sipmsg.NameAddr) bool {
 	return strings.EqualFold(u.Host, domain) || dialplan.HasUser(st, u.AOR())
 }
 
-// GroupOf returns the identity of the ring group that rings a member with an INVITE, or "".
+// GroupOf returns the identity of the ring group, or else the number, that rings a member with an INVITE, or "".
 func GroupOf(st *state.State, domain string, m *sipmsg.Message) string {
-	if !st.HasExtensions() || !service.RejectsMailbox(m) || service.ReplacesDialog(m) {
+	if !service.RejectsMailbox(m) || service.ReplacesDialog(m) {
 		return ""
 	}
-	return cmp.Or(CallOf(st, domain, m, time.Time{}).Groups...)
+	c := CallOf(st, domain, m, time.Time{})
+	return cmp.Or(cmp.Or(c.Groups...), c.Route)
 }
 
 func identityIn(nameAddr string) string {

@@ -59,6 +59,7 @@ type Step struct {
 	Targets []Target
 	Members bool // the targets may not hand the call to a mailbox
 	Reason  Reason
+	Shown   string        // the name that their phones show before the caller's
 	Ring    time.Duration // 0: until they refuse
 }
 
@@ -91,6 +92,7 @@ type Call struct {
 	Anonymous  bool     // the caller withholds it
 	Diverters  []string // the identities of the home network that have diverted the call, one for each diversion
 	Groups     []string // those of them that are ring groups and ring their members, the last one first
+	Route      string   // the one of them that is a number whose routes ring
 	Member     bool     // the callee is one of several, and others take the call if it does not
 	OnePhone   bool     // the call is for one dialog or phone
 	Callback   bool     // of the emergency services, which no phone may deflect
@@ -99,16 +101,21 @@ type Call struct {
 // Applies reports whether an identity may have a Plan. It is the check that every call pays for.
 func Applies(st *state.State, identity string) bool {
 	if _, ok := st.MMTelOf(identity); ok || !st.HasExtensions() {
-		return ok || DialledMailbox(st, identity) != ""
+		return ok || needsNoRecord(st, identity)
 	}
 	_, ok := st.Extension(dialplan.UserOf(identity))
-	return ok || DialledMailbox(st, identity) != ""
+	return ok || needsNoRecord(st, identity)
+}
+
+// needsNoRecord reports whether an identity has a Plan without services or an extension.
+func needsNoRecord(st *state.State, identity string) bool {
+	return DialledMailbox(st, identity) != "" || dialplan.IsRouteGroup(st, identity)
 }
 
 // WithoutUser reports whether the calls for an identity go their way now without a subscriber.
 func WithoutUser(st *state.State, identity string, now time.Time) bool {
-	if box := DialledMailbox(st, identity); box != "" || !st.HasExtensions() {
-		return box != ""
+	if without := needsNoRecord(st, identity); without || !st.HasExtensions() {
+		return without
 	}
 	e, _ := st.Extension(dialplan.UserOf(identity))
 	return (e.Answers() || IsClosed(e.Hours, now)) && !dialplan.HasUser(st, identity)
@@ -151,6 +158,8 @@ func (c Call) PlanFor(identity string) (Plan, bool) {
 			c.divert(&p, Step{Reason: TimeOfDay}, e.Hours.Closed)
 			c.endAtMailbox(&p)
 		}
+	case dialplan.IsRouteGroup(c.State, identity):
+		return c.routeGroupPlan(dialplan.UserOf(identity)), true
 	case !e.Answers() || dialplan.HasUser(c.State, identity):
 		return c.userPlan(p, u)
 	case e.Room != nil && !c.Member:
@@ -213,7 +222,7 @@ func (c Call) groupPlan(p *Plan, e state.Extension) {
 	}
 	p.Name = cmp.Or(e.Name, e.Number)
 	for members := range slices.Chunk(g.Members, together) {
-		c.divert(p, Step{Members: true, Reason: Unconditional, Ring: seconds(g.RingSeconds)}, members...)
+		c.divert(p, Step{Members: true, Reason: Unconditional, Shown: p.Name, Ring: seconds(g.RingSeconds)}, members...)
 	}
 	if !c.Member {
 		c.divert(p, Step{Reason: NoAnswer}, g.Overflow)
@@ -237,10 +246,16 @@ func (c Call) divert(p *Plan, s Step, targets ...state.Target) {
 		resolve = c.Resolve
 	}
 	for _, name := range targets {
-		if name == "" {
-			continue
+		if name != "" {
+			s.Targets = append(s.Targets, resolve(p.Identity, name))
 		}
-		t := resolve(p.Identity, name)
+	}
+	c.addStep(p, s)
+}
+
+// addStep is divert for a step that has its targets.
+func (c Call) addStep(p *Plan, s Step) {
+	for i, t := range s.Targets {
 		switch {
 		case t.Refusal != "":
 		case t.Kind == Mailbox && c.Member:
@@ -253,7 +268,7 @@ func (c Call) divert(p *Plan, s Step, targets ...state.Target) {
 		case len(c.Diverters) >= MaxDiversions:
 			t.Refusal = "too many diversions"
 		}
-		s.Targets = append(s.Targets, t)
+		s.Targets[i] = t
 	}
 	if s.Phones || len(s.Targets) > 0 {
 		p.Steps = append(p.Steps, s)

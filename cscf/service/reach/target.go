@@ -80,7 +80,7 @@ func (c Call) Usable(t Target) bool {
 	case t.Kind == Mailbox:
 		return c.State.UserServices(t.URI).Mailbox()
 	case t.Kind == Internal:
-		return dialplan.Exists(c.State, t.URI)
+		return dialplan.Exists(c.State, t.URI) || dialplan.IsRouteGroup(c.State, t.URI)
 	}
 	return t.Decision.Status == 0
 }
