@@ -37,3 +37,29 @@ func (a *ALG) Abandon(invite *sipmsg.Message, from Direction, e Edge) {
 		a.fail(g, invite)
 	}
 }
+
+// EndUnanswered follows Load at a proxy that has lost its transactions, so that no answer can come.
+func (a *ALG) EndUnanswered() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, g := range a.live {
+		if g.confirmed() == nil {
+			a.end(g)
+		}
+	}
+}
+
+// MissedBye takes a caller's BYE that stands for one that has not passed this proxy. It concerns no trunk.
+func (a *ALG) MissedBye(bye *sipmsg.Message) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, g := range slices.Backward(a.calls[bye.CallID()]) {
+		switch {
+		case g.Trunk != "":
+		case g.CallerTag == bye.FromTag():
+			a.bye(g, bye.ToTag(), bye, core)
+		case g.HoldOnly && g.CallerTag == bye.ToTag():
+			a.bye(g, bye.FromTag(), bye, core)
+		}
+	}
+}

@@ -70,6 +70,7 @@ func (b *IBCF) load() map[string]string {
 	if !b.hasTrunks(b.env.State()) {
 		return transports
 	}
+	var lost []string
 	b.env.Store.Range(b.env.Group.ID, func(r ha.Record) bool {
 		if name, ok := strings.CutPrefix(r.Key, transportPrefix); ok {
 			transports[name] = string(r.Value)
@@ -86,6 +87,10 @@ func (b *IBCF) load() map[string]string {
 		c := new(call)
 		if err := decoder.Unmarshal(r.Value, c); err != nil || len(c.Legs) == 0 {
 			b.env.Log.Error("load a trunk call", "key", r.Key, "err", err)
+			return true
+		}
+		if c.Status == 0 && b.cfg.Site != nil { // a PN has lost the transactions, so no answer can come
+			lost = append(lost, r.Key)
 			return true
 		}
 		c.rebase(r)
@@ -111,6 +116,9 @@ func (b *IBCF) load() map[string]string {
 		}
 		return true
 	})
+	for _, key := range lost {
+		b.env.Store.Delete(b.env.Group.ID, key, nil)
+	}
 	return transports
 }
 

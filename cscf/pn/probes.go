@@ -120,6 +120,9 @@ func (p *PN) probeCall(h *half) {
 			return
 		}
 		h.result(status)
+		if status == 481 {
+			p.endSessions(h)
+		}
 		p.storeHalf(h)
 		p.lampChanged(h)
 		if h.Side == callerSide || p.fromTrunk(h.key.dialog) {
@@ -127,6 +130,9 @@ func (p *PN) probeCall(h *half) {
 		}
 	})
 }
+
+// endSessions frees the relay's ports of a call whose BYE this PN has missed.
+func (p *PN) endSessions(h *half) { p.alg.MissedBye(h.request(callerSide, "BYE", 0)) }
 
 // fromTrunk reports whether a call has come from a trunk of this PN. Only its callee is probed.
 func (p *PN) fromTrunk(dialog string) bool {
@@ -151,6 +157,9 @@ func (p *PN) askEnding(ctx context.Context, far chord.Peer, dialog string) {
 	e.At = time.Now().Add(-e.Ago)
 	p.post(func() {
 		if e.By != "" {
+			for _, h := range p.halvesOf(dialog) {
+				p.endSessions(h)
+			}
 			p.endCall(dialog, e)
 		} else if e.Up && p.fromTrunk(dialog) {
 			p.cdrs.confirm(dialog, e.At)
