@@ -50,6 +50,15 @@ type CallRecord struct {
 	AnsweredBy string `json:"answered_by,omitempty"` // mailbox or attendant
 	Transfer   bool   `json:"transfer,omitempty"`    // the leg to the target of an outside party's transfer
 	Member     bool   `json:"member,omitempty"`      // the leg from a ring group, its caller, to a member who did not answer
+
+	// ICID is the same in all legs of a call. Records of 0.2.0 have none.
+	ICID      string `json:"icid,omitempty"`
+	Parent    string `json:"parent,omitempty"`     // id of the leg that this one comes from
+	LegReason string `json:"leg_reason,omitempty"` // transfer, diversion or member
+	// CalleeICID is that of the callee's own call, if an attended transfer continues it in this leg.
+	CalleeICID string `json:"callee_icid,omitempty"`
+	// AfterRinging says that a mailbox, an attendant or a room has answered after phones had rung.
+	AfterRinging bool `json:"after_ringing,omitempty"`
 }
 
 // CallRecordQuery asks for call records. Zero values ask for all.

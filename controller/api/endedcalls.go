@@ -65,3 +65,30 @@ func (r CallRecord) Target() string {
 	}
 	return cmp.Or(r.Callee, r.To)
 }
+
+// Kind returns the word for a leg below its call: transfer or leg.
+func (r CallRecord) Kind() string {
+	if r.Transfer || r.LegReason == "transfer" {
+		return "transfer"
+	}
+	return "leg"
+}
+
+// Answerer returns the number that talks to the caller, or mailbox or attendant; "" before the answer.
+func (c Call) Answerer() string {
+	if c.State != "confirmed" {
+		return ""
+	}
+	return cmp.Or(c.AnsweredBy, Number(cmp.Or(c.Callee, c.To)))
+}
+
+// Number returns the number or the name in a party's URI, as a person would dial it.
+func Number(uri string) string {
+	for _, prefix := range []string{"sip:", "sips:", "tel:", "conf="} { // the last is a room's (RFC 4240 §5)
+		uri = strings.TrimPrefix(uri, prefix)
+	}
+	if i := strings.IndexAny(uri, "@;"); i > 0 {
+		return uri[:i]
+	}
+	return uri
+}

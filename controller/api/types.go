@@ -214,6 +214,10 @@ type Call struct {
 	Audio Audio `json:"audio,omitzero"` // of a relayed call, from its first packet
 
 	RelayedBy string `json:"relayed_by,omitempty"` // the nodes that relay its media, with commas between them
+
+	ICID       string `json:"icid,omitempty"`        // as in its records
+	Callee     string `json:"callee,omitempty"`      // the user or the outside party who has answered
+	AnsweredBy string `json:"answered_by,omitempty"` // mailbox or attendant
 }
 
 // Alarm is something that an operator should know or mend.

@@ -2,6 +2,7 @@ package alg
 
 import (
 	"bytes"
+	"net/netip"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
@@ -29,9 +30,14 @@ func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 	case unchanged && e.Trunk != "":
 		private.SetSource(m, private.Source{})
 		a.noteShown(m, e)
-	case unchanged && sdp.Source(m).IsValid() && (rtpstream.IsNode(a.cfg.State(), peer) || a.cfg.State().IsWebCallAddr(peer)): // a web-call proxy needs it too
+	case unchanged && sdp.Source(m).IsValid() && a.MayBeWebCallProxy(peer): // which needs it too
 	default:
 		private.SetSource(m, private.Source{})
 	}
 	return refusal
+}
+
+// MayBeWebCallProxy reports whether an address is that of a node, or of its web-call proxy.
+func (a *ALG) MayBeWebCallProxy(peer netip.Addr) bool {
+	return rtpstream.IsNode(a.cfg.State(), peer) || a.cfg.State().IsWebCallAddr(peer)
 }

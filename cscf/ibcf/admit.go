@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/reach"
@@ -40,6 +41,7 @@ func (b *IBCF) invite(r *transaction.Request) {
 	case in.Target == "" || in.RemoteTag == "":
 		r.ReplyStateless(400, "Missing Contact or From Tag", nil)
 	case r.From.Group == 0:
+		c.Leg.ICID = cdr.NewICID()
 		b.incoming(r, c)
 	default:
 		b.outgoing(r, c)

@@ -15,6 +15,7 @@ import (
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
@@ -40,6 +41,7 @@ type call struct {
 	Callbacks []trunkstatus.Callback `cbor:",omitempty"` // to the numbers that this emergency call has shown
 
 	Numbers cdr.Numbers `cbor:",omitempty"` // for the call records
+	Leg     private.Leg `cbor:",omitzero"`  // of our next INVITE to the core
 
 	Attempts []attempt
 	Attempt  int       // the current one

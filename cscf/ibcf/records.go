@@ -6,6 +6,7 @@ import (
 
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 )
 
 // The S-CSCF or the PN writes the call records. The IBCF tells it what only the trunk's leg knows.
@@ -38,6 +39,9 @@ func outgoingNumbers(m *sipmsg.Message, a attempt) cdr.Numbers {
 // addRecordData completes a message of enterCore.
 func (b *IBCF) addRecordData(c *call, m *sipmsg.Message) {
 	transfer := m.IsRequest() && c.Status/100 == 2
+	if m.IsRequest() {
+		private.SetLeg(m, c.Leg)
+	}
 	if c.Numbers.AddTo(m, transfer); transfer {
 		b.alg.AddQuality(m, b.channelEdge(c))
 	}

@@ -43,7 +43,7 @@ func (b *IBCF) refer(r *transaction.Request, c *call, in *leg) {
 	case len(outside.SDP) == 0 || len(c.Legs) >= maxLegs-2:
 		r.Reply(488, "", nil)
 	default:
-		in.RemoteCSeq, c.Failed = referral.CSeq, nil
+		in.RemoteCSeq, c.Failed, c.Leg = referral.CSeq, nil, referral.Leg
 		b.callTarget(l, c, &transfer{Transferor: outside.Peer, Transferee: in.Peer, CSeq: referral.CSeq, To: to}, requestID(r.Message))
 		// The layer takes the INVITE after this request, and the 202 has to wait for its record.
 		l.Env().Post(func() {

@@ -337,6 +337,10 @@ func (c *CSCF) Load() {
 			c.sas.load(r)
 			return true
 		}
+		if strings.HasPrefix(r.Key, charging.ReferralPrefix) {
+			c.referrals.Load(r, now)
+			return true
+		}
 		if strings.HasPrefix(r.Key, byePrefix) {
 			c.loadBye(r)
 			return true

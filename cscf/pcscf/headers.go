@@ -1,8 +1,6 @@
 package pcscf
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,7 +14,7 @@ import (
 // Headers that sipmsg has no name for are removed by theirs.
 var (
 	networkOnly = [...]sipmsg.Header{
-		sipmsg.PAssertedIdentity, sipmsg.PPreferredIdentity, sipmsg.PChargingVector, sipmsg.PChargingFunctionAddresses,
+		sipmsg.PAssertedIdentity, sipmsg.PPreferredIdentity, sipmsg.PChargingFunctionAddresses,
 		sipmsg.PServedUser, sipmsg.PCalledPartyID, sipmsg.PAssociatedURI, sipmsg.PVisitedNetworkID,
 		sipmsg.ServiceRoute, sipmsg.Path, sipmsg.SecurityClient, sipmsg.SecurityServer, sipmsg.SecurityVerify,
 	}
@@ -136,17 +134,15 @@ func dropAuthParams(v string, names ...string) string {
 	return scheme + " " + strings.Join(keep, ", ")
 }
 
-// chargingVector makes a P-Charging-Vector with a fresh icid for a request
+// chargingVector makes a P-Charging-Vector with an icid for a request
 // that came over a flow (TS 24.229 §7.2A.5, RFC 7315 §4.6).
-func (c *CSCF) chargingVector(flow sipmsg.Flow) string {
+func (c *CSCF) chargingVector(icid string, flow sipmsg.Flow) string {
 	at := c.cfg.ServiceAddr(flow.Remote.Addr()).Addr()
 	host := at.String()
 	if at.Is6() {
 		host = "[" + host + "]"
 	}
-	var icid [16]byte
-	rand.Read(icid[:])
-	return "icid-value=" + hex.EncodeToString(icid[:]) + ";icid-generated-at=" + host + ";orig-ioi=" + c.cfg.Domain
+	return "icid-value=" + icid + ";icid-generated-at=" + host + ";orig-ioi=" + c.cfg.Domain
 }
 
 // cleanTowardsPhone removes what no phone may see: charging, where the other
@@ -156,7 +152,6 @@ func (c *CSCF) chargingVector(flow sipmsg.Flow) string {
 func cleanTowardsPhone(m *sipmsg.Message) {
 	withLength(m)
 	m.Remove(sipmsg.PAccessNetworkInfo)
-	m.Remove(sipmsg.PChargingVector)
 	m.Remove(sipmsg.PChargingFunctionAddresses)
 	m.Remove(sipmsg.PServedUser)
 	m.Remove(sipmsg.PVisitedNetworkID)

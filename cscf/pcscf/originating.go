@@ -96,7 +96,7 @@ func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, regist
 	c.cleanRequestOf(b, m)
 	m.Add(sipmsg.PAssertedIdentity, "<"+as.URI+">")
 	if !c.cfg.WithoutIMSHeaders {
-		m.Add(sipmsg.PChargingVector, c.chargingVector(flow))
+		c.addChargingVector(m, b, flow)
 	}
 	c.resolveTarget(m)
 	c.enforceRoute(m, b)

@@ -128,6 +128,7 @@ type CSCF struct {
 
 	registering registering
 	byeBytes    byteBudget
+	referrals   charging.Referrals
 }
 
 var _ transaction.User = (*CSCF)(nil)

@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -71,7 +72,7 @@ func (c *CSCF) register(r *transaction.Request) {
 	m.Add(sipmsg.Require, "path")
 	if !c.cfg.WithoutIMSHeaders {
 		m.Set(sipmsg.PVisitedNetworkID, sipmsg.Quote(c.cfg.Domain))
-		m.Set(sipmsg.PChargingVector, c.chargingVector(r.From.Flow))
+		m.Set(sipmsg.PChargingVector, c.chargingVector(cdr.NewICID(), r.From.Flow))
 	}
 
 	nexthop.Send(r, nexthop.Hop{

@@ -50,6 +50,7 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 			c.askSuccessor(b, nil) // which has agreed on another set; a retransmission takes that
 		}
 		c.sealWay(m, b.Flow)
+		c.noteReferral(r, b)
 		c.ring(r, m, b, c.table.reach(b))
 		c.releaseMedia(r, b)
 	}

@@ -57,6 +57,7 @@ func (p *PN) answerCalls(q rpc.CallsMsg) (callsReply, error) {
 			all = append(all, rpc.Call{
 				CallID: h.CallID, From: h.From, To: h.To, State: h.State, Started: h.Started,
 				Role: [...]string{"orig", "term"}[h.Side], Worker: string(p.self), PCSCF: group, Group: group,
+				ICID: h.Leg.ICID, Callee: h.Callee, AnsweredBy: h.AnsweredBy,
 			})
 		}
 	}

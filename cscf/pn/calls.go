@@ -1,6 +1,7 @@
 package pn
 
 import (
+	"cmp"
 	"log/slog"
 	"strings"
 	"sync"
@@ -123,7 +124,7 @@ func recordOf(invite, resp *sipmsg.Message, h *half, callee, pn string, now time
 	case r.Status >= 300:
 		r.End, r.Outcome = now, cdr.Refused
 	default:
-		r.Answer, r.Callee, r.AnsweredBy = now, clip(callee), cdr.AnsweredBy(resp)
+		r.Answer, r.Callee, r.AnsweredBy = now, clip(callee), cmp.Or(cdr.AnsweredBy(resp), cdr.CalledBy(invite))
 	}
 	return r
 }

@@ -57,6 +57,9 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 	again := slices.Contains([]int{401, 407, 422}, resp.Status()) // the phone sends the INVITE again
 	if resp.Status() >= 200 && !again {
 		r := recordOf(j.r.Message, resp, h, p.callee(j.r.Message, resp), string(p.self), time.Now())
+		r.ID = cmp.Or(j.recordID, r.ID)
+		r.SetLeg(j.leg)
+		r.AfterRinging = h.State == ringing && answeredByMediaServer(resp)
 		dialog := dialogID(r.CallID, resp.FromTag(), resp.ToTag())
 		if by != "" {
 			p.recordDiversion(dialog, &r, resp, by, target)
@@ -64,6 +67,7 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 				h.Answerer = p.identity(target)
 			}
 		}
+		h.Callee, h.AnsweredBy = r.Callee, r.AnsweredBy
 		p.cdrs.add(dialog, r)
 		if last := p.halves.emergencies; r.Emergency {
 			p.halves.emergencies = append(last[max(0, len(last)+1-maxEmergencies):], r)
@@ -74,15 +78,19 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 
 // callee returns the identity that has answered an INVITE.
 func (p *PN) callee(invite, resp *sipmsg.Message) string {
-	contact, _ := sipmsg.ParseNameAddr(top(resp, sipmsg.Contact))
-	u, _ := sipmsg.ParseURI(contact.URI)
-	if trunkOf(resp) != "" {
-		return ""
-	}
-	if u.Host == mediaserver.Host {
+	if trunkOf(resp) == "" && fromMediaServer(resp) {
 		return "sip:media@" + p.cfg.Home.Domain
 	}
 	return p.identity(invite.RequestURI())
+}
+
+func fromMediaServer(resp *sipmsg.Message) bool {
+	u, _ := sipmsg.ParseURI(uriIn(resp, sipmsg.Contact))
+	return u.Host == mediaserver.Host
+}
+
+func answeredByMediaServer(resp *sipmsg.Message) bool {
+	return resp.Status()/100 == 2 && (cdr.AnsweredBy(resp) != "" || fromMediaServer(resp))
 }
 
 // deliverCalls passes the complete call records on until the PN is closed.

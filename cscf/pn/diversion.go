@@ -165,28 +165,36 @@ func (j *job) lastDiversion(resp *sipmsg.Message) (by, target string) {
 
 // recordDiversion corrects the caller's record of a diverted call, and adds that of an outside leg.
 func (p *PN) recordDiversion(dialog string, r *cdr.Record, resp *sipmsg.Message, by, target string) {
+	if !r.Answer.IsZero() {
+		r.Callee = clip(p.callee(sipmsg.NewRequest("INVITE", target), resp))
+	}
 	if trunkOf(resp) == "" {
-		if !r.Answer.IsZero() {
-			r.Callee = clip(p.callee(sipmsg.NewRequest("INVITE", target), resp))
-		}
 		return
 	}
 	leg := *r
 	leg.ID, leg.Half, leg.Caller, leg.To, leg.TrunkIn, leg.TrunkOut = cdr.NewID(), "term", clip(by), clip(target), "", trunkOf(resp)
 	leg.Dialled, leg.TrunkInFrom, leg.TrunkInTo, leg.Transfer = "", "", "", false
+	leg.SetLeg(private.Leg{ICID: r.ICID, Parent: r.ID, Reason: private.Diversion})
 	r.TrunkOut, r.TrunkOutFrom, r.TrunkOutTo = "", "", ""
 	p.cdrs.add(dialog+divertedLeg, leg)
 }
 
-// recordMember adds the leg of a ring group's member whose phones at this PN have not answered.
+// recordMember adds the leg to a ring group's member or a diversion's target, whose phones at this PN
+// have not answered.
 func (p *PN) recordMember(j *job, resp *sipmsg.Message) {
 	h := j.halves[calleeSide]
-	if h == nil || !cdr.MemberMissed(resp.Status(), j.r.CancelReason()) || !j.opensCall() {
+	if h == nil || !j.opensCall() {
 		return
 	}
-	if group := reach.GroupOf(p.state(), p.cfg.Home.Domain, j.r.Message); group != "" {
+	leg := h.Leg
+	if leg.Reason != "" && h.invite != nil && answeredByMediaServer(resp) {
+		resp = j.r.Message.Response(487, "", "")
+	} else if !cdr.MemberMissed(resp.Status(), j.r.CancelReason()) {
+		return
+	}
+	if by, reason := reach.RungBy(p.state(), p.cfg.Home.Domain, j.r.Message, leg); by != "" {
 		r := recordOf(j.r.Message, resp, h, "", string(p.self), time.Now())
-		r.To = clip(h.User)
-		p.cdrs.add("", r.OfMember(clip(group)))
+		r.To, leg.Reason = clip(h.User), reason
+		p.cdrs.add("", r.RungBy(clip(by), leg))
 	}
 }

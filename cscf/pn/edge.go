@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/report/charging"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
@@ -66,11 +67,13 @@ func (u user) Request(r *transaction.Request) {
 	}
 	now := time.Now()
 	j := &job{r: r, start: now}
+	u.beginLeg(j, m)
 	if !u.mediaFrom(j, m, r.From) {
 		return
 	}
 	if m.ToTag() != "" && u.followsDialog(m) {
 		u.inCall(m, r.From)
+		charging.CompleteRefer(m, u.transferorsDialog)
 		if m.Method() == "REFER" && r.From.Group == 0 {
 			u.admitRefer(j, m, func() { u.route(j, m) })
 			return

@@ -76,6 +76,11 @@ type half struct {
 	// Referral is who else may replace the call.
 	Referral replace.Referral `cbor:"24,keyasint,omitzero"`
 
+	Leg        private.Leg `cbor:"30,keyasint,omitzero"` // its Parent is the caller's record
+	Answered   time.Time   `cbor:"31,keyasint,omitzero"`
+	Callee     string      `cbor:"32,keyasint,omitzero"` // of a caller's half, as in its record
+	AnsweredBy string      `cbor:"33,keyasint,omitzero"` // likewise
+
 	key    halfKey              // once it is confirmed
 	invite *transaction.Request // until then
 	remote string               // the caller whom a ringing lamp names
@@ -219,6 +224,10 @@ func (p *PN) trackCaller(j *job) *half {
 
 func (p *PN) addHalf(j *job, h *half) {
 	h.ID, h.CallID, h.State, h.Started, h.invite = cdr.NewID(), clip(j.r.Message.CallID()), trying, j.start, j.r
+	h.Leg = j.leg.Below(j.recordID)
+	if j.r.From.Group != 0 || j.recordID == "" {
+		h.Leg = private.LegOf(j.r.Message)
+	}
 	j.halves[h.Side], p.halves.pending[j.r.Message] = h, j
 	p.addLamp(h)
 }
@@ -244,6 +253,7 @@ func (p *PN) advance(h *half, resp *sipmsg.Message) {
 			p.removeHalf(old)
 		}
 		h.State, h.invite, h.Heard, h.Dialogs = confirmed, nil, time.Now(), p.dialogsOf(invite, resp)
+		h.Answered = h.Heard
 		h.FirstCSeq, h.probed, p.halves.answered[h.key] = h.Dialogs[callerSide].CSeq, h.Heard, h
 		p.storeHalf(h)
 		p.lampChanged(h)

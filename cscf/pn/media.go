@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
@@ -112,6 +113,9 @@ func (p *PN) mediaTarget(j *job, t transaction.Target) (refusal int) {
 		return refusal
 	}
 	defer private.Strip(m, private.Nothing)
+	if m.Method() == "REFER" {
+		p.referrals.Note(t.To.Flow.Remote.String(), m, time.Now())
+	}
 	if j.r == nil || !isInitial(m) {
 		return p.alg.Pass(p.layer, m, alg.FromCore, p.dialogEdge(m, alg.FromCore, t.To.Flow))
 	}

@@ -44,6 +44,7 @@ import (
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/cdr/replica"
+	"bellwether/cscf/report/charging"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
@@ -122,6 +123,7 @@ type PN struct {
 	lan   *lan
 
 	halves     halves
+	referrals  charging.Referrals
 	cdrs       *Calls              // nil: it keeps no call records
 	replicator *replica.Replicator // nil beside a cluster
 	reports    reports

@@ -53,6 +53,8 @@ type job struct {
 	callee    string          // whose redirection this PN follows
 	invite    *sipmsg.Message // as it was routed last, for a pickup
 	diversion private.Diverted
+	leg       private.Leg // of an INVITE that has entered the ring here
+	recordID  string      // of its record
 }
 
 func (p *PN) refuse(j *job, status int) {

@@ -260,6 +260,8 @@ type Call struct {
 	State   string
 	Started time.Time
 	PCSCF   state.GroupID // of the phone, or of the last one that responded to a fork; 0: not known
+
+	ICID, Callee, AnsweredBy string // as in cdr.Record
 }
 
 // StateWatcher is a role that acts on changes of the cluster state.

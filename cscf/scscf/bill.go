@@ -10,6 +10,7 @@ import (
 	"bellwether/cscf/hss"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/media/relay/session"
@@ -145,7 +146,11 @@ func (l *dialogs) answered(e *dialogSet, m *sipmsg.Message, now time.Time) {
 	}
 	e.Relayed = e.Relayed || alg.Relayed(m)
 	by, _ := asserted(m)
-	e.Answerer, e.AnsweredBy = text(by), cdr.AnsweredBy(m)
+	e.Answerer, e.AnsweredBy = text(by), cmp.Or(cdr.AnsweredBy(m), e.AnsweredBy)
+	if cdr.AnsweredBy(m) != "" || strings.HasPrefix(by, "sip:"+service.ConferencePrefix) {
+		e.AfterRinging = e.Halves.Orig == Ringing || e.Halves.Term == Ringing
+		l.billMember(e, 487)
+	}
 	l.releaseCallee(e)
 	if e.Owner != "" {
 		l.indexContacts(e, -1)
@@ -241,9 +246,11 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 	if name, transferred := strings.CutSuffix(e.TrunkIn, private.Outgoing); transferred {
 		r.TrunkIn, r.TrunkOut = "", name
 	}
+	r.SetLeg(e.Leg)
+	r.ICID = invite.ICID
 	r.SetNumbers(e.NumbersIn, e.NumbersOut)
 	if !invite.Answered.IsZero() {
-		r.AnsweredBy = e.AnsweredBy
+		r.AnsweredBy, r.AfterRinging = e.AnsweredBy, e.AfterRinging
 		r.Duration = max(0, f.at.Sub(invite.Answered).Round(time.Millisecond).Seconds())
 	}
 	invite.Bill = ""

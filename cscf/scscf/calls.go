@@ -56,7 +56,10 @@ func (t *dialogTable) halves(now time.Time) (out []Call) {
 				continue // the same half, see beforeMedia
 			}
 			for half, s := range e.Halves.all() {
-				out = append(out, Call{CallID: e.CallID, From: e.From, To: e.Called, Role: half, State: s, Started: e.Started, PCSCF: *e.PCSCF.of(half)})
+				out = append(out, Call{
+					CallID: e.CallID, From: e.From, To: e.Called, Role: half, State: s, Started: e.Started, PCSCF: *e.PCSCF.of(half),
+					ICID: e.Leg.ICID, Callee: e.Answerer, AnsweredBy: e.AnsweredBy,
+				})
 			}
 		}
 	}

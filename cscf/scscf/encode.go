@@ -1,6 +1,9 @@
 package scscf
 
-import "bellwether/cscf/encoding/cborenc"
+import (
+	"bellwether/cscf/encoding/cborenc"
+	"bellwether/cscf/sipmsg/private"
+)
 
 // encode appends the dialogRecord of a set, by the keys of the fields' tags.
 func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
@@ -27,7 +30,10 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = e.Caller.encode(b, 55).Int(51, int64(e.Upstream)).Text(52, e.FullCallID).Text(53, e.Cause).Bool(50, e.Emergency)
 	b = b.Text(40, e.TrunkIn).Text(41, e.TrunkOut).Bool(54, e.OwnerExternal).Bool(56, e.CalleeExternal)
 	b = b.Text(43, string(e.NumbersIn)).Text(44, string(e.NumbersOut)).Text(45, e.AnsweredBy).Text(46, e.Dialled).Text(75, e.RingGroup).Text(76, e.MemberBill)
-	b = b.Time(90, e.RecordExpiry)
+	if l := e.Leg; l != (private.Leg{}) {
+		b = b.Number(77).Map().Text(1, l.ICID).Text(2, l.Parent).Text(3, l.Reason).Text(4, l.CalleeICID).End()
+	}
+	b = b.Bool(78, e.AfterRinging).Time(90, e.RecordExpiry)
 	return cborenc.Array(b, 30, e.RemoteTargets, func(host *uint64, b cborenc.Buffer) cborenc.Buffer { return b.Number(*host) }).End().End()
 }
 
@@ -54,7 +60,7 @@ func (r routeSet) encode(b cborenc.Buffer, key uint64) cborenc.Buffer {
 }
 
 func (f *fork) encode(b cborenc.Buffer) cborenc.Buffer {
-	return b.Map().Uint(1, f.Branch).Text(2, f.Bill).Text(3, f.Called).Time(4, f.Started).Time(5, f.Answered).Text(6, f.Answerer).End()
+	return b.Map().Uint(1, f.Branch).Text(2, f.Bill).Text(3, f.Called).Time(4, f.Started).Time(5, f.Answered).Text(6, f.Answerer).Text(7, f.ICID).End()
 }
 
 func (p party) encode(b cborenc.Buffer) cborenc.Buffer {

@@ -8,6 +8,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -28,6 +29,7 @@ type fork struct {
 	Started  time.Time `cbor:"4,keyasint"`
 	Answered time.Time `cbor:"5,keyasint"`
 	Answerer string    `cbor:"6,keyasint,omitempty"`
+	ICID     string    `cbor:"7,keyasint,omitempty"`
 }
 
 // branchOf hashes the branch with which the request of m entered the cluster, or left a hunt.
@@ -45,7 +47,7 @@ func branchOf(m *sipmsg.Message) uint64 {
 
 // first is the INVITE that began the session.
 func (e *dialogSet) first() fork {
-	return fork{Branch: e.Branch, Bill: e.Bill, Called: e.Called, Started: e.Started, Answered: e.Answered, Answerer: e.Answerer}
+	return fork{Branch: e.Branch, Bill: e.Bill, Called: e.Called, Started: e.Started, Answered: e.Answered, Answerer: e.Answerer, ICID: e.Leg.ICID}
 }
 
 // findFork returns the INVITE of the session that m or its request has the branch
@@ -87,7 +89,7 @@ func (l *dialogs) addFork(e *dialogSet, m *sipmsg.Message, half string, now time
 	if len(e.Forks) == 0 {
 		e.Forks, e.Bill = []fork{e.first()}, ""
 	}
-	f := fork{Branch: branchOf(m), Called: calledIn(m), Started: now}
+	f := fork{Branch: branchOf(m), Called: calledIn(m), Started: now, ICID: private.LegOf(m).ICID}
 	if l.c.bills(m, half) {
 		f.Bill, e.BillHalf = cdr.NewID(), half
 	}

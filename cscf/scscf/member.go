@@ -8,13 +8,13 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// memberDue makes the leg of a ring group's member due, if m rings one. mu is held.
+// memberDue makes the leg to a ring group's member or a diversion's target due, if m rings one. mu is held.
 func (l *dialogs) memberDue(e *dialogSet, m *sipmsg.Message) {
 	if !e.OtherLeg || e.Callee == "" || e.Bill != "" || l.c.cfg.Charge == nil {
 		return
 	}
-	if group := reach.GroupOf(l.c.core.State(), l.c.cfg.Domain, m); group != "" {
-		e.RingGroup, e.MemberBill = text(group), cdr.NewID()
+	if by, reason := reach.RungBy(l.c.core.State(), l.c.cfg.Domain, m, e.Leg); by != "" {
+		e.RingGroup, e.MemberBill, e.Leg.Reason = text(by), cdr.NewID(), reason
 		l.serves(e)
 	}
 }
@@ -23,8 +23,14 @@ func (l *dialogs) memberDue(e *dialogSet, m *sipmsg.Message) {
 func (l *dialogs) memberRefused(k hash, status int, cancelReason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e := l.sets[k]
-	if e == nil || e.MemberBill == "" || !e.Answered.IsZero() || !cdr.MemberMissed(status, cancelReason) {
+	if e := l.sets[k]; e != nil && e.Answered.IsZero() && cdr.MemberMissed(status, cancelReason) {
+		l.billMember(e, status)
+	}
+}
+
+// billMember writes that leg, if it is due. mu is held.
+func (l *dialogs) billMember(e *dialogSet, status int) {
+	if e.MemberBill == "" {
 		return
 	}
 	_, epoch := l.serves(e)
@@ -32,6 +38,6 @@ func (l *dialogs) memberRefused(k hash, status int, cancelReason string) {
 	l.c.records.Put(cdr.Record{
 		ID: e.MemberBill, CallID: e.CallID, From: e.From, To: e.Called, Start: e.Started, End: end.at,
 		Status: status, Outcome: end.outcome, Workers: e.Workers, Epoch: epoch,
-	}.OfMember(e.RingGroup), true)
+	}.RungBy(e.RingGroup, e.Leg), true)
 	e.MemberBill = ""
 }

@@ -9,6 +9,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/ifc"
+	"bellwether/cscf/report/charging"
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
@@ -461,6 +462,7 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 		r.Reply(404, "", nil) // the route set leads out of the trust domain: nowhere
 		return
 	}
+	charging.CompleteRefer(m, c.dialogs.transferorsDialog)
 	if m.Method() == "REFER" && from == state.PCSCF {
 		if sender, ok := asserted(r.Message); ok {
 			m.Set(sipmsg.PServedUser, "<"+sender+">") // a ring has a dial plan of its own

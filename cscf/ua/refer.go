@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/ua/dialog"
 )
 
@@ -20,7 +21,8 @@ type Referral struct {
 	Target     string // URI, without method and headers
 	Replaces   string // value of that header; "" in a blind transfer
 	ReferredBy string
-	CSeq       uint32 // of the REFER
+	CSeq       uint32      // of the REFER
+	Leg        private.Leg // of the INVITE, in its call
 }
 
 // ParseRefer reads a REFER. refusal is the status for one that asks for no INVITE, else 0.
@@ -46,11 +48,15 @@ func ParseRefer(m *sipmsg.Message) (r Referral, refusal int) {
 	r.Target = target.String()
 	r.CSeq, _ = m.CSeq()
 	r.ReferredBy, _ = m.Value(sipmsg.ReferredBy)
+	if leg := private.LegOf(m); leg.Reason == private.Transfer {
+		r.Leg = leg
+	}
 	return r, 0
 }
 
 // AddTo completes the INVITE to the target.
 func (r Referral) AddTo(invite *sipmsg.Message) {
+	private.SetLeg(invite, r.Leg)
 	if r.Replaces != "" {
 		invite.AddNamed("Replaces", r.Replaces)
 	}

@@ -172,6 +172,7 @@ func (p *Process) allCalls() []rpc.Call {
 			out = append(out, rpc.Call{
 				Worker: e.workerID, Group: e.group.ID,
 				CallID: k.CallID, From: k.From, To: k.To, State: k.State, Started: k.Started, Role: k.Role, PCSCF: k.PCSCF,
+				ICID: k.ICID, Callee: k.Callee, AnsweredBy: k.AnsweredBy,
 			})
 		}
 	}

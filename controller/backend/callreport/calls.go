@@ -16,6 +16,8 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/link/rpc"
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service"
 )
 
 // Calls returns a page of the calls in progress, and whether any process answered. serving names
@@ -164,12 +166,21 @@ func (w *window) call(serving map[uint32]string, lead rpc.Call) (api.Call, bool)
 		// The originating half knows the identities as they were dialled.
 		if c.Role == "orig" {
 			out.From, out.To, out.State, out.SOrig, out.POrig = c.From, c.To, c.State, c.Worker, serving[c.PCSCF]
+			setAnswer(&out, c)
 		} else {
 			if out.SOrig == "" {
 				out.From, out.To, out.State = c.From, c.To, c.State
+				setAnswer(&out, c)
 			}
 			out.STerm, out.PTerm = c.Worker, serving[c.PCSCF]
 		}
 	}
 	return out, !w.follows(lead) && (w.ask.State == "" || out.State == w.ask.State)
+}
+
+func setAnswer(out *api.Call, c rpc.Call) {
+	out.ICID, out.Callee, out.AnsweredBy = c.ICID, c.Callee, c.AnsweredBy
+	if isMediaServer(cdr.NumberIn(c.Callee)) && !strings.HasPrefix(cdr.NumberIn(c.Callee), service.ConferencePrefix) {
+		out.Callee = ""
+	}
 }

@@ -54,7 +54,7 @@ func (s Records) Page(ctx context.Context, q api.CallRecordQuery) (api.CallRecor
 	live := liveCalls{list: s.Calls}
 	for i, leg := range legs {
 		missed := leg.Call.Missed()
-		if q.ByCall && (!leg.Lead || leg.Call.LacksCaller()) || q.Missed && !missed {
+		if q.ByCall && (!leg.Lead || leg.Call.LacksCaller()) || q.Missed && !leg.Call.MissedBy(q.User) {
 			continue
 		}
 		if len(out.Records)+len(out.Calls) == limit {
@@ -62,8 +62,8 @@ func (s Records) Page(ctx context.Context, q api.CallRecordQuery) (api.CallRecor
 			break
 		}
 		summary := leg.Call.Summary()
-		switch up := live.has(ctx, summary, missed); {
-		case q.Missed && up:
+		switch up := live.has(ctx, leg.Call, summary, missed); {
+		case q.Missed && up && missed:
 		case q.ByCall:
 			call := api.EndedCall{CallRecord: recordOf(summary), Missed: missed && !up, InProgress: up, TakenBy: takenBy(leg.Call, summary)}
 			for _, r := range leg.Call {
@@ -113,19 +113,23 @@ type liveCalls struct {
 }
 
 // has reports whether a call goes on. Beyond the first page, it looks only for one that would count as missed.
-func (l *liveCalls) has(ctx context.Context, r cdr.Record, missed bool) bool {
-	if r.TrunkIn == "" && r.TrunkOut == "" || time.Since(r.End) > cdr.MaxCallAge {
+func (l *liveCalls) has(ctx context.Context, legs cdr.Call, r cdr.Record, missed bool) bool {
+	trunk := r.TrunkIn != "" || r.TrunkOut != ""
+	if !trunk && r.ICID == "" || time.Since(r.End) > cdr.MaxCallAge {
 		return false
 	}
 	if l.first == nil {
 		l.first = new(l.query(ctx, ""))
 	}
 	calls := l.first.Calls
-	if l.first.Next != "" && missed {
+	if l.first.Next != "" && missed && trunk {
 		calls = l.query(ctx, r.CallID).Calls
 	}
 	return slices.ContainsFunc(calls, func(c api.Call) bool {
-		return c.CallID == r.CallID && (c.From == r.From || c.From == r.Caller || c.From == r.Callee)
+		if c.ICID != "" && c.ICID == r.ICID && !slices.ContainsFunc(legs, func(leg cdr.Record) bool { return leg.CallID == c.CallID }) {
+			return true
+		}
+		return trunk && c.CallID == r.CallID && (c.From == r.From || c.From == r.Caller || c.From == r.Callee)
 	})
 }
 

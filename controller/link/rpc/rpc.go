@@ -435,6 +435,11 @@ type Call struct {
 	Role    string    `cbor:"7,keyasint"` // "orig" or "term": the half that this worker serves
 	PCSCF   uint32    `cbor:"8,keyasint"` // group of that half's phone; 0: not known
 	Group   uint32    `cbor:"9,keyasint"` // of the user of that half
+
+	// As in cdr.Record.
+	ICID       string `cbor:"10,keyasint,omitempty"`
+	Callee     string `cbor:"11,keyasint,omitempty"`
+	AnsweredBy string `cbor:"12,keyasint,omitempty"`
 }
 
 // CDRsReply is a page of the call records in the files of the worker process's

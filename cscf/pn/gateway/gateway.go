@@ -145,11 +145,13 @@ func (c FromCluster) toRing(m *sipmsg.Message, from transaction.Peer) *pn.Attach
 	}
 	c.recordRoute(c.Env, m)
 	phone, callback := emergency.CallbackOf(m)
+	leg := private.LegOf(m)
 	if m.Method() == "REFER" { // the PN checks its target
 		keeping(m, pcscf.CleanTowardsPhone, "P-Served-User")
 	} else {
 		pcscf.CleanTowardsPhone(m)
 	}
+	private.SetLeg(m, leg)
 	if callback {
 		emergency.MarkCallback(m, phone)
 	}
@@ -234,6 +236,7 @@ func (fromRing) Stray(*transaction.Layer, *sipmsg.Message, transaction.Peer) {}
 // toCluster returns the next hop of a ring's request, and makes m what that is to get.
 func (g fromRing) toCluster(env *role.Env, m *sipmsg.Message) (to transaction.Peer, refusal dialplan.Decision) {
 	kind, route := state.SCSCF, private.ClusterRouteOf(m)
+	defer private.SetLeg(m, private.LegOf(m))
 	if m.ToTag() == "" {
 		keeping(m, pcscf.CleanFromPhone, "P-Asserted-Identity", "P-Served-User")
 		kind, refusal = g.decide(env, m)

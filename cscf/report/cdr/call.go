@@ -4,77 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"time"
-)
 
-// maxGap is the longest pause between two legs of a call. It allows for the skew of clocks.
-const maxGap = 5 * time.Second
+	"bellwether/cscf/sipmsg/private"
+)
 
 // Call is the records of one call, each a leg. The caller's first leg comes first, and the others
 // follow by their start.
 type Call []Record
-
-// Group sorts the records of one Call-ID into calls. A phone chooses its Call-ID, so legs must
-// also meet in time and fit by their parties. The cost is quadratic.
-func Group(records []Record) (calls []Call) {
-	records = slices.SortedFunc(slices.Values(records), func(a, b Record) int {
-		return cmp.Or(a.Start.Compare(b.Start), cmp.Compare(a.ID, b.ID))
-	})
-	// A leg joins the nearest earlier one that it continues. Where clocks differ, that may be a later one.
-	parent := make([]int, len(records))
-	for i := range parent {
-		parent[i] = i
-	}
-	root := func(i int) int {
-		for parent[i] != i {
-			i = parent[i]
-		}
-		return i
-	}
-	for i := range records {
-		for step := 1; step < len(records) && parent[i] == i; step++ {
-			j := i - step
-			if j < 0 {
-				j = step
-			}
-			if r, other := &records[i], &records[j]; r.continues(other) && (j < i || !other.continues(r)) {
-				parent[i] = root(j)
-			}
-		}
-	}
-	index := map[int]int{}
-	for i, r := range records {
-		if parent[i] == i {
-			index[i], calls = len(calls), append(calls, Call{r})
-		}
-	}
-	for i, r := range records {
-		if at := index[root(i)]; parent[i] != i {
-			calls[at] = append(calls[at], r)
-		}
-	}
-	return calls
-}
-
-// continues reports whether r is a further leg of the call of another record.
-func (r *Record) continues(other *Record) bool {
-	switch {
-	case r.Start.Sub(other.End) > maxGap || other.Start.Sub(r.Start) > maxGap:
-		return false
-	case other.Member:
-		return false
-	case r.Member:
-		return r.From == other.From
-	case r.diverts(other):
-		return true
-	case r.TrunkIn != "":
-		return r.TrunkIn == other.TrunkIn && r.Caller == other.Caller && r.From == other.From && r.Dialled == other.Dialled
-	case r.Transfer && other.Transfer:
-		return r.From == other.From
-	case r.Transfer:
-		return r.TrunkOut == other.TrunkOut && !other.Answer.IsZero()
-	}
-	return other.ofWebCall() && !r.ofWebCall() && r.From == other.From // the proxy has called through the cluster
-}
 
 // diverts reports whether r is the leg by which a user has sent another's call on to an outside
 // number. A phone's own call has an originating record, so it cannot pass for one.
@@ -88,8 +24,11 @@ func (r *Record) ofWebCall() bool { return r.Caller == "" && r.Half == "orig" }
 
 // callers returns the legs that say what the caller has met with.
 func (c Call) callers() Call {
-	legs := slices.DeleteFunc(slices.Clone(c), func(r Record) bool { return r.diverts(&c[0]) || r.Member && !c.LacksCaller() })
-	if len(legs) > 1 && legs[0].ofWebCall() {
+	legs := slices.DeleteFunc(slices.Clone(c), func(r Record) bool { return r.diverts(&c[0]) || r.Member || r.LegReason == private.Diversion })
+	switch {
+	case len(legs) == 0:
+		return c
+	case len(legs) > 1 && legs[0].ofWebCall():
 		return legs[1:]
 	}
 	return legs
@@ -97,22 +36,55 @@ func (c Call) callers() Call {
 
 // answeredByPerson also holds for a service that the caller has asked for, such as a room.
 func (r Record) answeredByPerson() bool {
-	return !r.Answer.IsZero() && (r.AnsweredBy == "" || r.AnsweredBy == Attendant && r.TrunkIn == "")
+	return !r.Answer.IsZero() && !r.AfterRinging && (r.AnsweredBy == "" || r.AnsweredBy == Attendant && r.TrunkIn == "")
 }
 
-// Missed reports whether a call from a trunk or to a user has reached no person.
+// missed reports whether a leg to a user has reached no person. One to a wrong or forbidden number has no user.
+func (r Record) missed() bool {
+	if r.answeredByPerson() || r.Emergency || r.TrunkOut != "" && r.TrunkIn == "" && !r.Transfer {
+		return false
+	}
+	return !r.Answer.IsZero() || slices.Contains([]int{408, 480, 486, 487, 600, 603}, r.Status)
+}
+
+// Missed reports whether a call from a trunk or to a user has reached no person, or has ended with a
+// transfer that has reached none.
 func (c Call) Missed() bool {
 	legs := c.callers()
-	switch first := legs[0]; {
-	case c.LacksCaller(), slices.ContainsFunc(legs, Record.answeredByPerson):
+	switch {
+	case c.LacksCaller():
 		return false
-	case first.TrunkIn != "":
-		return true
-	case first.Emergency, first.TrunkOut != "": // an outgoing call
-		return false
-	default: // not a wrong or forbidden number
-		return first.AnsweredBy == Mailbox || slices.Contains([]int{408, 480, 486, 487, 600, 603}, first.Status)
+	case !slices.ContainsFunc(legs, Record.answeredByPerson):
+		return legs[0].TrunkIn != "" || legs[0].missed()
 	}
+	last := slices.MaxFunc(legs, func(a, b Record) int { return cmp.Or(a.Start.Compare(b.Start), a.End.Compare(b.End)) })
+	takenBack := func(r Record) bool { return r.answeredByPerson() && r.End.Sub(last.End) > takeBack }
+	return last.transferred() && last.missed() && !slices.ContainsFunc(legs, takenBack)
+}
+
+// takeBack is how long a transferor's leg may outlast a failed transfer without counting as resumed.
+const takeBack = time.Second
+
+// MissedBy is Missed, but also holds if a user, as in Query.User, was called in vain before or by a
+// transfer, though the caller has gone on to another person.
+func (c Call) MissedBy(user string) bool {
+	if c.Missed() {
+		return true
+	}
+	reached := slices.ContainsFunc(c.callers(), func(r Record) bool { return !r.transferred() && r.answeredByPerson() })
+	return user != "" && slices.ContainsFunc(c, func(r Record) bool {
+		if !is(r.To, user) || r.AnsweredBy == Attendant && !r.AfterRinging && !r.rungInVain() {
+			return false
+		}
+		if r.rungInVain() {
+			i := slices.IndexFunc(c, func(parent Record) bool { return parent.ID == r.Parent })
+			if i < 0 {
+				return false
+			}
+			r = c[i]
+		}
+		return r.missed() && (r.transferred() || !reached)
+	})
 }
 
 // Summary is the call as one record. It has the caller and the numbers of the first leg, the
@@ -123,15 +95,24 @@ func (c Call) Summary() Record {
 	}
 	s, legs := c[0], c.callers()
 	last := slices.MaxFunc(legs, func(a, b Record) int { return cmp.Or(a.Answer.Compare(b.Answer), a.End.Compare(b.End)) })
-	s.Status, s.Outcome, s.EndedBy, s.Reason, s.AnsweredBy = last.Status, last.Outcome, last.EndedBy, last.Reason, last.AnsweredBy
-	// After the transfer of an outgoing call, the outside party is the caller of the leg.
-	reversed := func(r Record) bool { return r.Transfer && r.TrunkIn == "" && !s.Transfer }
+	s.Status, s.Outcome, s.EndedBy, s.Reason = last.Status, last.Outcome, last.EndedBy, last.Reason
+	s.AnsweredBy, s.AfterRinging = last.AnsweredBy, last.AfterRinging
+	// The party that is transferred is the caller of the new leg, also if it was called.
+	calledBack := func(r Record) bool { return r.CalleeICID != "" && r.CalleeICID == s.ICID }
+	reversed := func(r Record) bool {
+		return r.transferred() && !s.transferred() && (calledBack(r) || r.TrunkIn == "" && r.Caller != legs[0].Caller)
+	}
 	if reversed(last) {
 		s.EndedBy = otherParty(s.EndedBy)
-	} else {
-		s.Callee = last.Callee
 	}
-	for _, r := range legs {
+	for _, r := range slices.SortedStableFunc(slices.Values(legs), func(a, b Record) int { return a.Answer.Compare(b.Answer) }) {
+		switch {
+		case r.Answer.IsZero():
+		case !reversed(r):
+			s.Callee = r.Callee
+		case calledBack(r):
+			s.Callee = r.Caller
+		}
 		if !r.Answer.IsZero() && (s.Answer.IsZero() || r.Answer.Before(s.Answer)) {
 			s.Answer = r.Answer
 		}
@@ -140,7 +121,7 @@ func (c Call) Summary() Record {
 		}
 	}
 	for _, r := range c {
-		if s.Emergency = s.Emergency || r.Emergency; s.TrunkOut == "" {
+		if s.Emergency = s.Emergency || r.Emergency; s.TrunkOut == "" && !calledBack(r) {
 			s.TrunkOut, s.TrunkOutFrom, s.TrunkOutTo = r.TrunkOut, r.TrunkOutFrom, r.TrunkOutTo
 		}
 		if r.measured() && (!s.measured() || r.MOS < s.MOS) {

@@ -3,6 +3,7 @@ package cdr
 import (
 	"bytes"
 	"hash/fnv"
+	"maps"
 	"slices"
 	"time"
 )
@@ -11,7 +12,7 @@ const (
 	// MaxCallAge is how long before the start of a leg the other legs of its call are looked for.
 	MaxCallAge = 12 * time.Hour
 
-	maxLegs = 256           // of one Call-ID; with more, each record is a call
+	maxLegs = 256           // of one Call-ID or ICID; with more, each record is a call
 	maxHeld = 128 * maxLegs // records in memory for one page
 )
 
@@ -46,9 +47,9 @@ func (list Lister) Legs(q Query) (legs []Leg, next Cursor, err error) {
 		return nil, next, err
 	}
 	calls := map[string]Call{}
-	for _, records := range related {
-		for _, c := range Group(records) {
-			for _, r := range c {
+	for _, c := range Group(slices.Collect(maps.Values(related))) {
+		for _, r := range c {
+			if c.owns(r) {
 				calls[r.ID] = c
 			}
 		}
@@ -63,27 +64,45 @@ func (list Lister) Legs(q Query) (legs []Leg, next Cursor, err error) {
 			c = Call{r}
 		}
 		legs = append(legs, Leg{Record: r, Call: c, Lead: !slices.ContainsFunc(c, func(other Record) bool {
-			return listed[other.ID] || !after.End.IsZero() && compare(other.Cursor(), after) <= 0 && q.Wants(other)
+			return c.owns(other) && (listed[other.ID] || !after.End.IsZero() && compare(other.Cursor(), after) <= 0 && q.Wants(other))
 		})})
 		listed[r.ID] = true
 	}
 	return legs, next, nil
 }
 
-// related returns by Call-ID the records that may be of the calls on a page; nil if they are too many.
-func (list Lister) related(page []Record) (map[string][]Record, error) {
+// owns is false for a leg that two calls share, in the one that is its callee's.
+func (c Call) owns(r Record) bool {
+	return r.CalleeICID == "" || r.CalleeICID == r.ICID || !slices.ContainsFunc(c, func(own Record) bool { return own.ICID == r.CalleeICID })
+}
+
+// keys are what a record may have in common with the other legs of its calls.
+func (r Record) keys() []string {
+	keys := []string{r.CallID}
+	for _, icid := range []string{r.ICID, r.CalleeICID} {
+		if icid != "" && !slices.Contains(keys, icid) {
+			keys = append(keys, icid)
+		}
+	}
+	return keys
+}
+
+// related returns by their id the records that may be of the calls on a page; nil if they are too many.
+func (list Lister) related(page []Record) (map[string]Record, error) {
 	var q Query
 	found := map[string][]Record{}
 	for _, r := range page {
-		found[r.CallID] = nil
+		for _, key := range r.keys() {
+			found[key] = nil
+		}
 		if since := r.Start.Add(-MaxCallAge); q.Since.IsZero() || since.Before(q.Since) {
 			q.Since = since
 		}
 	}
 	for held := 0; len(found) > 0; {
 		q.CallIDs = nil
-		for id := range found {
-			q.CallIDs = append(q.CallIDs, hashCallID([]byte(id)))
+		for key := range found {
+			q.CallIDs = append(q.CallIDs, hashKey([]byte(key)))
 		}
 		slices.Sort(q.CallIDs)
 		records, more, err := list(q)
@@ -91,14 +110,16 @@ func (list Lister) related(page []Record) (map[string][]Record, error) {
 			return nil, err
 		}
 		for _, r := range records {
-			switch known, wanted := found[r.CallID]; {
-			case !wanted, slices.ContainsFunc(known, func(k Record) bool { return k.ID == r.ID }):
-			case len(known) == maxLegs:
-				delete(found, r.CallID)
-				held -= maxLegs
-			default:
-				found[r.CallID] = append(known, r)
-				held++
+			for _, key := range r.keys() {
+				switch known, wanted := found[key]; {
+				case !wanted, slices.ContainsFunc(known, func(k Record) bool { return k.ID == r.ID }):
+				case len(known) == maxLegs:
+					delete(found, key)
+					held -= maxLegs
+				default:
+					found[key] = append(known, r)
+					held++
+				}
 			}
 		}
 		if held > maxHeld {
@@ -109,17 +130,23 @@ func (list Lister) related(page []Record) (map[string][]Record, error) {
 		}
 		q.After = records[len(records)-1].Cursor()
 	}
-	return found, nil
+	byID := map[string]Record{}
+	for _, records := range found {
+		for _, r := range records {
+			byID[r.ID] = r
+		}
+	}
+	return byID, nil
 }
 
-func hashCallID(id []byte) uint64 {
+func hashKey(key []byte) uint64 {
 	h := fnv.New64a()
-	_, _ = h.Write(id) // never fails
+	_, _ = h.Write(key) // never fails
 	return h.Sum64()
 }
 
-func (q Query) hasCallID(id []byte) bool {
-	_, found := slices.BinarySearch(q.CallIDs, hashCallID(id))
+func (q Query) hasKey(key []byte) bool {
+	_, found := slices.BinarySearch(q.CallIDs, hashKey(key))
 	return found
 }
 
@@ -128,7 +155,12 @@ func (q Query) skips(line []byte) bool {
 	if len(q.CallIDs) == 0 {
 		return false
 	}
-	_, rest, found := bytes.Cut(line, []byte(`"call_id":"`))
-	id, _, _ := bytes.Cut(rest, []byte(`"`))
-	return found && bytes.IndexByte(id, '\\') < 0 && !q.hasCallID(id)
+	for i, field := range [...]string{`"call_id":"`, `"icid":"`, `"callee_icid":"`} {
+		_, rest, found := bytes.Cut(line, []byte(field))
+		key, _, _ := bytes.Cut(rest, []byte(`"`))
+		if !found && i == 0 || found && (bytes.IndexByte(key, '\\') >= 0 || q.hasKey(key)) {
+			return false
+		}
+	}
+	return true
 }

@@ -4,7 +4,7 @@
 // call, by the S-CSCF of the caller; of a call from outside the cluster, by that
 // of the user who was called. The files of a node are one a day (UTC, of the day
 // of writing), a JSON object a line, for people, scripts and billing.
-// A call with a trunk or a ring group may have several records; see [Call].
+// A call may have several records, with one ICID; see [Call].
 // Missed web calls and visitors' messages have such files of their own; see [Missed].
 //
 // It does not decide when a call begins or ends (package scscf does), does not
@@ -100,13 +100,24 @@ type Record struct {
 
 	AnsweredBy string `json:"answered_by,omitempty" cbor:"38,keyasint,omitempty"` // mailbox or attendant
 	Transfer   bool   `json:"transfer,omitempty" cbor:"39,keyasint,omitempty"`    // the leg to the target of an outside party's transfer
-	Member     bool   `json:"member,omitempty" cbor:"40,keyasint,omitempty"`      // see OfMember
+	Member     bool   `json:"member,omitempty" cbor:"40,keyasint,omitempty"`      // see RungBy
+
+	// ICID is the same in all legs of a call. Records of 0.2.0 have none.
+	ICID      string `json:"icid,omitempty" cbor:"41,keyasint,omitempty"`
+	Parent    string `json:"parent,omitempty" cbor:"42,keyasint,omitempty"`     // id of the leg that this one comes from
+	LegReason string `json:"leg_reason,omitempty" cbor:"43,keyasint,omitempty"` // transfer, diversion or member
+	// CalleeICID is that of the callee's own call, if an attended transfer continues it in this leg.
+	CalleeICID string `json:"callee_icid,omitempty" cbor:"44,keyasint,omitempty"`
+	// AfterRinging says that a mailbox, an attendant or a room has answered after phones had rung.
+	AfterRinging bool `json:"after_ringing,omitempty" cbor:"45,keyasint,omitempty"`
 }
+
+const idSize = 12
 
 // NewID returns the id of a new call: 96 random bits. It depends on nothing that a
 // phone chooses, since a record with the id of an earlier one is dropped.
 func NewID() string {
-	var id [12]byte
+	var id [idSize]byte
 	_, _ = rand.Read(id[:]) // never fails
 	return hex.EncodeToString(id[:])
 }
@@ -124,7 +135,7 @@ type stored struct {
 
 // Encode is a record as a store keeps it.
 func (r Record) Encode() []byte {
-	b := make(cborenc.Buffer, 0, 320).Map().Int(0, version).Number(1).Map().
+	b := make(cborenc.Buffer, 0, 384).Map().Int(0, version).Number(1).Map().
 		Text(1, r.ID).Text(2, r.CallID).Text(3, r.From).Text(4, r.To).Text(5, r.Caller).Text(6, r.Callee).Text(7, r.Half).
 		Time(8, r.Start).Time(9, r.Answer).Time(10, r.End).Float(11, r.Duration).Int(12, int64(r.Status)).
 		Text(13, r.Outcome).Text(14, r.EndedBy).Text(15, r.Reason)
@@ -132,6 +143,7 @@ func (r Record) Encode() []byte {
 	b = b.Text(30, r.TrunkIn).Text(31, r.TrunkOut).Bool(32, r.Emergency)
 	b = b.Text(33, r.Dialled).Text(34, r.TrunkInFrom).Text(35, r.TrunkInTo).Text(36, r.TrunkOutFrom).Text(37, r.TrunkOutTo)
 	b = b.Text(38, r.AnsweredBy).Bool(39, r.Transfer).Bool(40, r.Member)
+	b = b.Text(41, r.ICID).Text(42, r.Parent).Text(43, r.LegReason).Text(44, r.CalleeICID).Bool(45, r.AfterRinging)
 	return b.Uint(17, r.Epoch).Text(18, r.Codec).Float(19, r.LossPercent).Float(20, r.JitterMS).Float(21, r.MOS).Text(22, r.NoSoundFrom).End().End()
 }
 

@@ -31,7 +31,7 @@ type Query struct {
 
 	Trunk      string   `cbor:"7,keyasint,omitempty"` // TrunkIn or TrunkOut; "": any
 	Unanswered bool     `cbor:"8,keyasint,omitempty"` // only legs that no person has answered
-	CallIDs    []uint64 `cbor:"9,keyasint,omitempty"` // sorted results of hashCallID; none: any
+	CallIDs    []uint64 `cbor:"9,keyasint,omitempty"` // sorted hashes of Call-IDs and ICIDs; none: any
 }
 
 // Cursor is a place in the order of records.
@@ -67,7 +67,7 @@ func (q Query) Wants(r Record) bool {
 		return false
 	case q.Trunk != "" && !strings.EqualFold(q.Trunk, r.TrunkIn) && !strings.EqualFold(q.Trunk, r.TrunkOut):
 		return false
-	case q.Unanswered && r.answeredByPerson(), len(q.CallIDs) > 0 && !q.hasCallID([]byte(r.CallID)):
+	case q.Unanswered && r.answeredByPerson(), len(q.CallIDs) > 0 && !slices.ContainsFunc(r.keys(), func(key string) bool { return q.hasKey([]byte(key)) }):
 		return false
 	case !q.After.End.IsZero() && compare(r.Cursor(), q.After) <= 0:
 		return false

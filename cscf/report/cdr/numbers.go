@@ -79,7 +79,7 @@ func (r *Record) SetNumbers(invite, response Numbers) {
 
 // WithDialled fills in Dialled from To, for a call that a phone has made.
 func (r Record) WithDialled() Record {
-	if r.Dialled == "" && r.TrunkIn == "" && !r.Transfer && !r.Member {
+	if r.Dialled == "" && r.TrunkIn == "" && !r.Transfer && !r.rungInVain() {
 		r.Dialled = NumberIn(r.To)
 	}
 	return r

@@ -1,4 +1,5 @@
-// Package charging keeps a call record in its group's store until a file has it.
+// Package charging keeps a call record in its group's store until a file has it, and a call's
+// ICID across its transfers.
 //
 // It neither makes records (the CSCFs do) nor writes files (package cdr does).
 //

@@ -49,7 +49,7 @@ func RecordRefusal(st *state.State, records *charging.Spool, report func(cdr.Rec
 	from, _ := invite.From()
 	r := cdr.Record{
 		ID: cdr.NewID(), CallID: clip(invite.CallID()), From: clip(from.URI), To: clip(invite.RequestURI()), Caller: clip(caller), Half: "orig",
-		Start: now, End: now, Status: status, Outcome: cdr.Refused, Workers: []string{g.Serving}, Epoch: g.Epoch, Emergency: true,
+		Start: now, End: now, Status: status, Outcome: cdr.Refused, Workers: []string{g.Serving}, Epoch: g.Epoch, Emergency: true, ICID: cdr.NewICID(),
 	}
 	if status == 487 {
 		r.Outcome = cdr.Cancelled

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 )
 
 // CallOf reads an initial INVITE.
@@ -49,13 +50,21 @@ func isOwn(st *state.State, domain string, entry sipmsg.NameAddr) bool {
 	return strings.EqualFold(u.Host, domain) || dialplan.HasUser(st, u.AOR())
 }
 
-// GroupOf returns the identity of the ring group, or else the number, that rings a member with an INVITE, or "".
-func GroupOf(st *state.State, domain string, m *sipmsg.Message) string {
-	if !service.RejectsMailbox(m) || service.ReplacesDialog(m) {
-		return ""
+// RungBy returns the ring group or number that rings a member with an INVITE, or else the identity that has
+// diverted it last, with the reason for that leg. The identity is "" for a call that was dialled.
+func RungBy(st *state.State, domain string, m *sipmsg.Message, l private.Leg) (identity, reason string) {
+	member := service.RejectsMailbox(m)
+	if !member && l.Reason != private.Diversion || service.ReplacesDialog(m) {
+		return "", ""
 	}
 	c := CallOf(st, domain, m, time.Time{})
-	return cmp.Or(cmp.Or(c.Groups...), c.Route)
+	switch group := cmp.Or(cmp.Or(c.Groups...), c.Route); {
+	case member && group != "":
+		return group, private.Member
+	case l.Reason == private.Diversion:
+		return cmp.Or(c.Diverters...), private.Diversion
+	}
+	return "", ""
 }
 
 func identityIn(nameAddr string) string {
@@ -71,6 +80,7 @@ func identityIn(nameAddr string) string {
 func addDiversion(m *sipmsg.Message, p Plan, reason Reason) {
 	by := sipmsg.NameAddr{Display: p.Name, URI: p.Identity, Params: sipmsg.Params(";reason=" + string(reason) + ";counter=1")}
 	service.AddDiversion(m, by.String())
+	private.MarkDiverted(m)
 }
 
 // showGroup writes a group's name before the caller's, since few phones show a Diversion.

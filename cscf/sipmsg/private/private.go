@@ -1,5 +1,5 @@
-// Package private reads and writes the Bellwether-* headers, by which the hops of a cluster or a
-// ring tell each other about a call. No other package names them.
+// Package private reads and writes the Bellwether-* headers and the ICID, by which the hops of a
+// cluster or a ring tell each other about a call. No other package names those headers.
 //
 // It decides nothing and cannot fail: what it cannot read counts as absent. The bytes of a header
 // do not change, since adjacent releases read each other's.
@@ -38,6 +38,7 @@ const (
 
 // Strip removes the private headers of a message that crosses a border, in either direction.
 func Strip(m *sipmsg.Message, keep Keep) {
+	m.Remove(sipmsg.PChargingVector)
 	if !hasAny(m) {
 		return
 	}

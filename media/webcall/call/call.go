@@ -316,6 +316,8 @@ func (c *Call) end(by string, status int, reason string) {
 		ID: c.ID, CallID: c.callID(), From: c.account.AOR(), To: c.called(), Callee: c.Callee, Half: "orig",
 		Start: c.Since, Answer: c.Answer, End: c.env.Now(), Status: status, Outcome: cdr.Cancelled, Reason: reason,
 	}
+	leg, _ := cdr.WebLeg(c.ID) // an id of cdr.NewID has that form
+	r.ICID = leg.ICID
 	if !c.HungUp.IsZero() {
 		r.End, r.Reason, by = c.HungUp, "", cdr.Callee
 	}

@@ -1,0 +1,52 @@
+package pcscf
+
+import (
+	"time"
+
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
+	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
+)
+
+// addChargingVector gives an initial request of a binding's phone its ICID.
+func (c *CSCF) addChargingVector(m *sipmsg.Message, b *binding, flow sipmsg.Flow) {
+	leg := c.legOf(m, b, flow)
+	m.Add(sipmsg.PChargingVector, c.chargingVector(leg.ICID, flow))
+	if leg != (private.Leg{ICID: leg.ICID}) {
+		private.SetLeg(m, leg)
+	}
+}
+
+func (c *CSCF) legOf(m *sipmsg.Message, b *binding, flow sipmsg.Flow) private.Leg {
+	if m.Method() != "INVITE" {
+		return private.Leg{ICID: cdr.NewICID()}
+	}
+	leg := c.referrals.Leg(b.AOR, m, time.Now())
+	if agent, _ := m.Value(sipmsg.UserAgent); agent != "Bellwether" {
+		return leg
+	}
+	web, ok := cdr.WebLeg(m.CallID())
+	if !ok || !c.alg.MayBeWebCallProxy(flow.Remote.Addr().Unmap()) {
+		return leg
+	}
+	_, referred := m.Value(sipmsg.ReferredBy)
+	if _, replaces := ua.ReplacesOf(m); referred || replaces || leg.ICID == web.ICID {
+		web.Reason = private.Transfer
+	}
+	return web
+}
+
+// noteReferral stores the leg of a REFER before that leaves for a binding's phone.
+func (c *CSCF) noteReferral(r *transaction.Request, b *binding) {
+	record, ok := c.referrals.Note(b.AOR, r.Message, time.Now())
+	if !ok {
+		return
+	}
+	layer := r.Layer()
+	resume := layer.Hold(r.Message.CallID())
+	c.store.Put(c.cfg.Group, record.Key, record.Value, record.Expires, func(error) { // memory has it in any case
+		layer.Env().Post(func() { resume(nil) })
+	})
+}

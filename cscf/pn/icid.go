@@ -1,0 +1,34 @@
+package pn
+
+import (
+	"cmp"
+
+	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/report/charging"
+	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
+)
+
+// beginLeg gives an INVITE that enters the ring its ICID, and the id of this PN's record of it.
+func (p *PN) beginLeg(j *job, m *sipmsg.Message) {
+	from := j.r.From
+	if from.Group != 0 || !isInitial(m) || isCluster(from.Flow) {
+		return
+	}
+	if isPhone(from) {
+		j.leg = p.referrals.Leg(from.Flow.Remote.String(), m, j.start)
+	} else {
+		j.leg = private.LegOf(m)
+	}
+	j.recordID = cdr.NewID()
+	private.SetLeg(m, j.leg.Below(j.recordID))
+}
+
+// transferorsDialog is the argument of charging.CompleteRefer.
+func (p *PN) transferorsDialog(callID, localTag, remoteTag string) charging.Dialog {
+	called := p.halvesOf(dialogID(callID, localTag, remoteTag))
+	if h := cmp.Or(append(called, p.halvesOf(dialogID(callID, remoteTag, localTag))...)...); h != nil {
+		return charging.Dialog{Leg: h.Leg, PeerIsCallee: len(called) > 0, Answered: h.Answered}
+	}
+	return charging.Dialog{}
+}
