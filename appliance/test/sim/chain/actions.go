@@ -170,7 +170,7 @@ func (w *world) transfer(p *party, a Action) { w.transferTo(p.toHangUp(), a.Targ
 
 func (w *world) transferTo(l *leg, target string) {
 	c := &call{caller: l.peer, target: target, transferor: l.party}
-	w.noteTransfer(l.peer, l)
+	w.noteTransfer(l)
 	l.held = l.party != nil
 	if l.party != nil && l.party.habits.Has("leaves") {
 		w.remove(l)
@@ -199,13 +199,12 @@ func (w *world) join(p *party, _ Action) {
 	held, second := p.lines()[0], p.lines()[1]
 	if c := second.call; c != nil { // the target is called anew
 		w.finish(c)
-		w.noteTransfer(second)
 		w.remove(second)
 		w.transferTo(held, c.target)
 		return
 	}
 	a, b := held.peer, second.peer
-	w.noteTransfer(a, b, held, second)
+	w.noteJoin(held, second)
 	w.remove(held)
 	w.remove(second)
 	w.connect(a, b)

@@ -19,6 +19,8 @@ type Stage interface {
 	Leftovers() error
 	// List returns the calls that have ended; for a user, the missed ones.
 	List(missedBy string) ([]Listed, error)
+	// Talks returns the calls in progress that are answered.
+	Talks() ([]Talk, error)
 	Messages(user string) (int, error)
 }
 
@@ -192,6 +194,9 @@ func (p *player) hangUpAll(parties []*party) {
 }
 
 func (p *player) finishChain() error {
+	if err := p.checkTalks(p.stage); err != nil && !p.damaged {
+		return err
+	}
 	p.pace.Trace("%v: all hang up", p.now())
 	p.hangUpAll(p.parties)
 	until := p.now() + LastTimer

@@ -8,16 +8,15 @@ import (
 
 // world is what the users believe.
 type world struct {
-	site      Site
-	pace      Pace
-	parties   []*party
-	services  map[string]map[string]string // by user and by flag
-	room      []*leg                       // the room's ends of its members' calls
-	timers    []*timer
-	records   []*record
-	misses    []miss
-	transfers []span
-	messages  map[string]*count // by user
+	site     Site
+	pace     Pace
+	parties  []*party
+	services map[string]map[string]string // by user and by flag
+	room     []*leg                       // the room's ends of its members' calls
+	timers   []*timer
+	records  []*record
+	misses   []miss
+	messages map[string]*count // by user
 
 	event    span          // in which what is happening reaches the parties
 	settling time.Duration // that it needs beyond event

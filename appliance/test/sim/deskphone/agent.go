@@ -239,7 +239,7 @@ func (a *Agent) receive(raw []byte, from netip.AddrPort) {
 	}
 	a.cfg.Trace(a.cfg.Name, false, m)
 	for name := range m.Headers() {
-		if strings.HasPrefix(strings.ToLower(name), "bellwether-") {
+		if strings.HasPrefix(strings.ToLower(name), "bellwether-") || strings.EqualFold(name, "P-Charging-Vector") {
 			a.complain("gets the private header %s", name)
 		}
 	}

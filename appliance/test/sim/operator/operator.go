@@ -161,9 +161,26 @@ func (o Operator) Leftovers() error {
 func (o Operator) List(missedBy string) (lines []chain.Listed, err error) {
 	page, err := o.Admin.EndedCalls(o.Context, api.CallRecordQuery{Since: o.Since, User: missedBy, Missed: missedBy != "", ByCall: true, Limit: 100})
 	for _, c := range page.Calls {
-		lines = append(lines, chain.Listed{Caller: cmp.Or(c.Caller, c.From), Dialled: c.Dialled, Start: c.Start, Answer: c.Answer, End: c.End, Legs: len(c.Legs)})
+		line := chain.Listed{
+			Caller: api.Number(cmp.Or(c.Caller, c.From)), Dialled: c.Dialled, Answerer: cmp.Or(c.AnsweredBy, api.Number(c.Callee)),
+			Start: c.Start, Answer: c.Answer, End: c.End, Missed: c.Missed, ICID: c.ICID,
+		}
+		for _, r := range c.Legs {
+			text := fmt.Sprintf("%s to %s (%s) for %v from %v: %d %s", api.Number(r.Caller), api.Number(r.To), api.Number(r.Callee), r.End.Sub(r.Start), r.Start.Sub(c.Start), r.Status, r.Result())
+			line.Legs = append(line.Legs, chain.ListedLeg{ID: r.ID, ICID: r.ICID, CalleeICID: r.CalleeICID, Parent: r.Parent, Reason: r.LegReason, Text: text})
+		}
+		lines = append(lines, line)
 	}
 	return lines, err
+}
+
+// Talks is that of chain.Stage.
+func (o Operator) Talks() (talks []chain.Talk, err error) {
+	list, err := o.Admin.Calls(o.Context, api.CallQuery{State: "confirmed"})
+	for _, c := range list.Calls {
+		talks = append(talks, chain.Talk{Caller: api.Number(c.From), Answerer: c.Answerer()})
+	}
+	return talks, err
 }
 
 // Messages is that of chain.Stage.
