@@ -16,7 +16,7 @@ func (a *app) callHangUp() *cobra.Command {
 	c := &cobra.Command{
 		Use: "hangup [CALL-ID]", Short: "End a call, or all calls of a user or a trunk",
 		Annotations: runs(onNode | bySSH | onPN),
-		Long: "End ringing and established calls for both parties. 'bellwether call list' shows the Call-IDs.\n" +
+		Long: "End ringing and established calls for both parties. 'bellwether call list --wide' shows the Call-IDs.\n" +
 			"--user and --trunk spare emergency calls, and name them. To keep a user from calling again, first run\n" +
 			"'bellwether caller set USER --class internal'.",
 		Example:    "  bellwether call hangup a84b4c76e66710\n  bellwether call hangup --user alice\n  bellwether call hangup --trunk acme",

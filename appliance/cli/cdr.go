@@ -59,13 +59,14 @@ func parseDuration(text string) (time.Duration, error) {
 func (a *app) callRecords() *cobra.Command {
 	var q api.CallRecordQuery
 	var since sinceFlag
-	limit, after, asCSV := 100, "", false
+	limit, after, asCSV, wide := 100, "", false, false
 	list := &cobra.Command{
 		Use: "list", Short: "List call records, newest first", Args: exactly(),
 		Annotations: runs(onNode | bySSH | onPN),
 		Long: "List the ended calls of all nodes, newest first: one line for each call, with its legs below. --json and\n" +
 			"--csv have one record for each leg, or with --by-call for each call. A call is missed if it came from a\n" +
-			"trunk or went to a user, and no person answered.\n\n" +
+			"trunk or went to a user, and no person answered it or its last transfer.\n\n" +
+			"A terminal shows numbers and who answered; --wide and a pipe have all columns, with the Call-ID. There,\n" +
 			"SECONDS is the time from answer to end, STATUS the final response to the INVITE, and ENDED BY the party\n" +
 			"that hung up. Each node stores its records as JSON lines in data_dir/cdr, one file a day, for\n" +
 			"cdr.keep_days days, and another node has a copy. If records may be missing, standard error and silent in\n" +
@@ -82,6 +83,7 @@ func (a *app) callRecords() *cobra.Command {
 	list.Flags().StringVar(&after, "after", "", "continue a list at the `NEXT` of its JSON")
 	list.Flags().IntVar(&limit, "limit", limit, "at most this `NUMBER` of calls")
 	list.Flags().BoolVar(&asCSV, "csv", false, "print CSV with the fields of the JSON, safe to open in a spreadsheet")
+	list.Flags().BoolVar(&wide, "wide", false, wideUsage)
 	list.RunE = a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
 		switch {
 		case asCSV && a.json:
@@ -125,16 +127,29 @@ func (a *app) callRecords() *cobra.Command {
 			}
 			return writeCallRecords(a.out, all, q.ByCall)
 		}
-		return a.printCallRecords(all)
+		return a.printCallRecords(all, wide)
 	})
 	return group("cdr", "Show the records of ended calls", []string{"record", "billing"}, list)
 }
 
 func trunkCell(r api.CallRecord) string { return strings.Trim(r.TrunkIn+" > "+r.TrunkOut, " >") }
 
-func (a *app) printCallRecords(l api.CallRecordPage) error {
+func (a *app) printCallRecords(l api.CallRecordPage, wide bool) error {
+	t := a.wideCallRecords(l)
+	if a.isBrief(wide) {
+		t = a.briefCallRecords(l.Calls)
+	}
+	if err := t.end(); err != nil {
+		return err
+	}
+	if l.Next != "" {
+		fmt.Fprintln(a.out, "There are more; --limit lists them.")
+	}
+	return nil
+}
+
+func (a *app) wideCallRecords(l api.CallRecordPage) *table {
 	heads := []string{"START", "FROM", "TO", "SECONDS", "STATUS", "OUTCOME", "ENDED BY", "WORKERS", "CALL-ID"}
-	spare := []string{"WORKERS", "CALL-ID", "STATUS", "ENDED BY"}
 	trunks := slices.ContainsFunc(l.Calls, func(c api.EndedCall) bool { return trunkCell(c.CallRecord) != "" })
 	if trunks {
 		heads = append(heads, "TRUNK")
@@ -143,8 +158,8 @@ func (a *app) printCallRecords(l api.CallRecordPage) error {
 	if codecs {
 		heads = append(heads, "CODEC")
 	}
-	heads, spare = append(heads, audioHeads(l.Calls, api.EndedCall.Audio)...), append(spare, "CODEC", "JITTER", "LOSS")
-	t := a.table(a.out, heads...).spared(spare...)
+	heads = append(heads, audioHeads(l.Calls, api.EndedCall.Audio)...)
+	t := newTable(a.out, heads...)
 	add := func(start any, r api.CallRecord) {
 		if r.Emergency {
 			r.Outcome += " (emergency)"
@@ -165,18 +180,8 @@ func (a *app) printCallRecords(l api.CallRecordPage) error {
 		add(c.Start, line)
 		for _, r := range legs {
 			r.From, r.To, r.Outcome, r.CallID = cmp.Or(r.Caller, r.From), r.Target(), r.Result(), ""
-			kind := "leg"
-			if r.Transfer {
-				kind = "transfer"
-			}
-			add(fmt.Sprintf("  %s +%.0fs", kind, max(0, r.Start.Sub(c.Start).Seconds())), r)
+			add(fmt.Sprintf("  %s +%.0fs", r.Kind(), max(0, r.Start.Sub(c.Start).Seconds())), r)
 		}
 	}
-	if err := t.end(); err != nil {
-		return err
-	}
-	if l.Next != "" {
-		fmt.Fprintln(a.out, "There are more; --limit lists them.")
-	}
-	return nil
+	return t
 }

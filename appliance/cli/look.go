@@ -146,13 +146,14 @@ func mode(w api.Worker) string {
 
 func (a *app) calls() *cobra.Command {
 	var q api.CallQuery
-	limit := 0
+	limit, wide := 0, false
 	list := &cobra.Command{
 		Use: "list", Short: "List the calls in progress", Args: exactly(),
 		Annotations: runs(onNode | bySSH | onPN),
 		Long: "List the calls in progress, oldest first unless --sort is given. If nodes do not answer, their calls may be\n" +
-			"missing; the number of such nodes is printed on standard error, and is the JSON field silent.",
-		Example: "  bellwether call list --match alice\n  bellwether call list --newest --limit 20\n  bellwether call list --sort state",
+			"missing; the number of such nodes is printed on standard error, and is the JSON field silent.\n\n" +
+			"A terminal shows numbers and who has answered; --wide and a pipe have whole URIs, the workers and the Call-ID.",
+		Example: "  bellwether call list --match alice --wide\n  bellwether call list --newest --limit 20\n  bellwether call list --sort state",
 	}
 	list.Flags().StringVar(&q.Match, "match", "", "only calls with this `TEXT` in the Call-ID or an identity")
 	list.Flags().StringVar(&q.State, "state", "", "only calls in this `STATE`: trying, ringing or confirmed")
@@ -161,6 +162,7 @@ func (a *app) calls() *cobra.Command {
 	list.Flags().BoolFunc("newest", "the newest first, as with --sort -started", func(string) error { q.Sort = "-started"; return nil })
 	list.Flags().StringVar(&q.After, "after", "", "continue a truncated list from the `NEXT` value of its JSON")
 	list.Flags().IntVar(&limit, "limit", 0, "at most this `NUMBER` of calls; 0: all")
+	list.Flags().BoolVar(&wide, "wide", false, wideUsage)
 	list.RunE = a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
 		if limit < 0 {
 			return usagef("--limit is %d; write how many calls to list, or 0 for all", limit)
@@ -187,17 +189,31 @@ func (a *app) calls() *cobra.Command {
 		if a.json {
 			return a.print(out)
 		}
-		return a.printCalls(out)
+		return a.printCalls(out, wide)
 	})
 	calls := plural(group("call", "List, trace and end calls", []string{"dialog"}), "calls", list)
 	calls.AddCommand(a.trace(), a.failures(), a.callHangUp())
 	return calls
 }
 
-func (a *app) printCalls(list api.CallList) error {
+func (a *app) printCalls(list api.CallList, wide bool) error {
+	t := a.wideCalls(list)
+	if a.isBrief(wide) {
+		t = a.briefCalls(list.Calls)
+	}
+	if err := t.end(); err != nil {
+		return err
+	}
+	if list.Next != "" {
+		fmt.Fprintf(a.out, "Showing %d of %d; --limit lists more.\n", len(list.Calls), max(list.Total, len(list.Calls)+1))
+	}
+	return nil
+}
+
+func (a *app) wideCalls(list api.CallList) *table {
 	heads := []string{"CALL-ID", "FROM", "TO", "STATE", "STARTED", "WORKERS"}
 	heads = append(heads, audioHeads(list.Calls, func(c api.Call) api.Audio { return c.Audio })...)
-	t := a.table(a.out, heads...).spared("WORKERS", "CALL-ID", "JITTER", "LOSS")
+	t := newTable(a.out, heads...)
 	for _, c := range list.Calls {
 		var way []string
 		for _, w := range []string{c.POrig, c.SOrig, c.I, c.STerm, c.PTerm} {
@@ -208,13 +224,7 @@ func (a *app) printCalls(list api.CallList) error {
 		cells := []any{c.CallID, uriCell(c.From), uriCell(c.To), c.State, c.Started, strings.Join(way, " > ")}
 		t.add(append(cells, audioCells(c.Audio)...)[:len(heads)]...)
 	}
-	if err := t.end(); err != nil {
-		return err
-	}
-	if list.Next != "" {
-		fmt.Fprintf(a.out, "Showing %d of %d; --limit lists more.\n", len(list.Calls), max(list.Total, len(list.Calls)+1))
-	}
-	return nil
+	return t
 }
 
 func (a *app) reload() *cobra.Command {

@@ -126,7 +126,7 @@ func (s Calls) Detail(c *view.Context, w, h int) (string, []string) {
 	workers := []string{k.POrig, k.SOrig, k.I, k.STerm, k.PTerm}
 	properties := []view.Property{
 		view.Property{Label: "State", Value: state}, view.Prop("Duration", duration),
-		view.Prop("From", k.From), view.Prop("To", k.To), view.Prop("Audio", k.Audio.String()), view.Prop("Relay", k.RelayedBy),
+		view.Prop("From", k.From), view.Prop("To", k.To), view.Prop("Answered", cmp.Or(k.AnsweredBy, k.Callee)), view.Prop("Audio", k.Audio.String()), view.Prop("Relay", k.RelayedBy),
 		view.Prop("Path", path(workers...)), view.Prop("Nodes", nodesOf(c, workers...)), callID(k.CallID, w),
 	}
 	return parties(c, k.From, k.To), s.preview.draw(c, properties, k.CallID, isInvite, w, h)
@@ -144,7 +144,7 @@ func (s ended) Detail(c *view.Context, w, h int) (string, []string) {
 		kind = "emergency call"
 	}
 	if !r.Answer.IsZero() {
-		duration = span(time.Duration(r.Duration*float64(time.Second))) + ", since " + clock(c, r.Answer)
+		duration = draw.CallTime(time.Duration(r.Duration*float64(time.Second))) + ", since " + clock(c, r.Answer)
 	}
 	if end = clock(c, r.End); r.EndedBy != "" {
 		end += " by the " + r.EndedBy

@@ -40,15 +40,11 @@ func newEnded() ended {
 func record(c *view.Context, r endedRow) view.Item {
 	talked := ""
 	if !r.Answer.IsZero() {
-		talked = span(time.Duration(r.Duration * float64(time.Second)))
+		talked = draw.CallTime(time.Duration(r.Duration * float64(time.Second)))
 	}
 	id, end, from, to := r.ID, draw.Text(clock(c, r.End)), draw.Text(who(c, cmp.Or(r.Caller, r.From))), r.Called()
 	if r.branch != "" {
-		kind := " leg"
-		if r.Transfer {
-			kind = " transfer"
-		}
-		id, end, from.Style, to = "leg "+id, draw.Cell{Text: r.branch + kind, Style: draw.Dim}, draw.Dim, r.Target()
+		id, end, from.Style, to = "leg "+id, draw.Cell{Text: r.branch + " " + r.Kind(), Style: draw.Dim}, draw.Dim, r.Target()
 	}
 	return view.Item{ID: id, Cells: append([]draw.Cell{
 		end, from, draw.Text(who(c, to)), draw.Text(talked), outcome(r), draw.Text(r.EndedBy), draw.Text(r.Reason),

@@ -50,19 +50,27 @@ func callState(c *view.Context, k api.Call) (state draw.Cell, duration string) {
 	case "ringing":
 		state.Style = draw.Warn
 	}
-	return state, span(c.Now.Sub(k.Started))
+	return state, draw.CallTime(c.Now.Sub(k.Started))
 }
 
 // call is the row of a call.
 func call(c *view.Context, k api.Call) view.Item {
 	state, lasts := callState(c, k)
 	return view.Item{ID: k.CallID, Cells: append([]draw.Cell{
-		draw.Text(who(c, k.From)), draw.Text(who(c, k.To)), state, draw.Text(lasts), draw.Text(way(k.POrig, k.SOrig, k.I, k.STerm, k.PTerm)), draw.Text(k.CallID),
+		draw.Text(who(c, k.From)), draw.Text(calledParty(c, k)), state, draw.Text(lasts), draw.Text(way(k.POrig, k.SOrig, k.I, k.STerm, k.PTerm)), draw.Text(k.CallID),
 	}, audioCells(k.Audio)...)}
 }
 
+// calledParty is the number that was called, and who has answered for it.
+func calledParty(c *view.Context, k api.Call) string {
+	if by := k.Answerer(); by != "" && by != api.Number(k.To) {
+		return who(c, k.To) + " → " + by
+	}
+	return who(c, k.To)
+}
+
 func who(c *view.Context, identity string) string {
-	return view.ShortIdentity(identity, c.Status.Domain)
+	return strings.TrimPrefix(view.ShortIdentity(identity, c.Status.Domain), "conf=") // a room's number
 }
 
 // way are the workers that there are.
@@ -74,15 +82,6 @@ func way(ids ...string) string {
 		}
 	}
 	return strings.Join(there, " ")
-}
-
-// span is how long a call lasts: 0:07, 12:34 or 1:02:03.
-func span(d time.Duration) string {
-	s := max(0, int(d/time.Second)) // the node's clock may be ahead
-	if s < 3600 {
-		return fmt.Sprintf("%d:%02d", s/60, s%60)
-	}
-	return fmt.Sprintf("%d:%02d:%02d", s/3600, s/60%60, s%60)
 }
 
 // Title is its name.

@@ -48,7 +48,7 @@ func row(c *view.Context, x ladder.Exchange) view.Item {
 	}
 	took := x.Last.Sub(x.Began)
 	return view.Item{ID: x.CallID, Order: []float64{0: float64(x.Last.UnixMicro()), 5: took.Seconds(), 6: float64(x.Messages)}, Cells: []draw.Cell{
-		draw.Text(clock(c, x.Last)), draw.Text(x.What()), draw.Text(who(c, x.From)), draw.Text(who(c, x.To)), state, draw.Text(span(took)), draw.Text(strconv.Itoa(x.Messages)), draw.Text(x.CallID),
+		draw.Text(clock(c, x.Last)), draw.Text(x.What()), draw.Text(who(c, x.From)), draw.Text(who(c, x.To)), state, draw.Text(draw.CallTime(took)), draw.Text(strconv.Itoa(x.Messages)), draw.Text(x.CallID),
 	}}
 }
 

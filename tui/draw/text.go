@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"fmt"
 	"math/bits"
 	"slices"
 	"strconv"
@@ -215,6 +216,15 @@ func Paragraph(s Style, text string, w int) []string {
 		lines[i] = s.In(l)
 	}
 	return lines
+}
+
+// CallTime is how long a call lasts: 0:07, 12:34 or 1:02:03.
+func CallTime(d time.Duration) string {
+	s := max(0, int(d/time.Second)) // the node's clock may be ahead
+	if s < 3600 {
+		return fmt.Sprintf("%d:%02d", s/60, s%60)
+	}
+	return fmt.Sprintf("%d:%02d:%02d", s/3600, s/60%60, s%60)
 }
 
 // Span is a time in words, to one unit: "14 s", "9 min", "3 h", "2 days".
