@@ -3309,13 +3309,22 @@ components:
       type: object
     Call:
       properties:
+        answered_by:
+          description: mailbox or attendant.
+          type: string
         audio:
           $ref: '#/components/schemas/Audio'
         call_id:
           type: string
+        callee:
+          description: Who has answered.
+          type: string
         from:
           type: string
         i:
+          type: string
+        icid:
+          description: As in the call's records.
           type: string
         p_orig:
           description: The caller's P-CSCF. s_orig, i, s_term and p_term are the further workers of the call.
@@ -3366,6 +3375,9 @@ components:
       type: object
     CallRecord:
       properties:
+        after_ringing:
+          description: A mailbox, an attendant or a room has answered after phones had rung.
+          type: boolean
         answer:
           format: date-time
           type: string
@@ -3375,6 +3387,9 @@ components:
         call_id:
           type: string
         callee:
+          type: string
+        callee_icid:
+          description: The ICID of the callee's own call, which an attended transfer continues in this leg.
           type: string
         caller:
           type: string
@@ -3403,11 +3418,17 @@ components:
         half:
           description: 'orig or term: the side whose S-CSCF wrote the record.'
           type: string
+        icid:
+          description: The IMS charging identity, which all legs of a call share. Absent in records of 0.2.0.
+          type: string
         id:
           type: string
         jitter_ms:
           format: double
           type: number
+        leg_reason:
+          description: transfer, diversion or member.
+          type: string
         loss_percent:
           format: double
           type: number
@@ -3421,6 +3442,9 @@ components:
           type: string
         outcome:
           description: answered, refused, cancelled or expired.
+          type: string
+        parent:
+          description: The id of the leg that this one comes from.
           type: string
         reason:
           type: string
@@ -3750,6 +3774,9 @@ components:
       type: object
     EndedCall:
       properties:
+        after_ringing:
+          description: A mailbox, an attendant or a room has answered after phones had rung.
+          type: boolean
         answer:
           format: date-time
           type: string
@@ -3759,6 +3786,9 @@ components:
         call_id:
           type: string
         callee:
+          type: string
+        callee_icid:
+          description: The ICID of the callee's own call, which an attended transfer continues in this leg.
           type: string
         caller:
           type: string
@@ -3787,6 +3817,9 @@ components:
         half:
           description: 'orig or term: the side whose S-CSCF wrote the record.'
           type: string
+        icid:
+          description: The IMS charging identity, which all legs of a call share. Absent in records of 0.2.0.
+          type: string
         id:
           type: string
         in_progress:
@@ -3794,6 +3827,9 @@ components:
         jitter_ms:
           format: double
           type: number
+        leg_reason:
+          description: transfer, diversion or member.
+          type: string
         legs:
           items:
             $ref: '#/components/schemas/CallRecord'
@@ -3814,6 +3850,9 @@ components:
           type: string
         outcome:
           description: answered, refused, cancelled or expired.
+          type: string
+        parent:
+          description: The id of the leg that this one comes from.
           type: string
         reason:
           type: string
