@@ -52,6 +52,8 @@ type Line interface {
 	Listen(on bool)
 	// Heard returns the audio that was collected since the last call.
 	Heard() []byte
+	// Held reports whether the caller holds the call. Nothing is collected then.
+	Held() bool
 	// Inherited returns what earlier servers have collected since the last Erase.
 	Inherited() []byte
 	// Erase deletes the collected audio from the call's records.
@@ -188,7 +190,9 @@ func (c Call) Record(limit time.Duration) []byte {
 		case <-c.Done():
 			more = false
 		case <-poll.C:
-			elapsed, silent = elapsed+pollInterval, silent+pollInterval
+			if !c.Held() {
+				elapsed, silent = elapsed+pollInterval, silent+pollInterval
+			}
 			if r.add(c.Heard()) {
 				silent = 0
 			}

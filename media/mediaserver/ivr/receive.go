@@ -47,6 +47,13 @@ func (t *tape) write(ssrc, timestamp uint32, audio []byte, now time.Time) {
 	copy(t.audio[at:], audio)
 }
 
+// resume leaves the time of a hold out.
+func (t *tape) resume(now time.Time) {
+	if !t.began.IsZero() {
+		t.began, t.anchored = now.Add(-time.Duration(t.read+len(t.audio))*time.Second/g711.Rate), false
+	}
+}
+
 // fresh returns a copy of what has come since its last call, without waiting for late
 // packets. It precedes take.
 func (t *tape) fresh() []byte {

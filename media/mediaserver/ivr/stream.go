@@ -86,6 +86,9 @@ func (s *rtpSession) configure(m media, signalling netip.Addr) {
 	if m.audio.Encoding() != s.media.audio.Encoding() {
 		s.encoder, s.header.Marker, s.request = nil, true, 0
 	}
+	if m.sends && !s.media.sends {
+		s.tape.resume(time.Now())
+	}
 	s.media = m
 }
 
@@ -94,6 +97,12 @@ func (s *rtpSession) activity() (heard time.Time, held bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.peer.Heard(), !s.media.sends
+}
+
+// Held implements Line.
+func (s *rtpSession) Held() bool {
+	_, held := s.activity()
+	return held
 }
 
 // Start implements Line. A clip does not advance while the call is on hold.

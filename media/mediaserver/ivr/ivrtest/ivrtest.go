@@ -190,6 +190,8 @@ func (l line) Listen(on bool) {
 	l.c.listening = on
 }
 
+func (line) Held() bool { return false }
+
 func (l line) Heard() (audio []byte) {
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
