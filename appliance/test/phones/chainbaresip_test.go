@@ -32,6 +32,7 @@ type baresipLines struct {
 	mu      sync.Mutex
 	calls   []line
 	answers map[string]int // of SDP, by Call-ID
+	resumed string         // baresip resumes a call when another one ends, and its user then holds it again
 }
 
 func newBaresipUser(t *testing.T, ns netns.Namespace, a account, microphone string) user {
@@ -69,10 +70,17 @@ func (b *baresipLines) follow(e baresip.Event) {
 		if e.Param == "answer" {
 			b.answers[e.ID]++
 		}
+		if e.Param == "answer" && b.resumed == e.ID && l.held {
+			b.resumed = ""
+			b.sendFor(e.ID, "hold", "")
+		}
 	case "TRANSFER":
 		l.referred = true
 	case "CALL_CLOSED":
 		b.calls = slices.Delete(b.calls, i, i+1)
+		if held, ok := findLine(b.calls, isHeld); ok {
+			b.resumed = held.id
+		}
 	}
 }
 
@@ -80,6 +88,12 @@ func (b *baresipLines) lines() []line {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.calls)
+}
+
+// sendFor needs the lock.
+func (b *baresipLines) sendFor(id, command, argument string) {
+	b.driver.Send(b.t, "callfind", id)
+	b.driver.Send(b.t, command, argument)
 }
 
 func (b *baresipLines) dial(number string) { b.driver.dial(b.t, number) }
@@ -100,8 +114,9 @@ func (b *baresipLines) press(verb string, l line, argument string) error {
 	if verb == "hold" || verb == "resume" {
 		before = b.mark(l.id, verb == "hold")
 	}
-	b.driver.Send(b.t, "callfind", l.id)
-	b.driver.Send(b.t, command, argument)
+	b.mu.Lock()
+	b.sendFor(l.id, command, argument)
+	b.mu.Unlock()
 	if verb != "hold" {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/asterisk"
 	"bellwether/appliance/test/e2e/netns"
+	"bellwether/appliance/test/e2e/process"
 	"bellwether/appliance/test/sim/chain"
 	"bellwether/appliance/test/sim/operator"
 )
@@ -23,14 +25,14 @@ import (
 var equipment = chain.Site{
 	"site":     {"office", "nodes=3"},
 	"provider": {"codecs=pcma", "waits"},
-	"21":       {"nat=inner", "codecs=pcmu,pcma", "rings=120s", "lacks=redirect,join,replaces,unplug"},
-	"22":       {"nat=outer", "ports=changed", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "lacks=refresh,unplug"},
-	"23":       {"nat=inner", "codecs=pcma,pcmu", "rings=120s", "pbx", "lacks=redirect,transfer,join,refresh,unplug"},
-	"24":       {"tcp", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "lacks=refresh,unplug"},
-	"25":       {"tcp", "codecs=pcmu,pcma", "rings=120s", "lacks=redirect,join,replaces,unplug"},
-	"x1":       {"rings=120s", "lacks=refresh"},
-	"x2":       {"rings=120s", "lacks=refresh"},
-	"x3":       {"rings=120s", "lacks=refresh"},
+	"21":       {"nat=inner", "codecs=pcmu,pcma", "rings=120s", "lacks=answer-two,redirect,join,replaces,unplug"},
+	"22":       {"nat=outer", "ports=changed", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "lacks=dial-ringing,refresh,unplug"},
+	"23":       {"nat=inner", "codecs=pcma,pcmu", "rings=120s", "pbx", "lacks=answer-two,redirect,transfer,join,refresh,unplug"},
+	"24":       {"tcp", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "lacks=dial-ringing,refresh,unplug"},
+	"25":       {"tcp", "codecs=pcmu,pcma", "rings=120s", "lacks=answer-two,redirect,join,replaces,unplug"},
+	"x1":       {"rings=120s", "lacks=answer-two,refresh"},
+	"x2":       {"rings=120s", "lacks=answer-two,refresh"},
+	"x3":       {"rings=120s", "lacks=answer-two,refresh"},
 }
 
 // asteriskPhone is pjsip.conf of an Asterisk that registers a user at a server.
@@ -103,6 +105,7 @@ func newChainStage(t *testing.T) *chainStage {
 	add("24", newLinphoneUser, router.NewHost(t, 24), account{"24", e2e.Password, server, "tcp"})
 	add("25", newBaresipUser, router.NewHost(t, 25), account{"25", e2e.Password, server, "tcp"})
 	s.asterisks = append(s.asterisks, asterisk.Start(t, o.nats[0].NewHost(t, 23), "23", asterisk.Config{
+		Files:     process.Files{"features.conf": "[general]\npickupexten=*88\n"}, // *8 is for the office
 		Modules:   "res_pjsip_outbound_authenticator_digest res_pjsip_outbound_registration",
 		Endpoints: fmt.Sprintf(asteriskPhone, "23", server, e2e.Password) + asterisk.Account("handset", "direct_media=no"),
 		DialPlan:  "exten=23,1,Dial(PJSIP/handset)\nexten=_[*+0-9].,1,Dial(PJSIP/${EXTEN}@office)",
@@ -151,6 +154,8 @@ func (s *chainStage) note(format string, args ...any) {
 	s.users[chain.Users[0]].log("=== " + fmt.Sprintf(format, args...))
 }
 
+var ladderNoise = regexp.MustCompile(`^(linphonec> )?(calls|autoanswer|record .*|)$|^(Auto answer|No active call|Call states|Id \||---|\tStream #)|CALL_RTCP`)
+
 // ladder returns what the programs have printed since it was last called.
 func (s *chainStage) ladder() string {
 	var lines []string
@@ -158,8 +163,9 @@ func (s *chainStage) ladder() string {
 		p := s.users[name].phone
 		p.mu.Lock()
 		for _, text := range p.output {
-			at, rest, _ := strings.Cut(text, " ")
-			lines = append(lines, at+" "+name+" "+rest)
+			if at, rest, _ := strings.Cut(text, " "); !ladderNoise.MatchString(rest) {
+				lines = append(lines, at+" "+name+" "+rest)
+			}
 		}
 		p.output = nil
 		p.mu.Unlock()

@@ -63,7 +63,7 @@ func verbNamed(name string) (verb, bool) {
 func (w *world) possible(a Action) bool {
 	v, _ := verbNamed(a.Verb)
 	p := w.party(a.Party)
-	return (a.Verb == "wait" || p != nil && !p.unplugged && !p.lacks(a.Verb)) && v.possible(w, p, a.Target)
+	return (a.Verb == "wait" || p != nil && p.can(a.Verb)) && v.possible(w, p, a.Target)
 }
 
 func (w *world) apply(a Action) {
@@ -71,9 +71,22 @@ func (w *world) apply(a Action) {
 	v.apply(w, w.party(a.Party), a)
 }
 
-// lacks reports whether a party's program cannot do a verb, or "replaces": take part in another's join.
+// lacks reports whether a party's program cannot do a verb, or:
+//
+//	replaces      take part in another's join
+//	dial-ringing  begin a call while one rings
+//	answer-two    answer one of two that ring
 func (p *party) lacks(what string) bool {
 	return p != nil && slices.Contains(p.habits.List("lacks"), what)
+}
+
+// can reports whether a party's program can do a verb now.
+func (p *party) can(verb string) bool {
+	switch ringing := len(p.legs) - len(p.lines()); {
+	case verb == "dial" && ringing > 0 && p.lacks("dial-ringing"), verb == "answer" && ringing > 1 && p.lacks("answer-two"):
+		return false
+	}
+	return !p.unplugged && !p.lacks(verb)
 }
 
 func isRinging(_ *world, p *party, _ string) bool { return p.incoming() != nil }

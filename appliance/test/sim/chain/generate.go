@@ -192,7 +192,7 @@ func (w *world) choices(v verb) (all []Action) {
 			if v.name == "wait" {
 				a.Party = ""
 			}
-			if !p.unplugged && !p.lacks(v.name) && v.possible(w, p, target) {
+			if p.can(v.name) && v.possible(w, p, target) {
 				all = append(all, slices.Repeat([]Action{a}, times)...)
 			}
 		}
