@@ -9,7 +9,7 @@ const (
 	announcement = 4 * time.Second // the longest sentence of a room, a mailbox or the menu
 	beep         = time.Second
 	maxRecording = 2 * time.Minute
-	maxSpeakers  = 3 // that a member of the room hears
+	maxSpeakers  = 3 // that the room mixes
 )
 
 // sound is what a service plays.

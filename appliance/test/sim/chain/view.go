@@ -97,7 +97,7 @@ func (w *world) hear(e *expectation, l *leg) {
 			}
 		}
 		slices.Sort(e.Tones)
-		e.leastTones = min(len(e.Tones), maxSpeakers)
+		e.leastTones = min(len(e.Tones), maxSpeakers-1) // the listener may be one of them
 	case far.party == nil && far.sound == noTone:
 	case far.party == nil:
 		e.Tones = []string{far.service}
