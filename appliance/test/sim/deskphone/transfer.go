@@ -116,9 +116,10 @@ func (l *line) notify(status, state string) {
 }
 
 // report tells the transferor, if there is one, the final response to the line's INVITE.
+// A BYE has not ended that subscription (RFC 5057 §5.5).
 func (l *line) report(m *sipmsg.Message) {
 	old := l.referrer
-	if old == nil || old.state != confirmed {
+	if old == nil {
 		return
 	}
 	old.notify(fmt.Sprintf("SIP/2.0 %d %s", m.Status(), m.Reason()), "terminated;reason=noresource")
