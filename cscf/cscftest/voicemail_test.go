@@ -172,7 +172,7 @@ func TestTheCallerGetsTheRefusalOfTheCallee(t *testing.T) {
 		status       int
 		headers      []string
 	}{
-		{"a refusal that is not about the user", bobsNumber, 488, nil},
+		{"a refusal that is not about the user", bobsNumber, 420, nil},
 		{"a caller who wants no voicemail", bobsNumber, 486, []string{`Reject-Contact: *;actor="msg-taker"`}},
 	} {
 		inEachSchema(t, tt.name, func(t *testing.T, _ *ims, alice, bob, server *Phone) {
@@ -357,7 +357,7 @@ func TestACallStaysWithItsMediaServer(t *testing.T) {
 		mailboxes, _ := c.State().VoicemailGroup()
 		invite := alice.Call("INVITE", bobsNumber)
 		for ; service.PlaceMedia(c.State(), invite.CallID(), nil) == mailboxes.ID; invite = alice.Call("INVITE", bobsNumber) {
-			decline(alice, bob, invite, bob.Expect(0, "INVITE"), 488)
+			decline(alice, bob, invite, bob.Expect(0, "INVITE"), 420)
 		}
 		bob.Answer(bob.Expect(0, "INVITE"), 180)
 		alice.Expect(180, "INVITE")

@@ -52,7 +52,7 @@ func EventOf(status int) Event {
 		return Busy
 	case 408:
 		return NoAnswer
-	case 480:
+	case 480, 488, 606: // their edge has offered them all that the relay can convert
 		return Unreachable
 	}
 	return 0

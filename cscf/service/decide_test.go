@@ -25,7 +25,7 @@ func TestDecide(t *testing.T) {
 		{"declined", mailbox, "INVITE " + bob, EventOf(603), Decision{Target: box + "486"}},
 		{"no answer", mailbox, "INVITE " + bob, NoAnswer, Decision{Target: box + "408"}},
 		{"a withheld caller", mailbox, "INVITE " + bob + " Privacy:id", Unreachable, Decision{Target: box + "480", Withhold: true}},
-		{"a refusal that is not about the user", mailbox, "INVITE " + bob, EventOf(488), Decision{}},
+		{"a refusal that is not about the user", mailbox, "INVITE " + bob, EventOf(420), Decision{}},
 		{"a text message", mailbox, "MESSAGE " + bob, Offered, Decision{}},
 		{"an attended transfer", mailbox, "INVITE " + bob + " Replaces:a", Offered, Decision{}},
 		{"a call to one phone", mailbox, "INVITE " + bob + ";gr=a", Offered, Decision{}},

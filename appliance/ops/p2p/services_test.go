@@ -152,7 +152,7 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 			alice.dial(uriOf(bob))
 			refuse(488)
 			refuse(second) // with more codecs, since the call is relayed
-			alice.expect(488)
+			alice.answeredByMedia()
 		}
 		alice.dial(uriOf(bob), `Reject-Contact: *;actor="msg-taker"`)
 		refuse(486)

@@ -178,7 +178,7 @@ func (h *Hunt) branches(s Step) (all []transaction.Target) {
 // hasFallback reports whether another step follows if the targets of the current one are unreachable.
 func (h *Hunt) hasFallback() bool {
 	e := h.eventAfter(service.Unreachable)
-	return slices.ContainsFunc(h.Plan.Steps[h.step+1:], func(s Step) bool { return s.follows(e) && s.rings() })
+	return slices.ContainsFunc(h.Plan.Steps[min(h.step+1, len(h.Plan.Steps)):], func(s Step) bool { return s.follows(e) && s.rings() })
 }
 
 // invite returns the INVITE for a target.
@@ -264,12 +264,13 @@ func (h *Hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg
 		return transaction.Drop
 	}
 	e := service.EventOf(status)
+	aboutRequest := e == 0 && status < 500 || (status == 488 || status == 606) && !h.hasFallback() // the caller may have another offer
 	switch {
 	case status == 487 || h.until != 0 && time.Now().UnixMilli() >= h.until:
 		e = service.NoAnswer
 	case redirected: // to no target that may be called
 		e = service.Unreachable
-	case e == 0 && status < 500 && s.Phones && len(s.Targets) == 0, h.Plan.Transfer: // it is about the request
+	case aboutRequest && s.Phones && len(s.Targets) == 0, h.Plan.Transfer:
 		return h.Proxy.Pass(nil, m)
 	case e == 0:
 		e = service.Unreachable
