@@ -25,10 +25,13 @@ func Path(edge Record, inner []Record) []Record {
 		if worker == 0 { // a proxy application server returns the request to its S-CSCF
 			worker, previous = previous, 0
 		}
-		i := slices.IndexFunc(inner, func(r Record) bool {
-			return r.CallID == edge.CallID && r.CSeq == edge.CSeq && r.Method == edge.Method &&
-				r.Worker.Group == worker && r.Previous.Group == previous && r.Status == last.Received
-		})
+		follows := func(r Record) bool {
+			return r.CallID == edge.CallID && r.Method == edge.Method && r.Worker.Group == worker && r.Previous.Group == previous && r.Status == last.Received
+		}
+		i := slices.IndexFunc(inner, func(r Record) bool { return follows(r) && r.CSeq == last.CSeq })
+		if i < 0 && len(path) == 1 && edge.Method == "INVITE" { // the IBCF gives a trunk's call a CSeq of its own
+			i = slices.IndexFunc(inner, follows)
+		}
 		if i < 0 {
 			return path
 		}
