@@ -139,3 +139,6 @@ func (s *Session) modifyFailed(r dialog.Response, newOffer bool) {
 	s.offerDue = true
 	s.backoff.Start(s.cfg.Transport, delay, s.sendDue)
 }
+
+// Offering reports whether our re-INVITE is in progress.
+func (s *Session) Offering() bool { return s.offering }

@@ -80,7 +80,7 @@ func (s *Session) receiveRefer(r dialog.Request) {
 	referral, status := ParseRefer(r.Message)
 	switch {
 	case status != 0:
-	case s.state.Phase != Established || s.offering || r.FromTag() != s.state.Dialog.RemoteTag:
+	case s.state.Phase != Established || r.FromTag() != s.state.Dialog.RemoteTag:
 		status = 491
 	default:
 		status = s.cfg.Refer(referral)

@@ -34,10 +34,7 @@ func (s *Server) follow(t ivr.Transfer) {
 			session := s.endpoint.NewSession(asked)
 			session.Dial(s.shard(l), t)
 			s.calls.add(session)
-			go func() {
-				s.run(session, dialogue)
-				t.Report(408)
-			}()
+			go s.run(session, dialogue)
 		})
 	}()
 }

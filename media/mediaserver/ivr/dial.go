@@ -3,7 +3,6 @@ package ivr
 import (
 	"crypto/rand"
 	"strings"
-	"sync"
 
 	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
@@ -16,27 +15,79 @@ type Transfer struct {
 	ua.Referral
 	Service string // the URI of the session that has got it
 	CallID  string // of the new call
-	// Report tells the transferor the final status. Only its first call counts. It is safe from any goroutine.
-	Report func(status int)
 
-	transferor string // as the proxy states it in P-Served-User
+	result     chan<- int // capacity 1
+	referredIn string     // the key of the session that has got it
+	transferor string
 	route      []string
+}
+
+// Report tells the transferor the final status. Only its first call counts. It is safe from any
+// goroutine, and does nothing for nil.
+func (t *Transfer) Report(status int) {
+	if t == nil {
+		return
+	}
+	select {
+	case t.result <- status:
+	default:
+	}
+}
+
+// referral is a caller's REFER without a result. Its names are stored.
+type referral struct {
+	ua.Referral
+	Transferor string // as the proxy states it in P-Served-User
 }
 
 // receiveRefer returns the status for a REFER.
 func (s *Session) receiveRefer(r ua.Referral) int {
-	if s.record.Referral != nil {
+	switch pending := s.record.Referral; {
+	case pending == nil:
+		s.record.Referral = &referral{r, s.servedUser}
+		s.save()
+		s.follow()
+	case pending.CSeq != r.CSeq: // else a predecessor has accepted it
 		return 491
 	}
-	s.record.Referral = &r.CSeq
-	s.save()
-	routes := s.sip.State().Dialog.Routes
-	var once sync.Once
-	s.endpoint.Follow(Transfer{
-		Referral: r, Service: s.record.Service.URI, CallID: strings.ToLower(rand.Text()), transferor: s.servedUser, route: s.beyondOwn(routes),
-		Report: func(status int) { once.Do(func() { s.post(func() { s.report(status) }) }) },
-	})
 	return 202
+}
+
+func (s *Session) follow() {
+	r := s.record.Referral
+	s.result = make(chan int, 1)
+	go s.awaitResult(s.result)
+	s.endpoint.Follow(Transfer{
+		Referral: r.Referral, Service: s.record.Service.URI, CallID: strings.ToLower(rand.Text()),
+		result: s.result, referredIn: s.key, transferor: r.Transferor, route: s.beyondOwn(s.sip.State().Dialog.Routes),
+	})
+}
+
+func (s *Session) awaitResult(result <-chan int) {
+	select {
+	case status := <-result:
+		s.post(func() { s.report(status) })
+	case <-s.Done():
+	}
+}
+
+// inheritTransfer lets a session that a predecessor has dialled report to the one with the REFER.
+func (s *Session) inheritTransfer(referredIn *Session) {
+	if referredIn != nil && referredIn.record.Referral != nil {
+		referredIn.result = make(chan int, 1)
+		s.transfer = &Transfer{result: referredIn.result}
+	}
+}
+
+// resumeTransfer is the part of Resume for either end of a transfer.
+func (s *Session) resumeTransfer() {
+	s.transfer.Report(200)
+	switch {
+	case s.result != nil:
+		go s.awaitResult(s.result)
+	case s.record.Referral != nil && s.endpoint.Follow != nil: // nobody has been called yet
+		s.follow()
+	}
 }
 
 // beyondOwn returns the entry of a route set that leads to the proxy, if there is one.
@@ -51,15 +102,17 @@ func (s *Session) beyondOwn(routes []string) []string {
 
 // report ends the caller's REFER, if it has one.
 func (s *Session) report(status int) {
-	cseq := s.record.Referral
-	if s.record.Referral = nil; cseq != nil && s.sip != nil && s.sip.Phase() != ua.Ended {
-		s.sip.Notify(ua.Referral{CSeq: *cseq}, status, nil)
+	r := s.record.Referral
+	s.record.Referral = nil
+	if r != nil && s.sip != nil && s.sip.Phase() != ua.Ended {
+		s.save()
+		s.sip.Notify(r.Referral, status, nil)
 	}
 }
 
 // Dial calls the target of a transfer, or ends the call.
 func (s *Session) Dial(shard Shard, t Transfer) {
-	s.transfer = &t
+	s.transfer, s.record.ReferredIn = &t, t.referredIn
 	u, _ := sipmsg.ParseURI(t.Service)
 	d := dialog.Account{User: strings.TrimPrefix(u.User, service.ConferencePrefix), Domain: s.endpoint.Domain}.New(t.CallID, "", t.Target)
 	d.Routes, s.first.SIP.Dialog = t.route, d
@@ -107,5 +160,6 @@ func (s *Session) adopt(ok *sipmsg.Message) {
 	s.unanswered = false
 	s.sip.Restore(st)
 	s.identify()
+	s.transfer.Report(200)
 	s.sip.Reinvite()
 }

@@ -42,8 +42,10 @@ type record struct {
 	PeerLeft bool         `cbor:"5,keyasint,omitempty"`
 	Dialogue string       `cbor:"6,keyasint,omitempty"`
 	Position []byte       `cbor:"7,keyasint,omitempty"`
-	Frame    uint32       `cbor:"8,keyasint"`           // the number of the RTP frame at Began
-	Referral *uint32      `cbor:"9,keyasint,omitempty"` // the CSeq of the caller's REFER, until its result
+	Frame    uint32       `cbor:"8,keyasint"` // the number of the RTP frame at Began
+	Referral *referral    `cbor:"9,keyasint,omitempty"`
+	// ReferredIn is the key of the session whose REFER this one follows.
+	ReferredIn string `cbor:"10,keyasint,omitempty"`
 }
 
 // Headers need not be UTF-8.
@@ -67,6 +69,9 @@ func (e *Endpoint) Inherit() []*Session {
 		} else {
 			sessions[key] = e.newSession(key, r)
 		}
+	}
+	for _, s := range sessions {
+		s.inheritTransfer(sessions[s.record.ReferredIn])
 	}
 	return slices.Collect(maps.Values(sessions))
 }

@@ -99,6 +99,7 @@ type Session struct {
 
 	servedUser string    // of the last request
 	transfer   *Transfer // that Dial follows
+	result     chan int  // of the caller's REFER
 	unanswered bool      // a predecessor has dialled, and the 2xx may yet come
 }
 
@@ -150,7 +151,7 @@ func (s *Session) Resume(shard Shard) bool {
 	if s.sip.Restore(s.record.SIP); s.sip.Phase() == ua.Ended {
 		s.Hangup("the predecessor has hung up")
 	}
-	s.report(503) // its result is lost
+	s.resumeTransfer()
 	s.sip.Reinvite()
 	return true
 }
@@ -217,9 +218,7 @@ func (s *Session) edit(m *sipmsg.Message) {
 }
 
 func (s *Session) ended(e ua.End) {
-	if s.transfer != nil {
-		s.transfer.Report(max(e.Status, 400))
-	}
+	s.transfer.Report(max(e.Status, 400))
 	if s.record.PeerLeft = e.Cause == ua.PeerLeft; e.Cause != ua.Refused {
 		s.save()
 	}
@@ -310,6 +309,7 @@ func (s *Session) Run(dialogue func(Call)) string {
 		}
 	}
 	s.Hangup("the dialogue has ended")
+	s.transfer.Report(408)
 	wg.Wait()
 	s.sdp.share.Close()
 	s.post(s.delete)

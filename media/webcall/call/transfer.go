@@ -16,7 +16,7 @@ func (c *Call) receiveRefer(by *leg, r ua.Referral) int {
 	switch target, _ := sipmsg.ParseURI(r.Target); {
 	case target.Host == "" && (target.Scheme != "tel" || c.account.Transport == 0):
 		return 416
-	case !c.hasMedia(by):
+	case !c.hasMedia(by), by.session.Offering():
 		return 491
 	}
 	offer, err := c.media.Offer()
