@@ -131,3 +131,23 @@ func TestPickup(t *testing.T) {
 		isRefused(k.dave, k.dave.Call("INVITE", "sip:**bob@ims.test"), 604)
 	})
 }
+
+func TestPickupByReplaces(t *testing.T) {
+	names := func(k ringingCall) string { // as a lamp's NOTIFY does
+		return "Replaces: " + k.ringing.CallID() + ";to-tag=" + k.ringing.FromTag() + ";from-tag=bob;early-only"
+	}
+	whileBobRings(t, "a member of the group gets the call", func(t *testing.T, k ringingCall) {
+		k.carol.Call("INVITE", k.alice.AOR, "Supported: replaces", names(k))
+		k.carol.Expect(180, "INVITE")
+		k.Sleep(100 * time.Millisecond)
+		k.goesToCarol(t, k.carol.Expect(0, "INVITE"))
+	})
+	whileBobRings(t, "nobody else does", func(_ *testing.T, k ringingCall) {
+		k.Subscriber("erin", "sip:erin@ims.test")
+		erin := k.NewPhone("b", "192.0.2.5:5060", "erin", "sip:erin@ims.test")
+		registered(erin)
+		wantRejected(erin, erin.Request("INVITE", k.alice.AOR, "Supported: replaces", names(k)), 403)
+		k.alice.Silent()
+		k.bob.Silent()
+	})
+}

@@ -229,3 +229,26 @@ func TestWhoMayReplaceADialog(t *testing.T) {
 		connect(s.alice, s.carol, (&transfer{bob: s.alice}).follow(s.carol.AOR+s.consult()))
 	})
 }
+
+// RFC 5589 (§7.6): the target of a transfer that is completed while it rings has one call.
+func TestTransferWhileTheTargetRings(t *testing.T) {
+	for name, status := range map[string]int{"the ringing call is cancelled": 487, "an answer that crosses the CANCEL is hung up": 200} {
+		runTransfer(t, name, func(t *testing.T, s *transfer) {
+			consultation := s.alice.Call("INVITE", s.carol.AOR)
+			ringing := s.carol.Expect(0, "INVITE")
+			s.carol.Answer(ringing, 180)
+			early := s.alice.Expect(180, "INVITE")
+			s.alice.Send(s.alice.InDialog("REFER", s.invite, s.ok, "Refer-To: <"+carolContact+replaces(early.CallID(), early.FromTag(), early.ToTag())+">"))
+			s.carol.Answer(s.carol.Expect(0, "CANCEL"), 200)
+			s.bob.Silent()
+			s.carol.Answer(ringing, status)
+			if status == 200 {
+				s.alice.Send(s.alice.InDialog("ACK", consultation, s.alice.Expect(200, "INVITE")))
+				s.carol.Answer(s.carol.Expect(0, "BYE"), 200) // which the ACK has caused, one hop earlier
+			}
+			s.carol.Expect(0, "ACK")
+			s.Sleep(20 * time.Millisecond)
+			want(t, s.bob.Expect(0, "REFER"), sipmsg.ReferTo, "<"+s.carol.AOR+">")
+		})
+	}
+}

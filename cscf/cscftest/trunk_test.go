@@ -437,6 +437,17 @@ func TestTransferOfATrunkCall(t *testing.T) {
 		bob.Expect(0, "BYE")
 		provider.Expect(0, "BYE")
 	})
+	scenario("the provider refreshes, and the transferor has left", func(t *testing.T, _ *ims, provider, alice, bob *Phone, k trunkCall, ringing *sipmsg.Message) {
+		leaves(alice, k)
+		refresh := withAudio(provider.InDialog("INVITE", k.sent, k.ok, "Contact: "+provider.Contact), provider, "")
+		provider.Send(refresh)
+		ok := wantText(t, provider.Expect(200, "INVITE"), string(k.ok.Body()))
+		provider.Send(provider.InDialog("ACK", refresh, ok))
+		provider.Send(withAudio(provider.InDialog("UPDATE", k.sent, k.ok), provider, "a=sendonly\r\n"))
+		wantText(t, provider.Expect(200, "UPDATE"), "o=- 1 2 ", "a=recvonly")
+		bob.Send(withAudio(bob.Response(ringing, 200), bob, ""))
+		wantText(t, provider.Expect(0, "INVITE"), "o=- 1 3 ", "c=IN IP4 192.0.2.2")
+	})
 	scenario("the target is busy", func(t *testing.T, _ *ims, provider, alice, bob *Phone, k trunkCall, ringing *sipmsg.Message) {
 		bob.Answer(ringing, 486)
 		alice.Answer(wantText(t, alice.Expect(0, "NOTIFY"), "SIP/2.0 486"), 200)
