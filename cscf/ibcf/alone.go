@@ -28,7 +28,11 @@ func (b *IBCF) answerRefresh(r *transaction.Request, c *call, in *leg) {
 	ok := in.Response(r.Message, 200, "", in.Contact)
 	ok.SetBody("", nil)
 	if offer := sdp.Body(m); offer != nil || method == "INVITE" {
-		setOffer(ok, answering(slices.Clone(in.Agreed.SDP), offer), in.Agreed.Source)
+		answer := answering(slices.Clone(in.Agreed.SDP), offer)
+		if !slices.Equal(answer, in.Agreed.SDP) { // it needs the next version
+			in.Origin.Rewrite, in.Origin.Received = true, ""
+		}
+		setOffer(ok, answer, in.Agreed.Source)
 	}
 	setAllow(ok)
 	new(ua.Timer).Accept(m, ok)
