@@ -128,6 +128,17 @@ func TestBorderReplacesALeg(t *testing.T) {
 		k.end(b.alice, b.carrier)
 		isRefused(b.bob, offers(b.bob, cellPhone, "Replaces: "+k.replaces()), 481)
 	})
+	runBorder(t, "the INVITE overtakes the ACK of a hold", state.Trunk{}, func(t *testing.T, b *border) {
+		k := answers(b.alice, b.carrier, offers(b.alice, cellPhone))
+		b.handsOver(k)
+		b.alice.Send(withAudio(b.alice.InDialog("INVITE", k.sent, k.ok), b.alice, "a=sendonly\r\n"))
+		hold := b.carrier.Expect(0, "INVITE")
+		b.carrier.Send(withAudio(b.carrier.Response(hold, 200), b.carrier, "a=recvonly\r\n"))
+		b.alice.Expect(200, "INVITE")
+		invite := offers(b.bob, cellPhone, "Replaces: "+k.replaces())
+		want(t, b.carrier.Expect(0, "ACK"), sipmsg.CSeq, fmt.Sprint(cseqOf(hold), " ACK"))
+		answers(b.bob, b.carrier, invite)
+	})
 	runBorder(t, "the outside party hangs up meanwhile", state.Trunk{}, func(_ *testing.T, b *border) {
 		k := answers(b.alice, b.carrier, offers(b.alice, cellPhone))
 		b.handsOver(k)

@@ -30,6 +30,7 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 	} else {
 		in = c.caller()
 	}
+	out.ackDue = out.ackDue || success && out.Proposed != nil
 	b.receiveMedia(l, c, out, m)
 	switch {
 	case out.Invite.Own:
@@ -127,6 +128,7 @@ func (b *IBCF) ack(l *transaction.Layer, c *call, out *leg, from *sipmsg.Message
 	m := out.NewRequest("ACK", cseq, out.Contact)
 	if cseq == out.Invite.CSeq {
 		out.Invite.Credentials.AddTo(m)
+		out.ackDue = false
 	}
 	if m.SetBody("", nil); from != nil {
 		out.copyContent(m, from)

@@ -103,6 +103,7 @@ type leg struct {
 	ByeDue  bool // our own BYE has had no final response
 	Peer    int  // index of the leg on the other side, or noLeg
 	unacked bool // our first 2xx has had no ACK, and no other request
+	ackDue  bool // a trunk's 2xx to our offer waits for the phone's ACK
 
 	Party   party  `cbor:",omitzero"`
 	Joined  string `cbor:",omitempty"` // the Call-ID of a leg that began with Replaces

@@ -44,6 +44,9 @@ func (b *IBCF) replaceLeg(r *transaction.Request, c *call, old *leg, next leg, e
 	case c.changing() || pendingRequest(r.Layer(), outside.Invite.ID) != nil:
 		r.Reply(491, "", nil)
 	default:
+		if outside.ackDue { // the REFER has overtaken the ACK of a hold, and the trunk would answer 491
+			b.ack(r.Layer(), c, outside, nil, outside.Invite.CSeq)
+		}
 		next.Joined, next.Contact = next.CallID, c.Outside
 		in := c.add(next)
 		c.Replacing = &replacement{Old: outside.Peer, New: len(c.Legs) - 1, Outside: old.Peer}
