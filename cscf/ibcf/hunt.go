@@ -317,9 +317,19 @@ func (b *IBCF) localTarget(uri string) (string, bool) {
 		return "", false
 	}
 	u.Headers = ""
-	st := b.env.State()
-	local := dialplan.Outgoing(st, b.cfg.Home.Domain, "", b.cfg.Home.Target(st, u.String()), "").Local
+	local := dialplan.Outgoing(b.env.State(), b.cfg.Home.Domain, "", b.inDomain(u.String()), "").Local
 	return local, local != ""
+}
+
+// inDomain is home.Network.Target. No PN knows the addresses of all the others, so in a ring any IP
+// address means the domain.
+func (b *IBCF) inDomain(uri string) string {
+	u, _ := sipmsg.ParseURI(uri)
+	if _, literal := u.HostPort(); literal && b.cfg.Site != nil {
+		u.Host, u.Port = b.cfg.Home.Domain, 0
+		uri = u.String()
+	}
+	return b.cfg.Home.Target(b.env.State(), uri)
 }
 
 // refuse ends the call with a final response other than 2xx.
