@@ -217,7 +217,7 @@ func (w *world) isBusy(user string) bool {
 func (w *world) patience(h *hunt) time.Duration {
 	for ; h != nil; h = h.parent {
 		for _, s := range h.steps {
-			if s.on <= unreachable && slices.ContainsFunc(s.targets, func(t string) bool { return t != "" }) {
+			if s.on <= unreachable && slices.ContainsFunc(s.targets, func(t string) bool { return t != "" && !slices.Contains(h.diverters, t) }) {
 				return silentTime
 			}
 		}
