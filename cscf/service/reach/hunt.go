@@ -152,7 +152,7 @@ func (h *Hunt) deflects(t *transaction.Target, refusal *sipmsg.Message) bool {
 }
 
 func (h *Hunt) branches(s Step) (all []transaction.Target) {
-	fallback := h.hasFallback()
+	fallback := h.hasFallback() || s.Phones && s.Ring > 0 // else silence would count as no answer
 	add := func(m *sipmsg.Message, phones bool, extra int) {
 		if fallback {
 			service.MarkFallback(m)
