@@ -25,6 +25,7 @@ type agent struct {
 	trunk    bool
 	audio    bool     // see useRelay
 	g722     bool     // in place of PCMU
+	large    bool     // its INVITEs are padded, and those to it have to fit a frame
 	deaf     bool     // to a refusal after the first answer to an INVITE, as phones are
 	broken   []string // what no user agent should have seen
 	again    []string // methods of requests that came once more after they were answered and forgotten
@@ -157,6 +158,9 @@ func (a *agent) hear(m *sipmsg.Message) {
 	if !m.IsRequest() {
 		a.heard(m)
 		return
+	}
+	if a.large && m.Method() == "INVITE" {
+		wantInFrame(a.t, m)
 	}
 	s := a.answered[transactionOf(m)]
 	switch m.Method() {

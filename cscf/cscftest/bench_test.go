@@ -22,11 +22,12 @@ type deskPhone struct {
 	*Phone
 	b         *testing.B
 	responses chan *sipmsg.Message // final ones
+	large     bool                 // its INVITEs are padded
 }
 
 // newDeskPhone registers a phone, which gives the body of each NOTIFY to notified.
 func newDeskPhone(b *testing.B, phone *Phone, notified chan<- string) deskPhone {
-	p := deskPhone{phone, b, make(chan *sipmsg.Message, 16)}
+	p := deskPhone{phone, b, make(chan *sipmsg.Message, 16), false}
 	p.Hear(func(m *sipmsg.Message) {
 		switch {
 		case m.Status() >= 200:
@@ -72,6 +73,9 @@ func (p deskPhone) transact(request *sipmsg.Message, status int) *sipmsg.Message
 
 func (p deskPhone) call(uri string) (hangUp func()) {
 	invite := p.Request("INVITE", uri)
+	if p.large {
+		padded(invite)
+	}
 	ok := p.transact(invite, 200)
 	p.Post(p.InDialog("ACK", invite, ok))
 	return func() { p.transact(p.InDialog("BYE", invite, ok), 200) }
@@ -95,7 +99,7 @@ func liveHeap() float64 {
 
 // BenchmarkCallWithServices measures an answered call between the users of two nodes.
 func BenchmarkCallWithServices(b *testing.B) {
-	for _, service := range []string{"none", "mailbox", "proxy"} {
+	for _, service := range []string{"none", "large", "mailbox", "proxy"} {
 		b.Run(service, func(b *testing.B) {
 			c := newIMS(b)
 			c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
@@ -107,6 +111,9 @@ func BenchmarkCallWithServices(b *testing.B) {
 			}
 			// One caller would reach scscf.Config.MaxOwned, which counts calls that have just ended.
 			bob, callers := newDeskPhone(b, c.bob(), nil), c.office(b, 100, nil)
+			for i := range callers {
+				callers[i].large = service == "large"
+			}
 			b.ReportAllocs()
 			cpu := cpuOf(func() {
 				for i := 0; b.Loop(); i += 2 {

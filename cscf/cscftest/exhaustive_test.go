@@ -48,8 +48,11 @@ func TestOneMessageIsHarmed(t *testing.T) {
 func TestAServerDiesAtAnyMessage(t *testing.T) {
 	for _, f := range flows() {
 		for _, v := range victims {
-			play := func(t *testing.T, c *ims, transport sipmsg.Transport) {
+			play := func(t *testing.T, c *ims, transport sipmsg.Transport, large bool) {
 				s := c.stage(t, f, transport, "b", "b")
+				for _, a := range s.all {
+					a.large = large
+				}
 				total, want := 1, ""
 				for at := 0; at <= total; at++ {
 					c.lives("a", v.alone, 1, 2, 3)
@@ -74,9 +77,15 @@ func TestAServerDiesAtAnyMessage(t *testing.T) {
 				}
 				c.Watch(nil)
 			}
-			run(t, f.name+", the "+v.name+" dies", func(t *testing.T, c *ims) { play(t, c, sipmsg.UDP) })
+			run(t, f.name+", the "+v.name+" dies", func(t *testing.T, c *ims) { play(t, c, sipmsg.UDP, false) })
+			if v.name == "P-CSCF of the callee" {
+				run(t, f.name+", the "+v.name+" dies, with shortened INVITEs", func(t *testing.T, c *ims) {
+					c.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+					play(t, c, sipmsg.UDP, true)
+				})
+			}
 			if strings.HasPrefix(v.name, "P-CSCF") {
-				run(t, f.name+", the "+v.name+" dies, over TCP", func(t *testing.T, c *ims) { play(t, c, sipmsg.TCP) })
+				run(t, f.name+", the "+v.name+" dies, over TCP", func(t *testing.T, c *ims) { play(t, c, sipmsg.TCP, false) })
 			}
 		}
 	}

@@ -26,6 +26,9 @@ func (a *agent) Post(m *sipmsg.Message) {
 			withG722(m, a.Phone)
 		}
 	}
+	if a.large {
+		padded(m)
+	}
 	a.Phone.Post(m)
 }
 

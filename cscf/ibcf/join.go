@@ -90,7 +90,7 @@ func (b *IBCF) Joined(m *sipmsg.Message, from transaction.Peer) func(func(*trans
 		tag = m.FromTag()
 	}
 	home, joined := b.joins.home(m.CallID(), tag)
-	if !joined || !m.IsRequest() && len(slices.Collect(m.Elements(sipmsg.ViaHeader))) > 1 { // that is the P-CSCF's
+	if !joined || !m.IsRequest() && (from.Group == 0 || len(slices.Collect(m.Elements(sipmsg.ViaHeader))) > 1) { // that is the P-CSCF's
 		return nil
 	}
 	return func(fn func(*transaction.Layer)) {

@@ -272,6 +272,7 @@ func (c *CSCF) dialogFromPhone(m *sipmsg.Message, from transaction.Peer, accept 
 // (RFC 3261 §16.4).
 func (c *CSCF) popOwn(m *sipmsg.Message) (token.Token, bool) {
 	if own, ok := c.mine(m.RequestURI()); ok {
+		c.unpackRoutes(m, m.RequestURI())
 		return own, restoreTarget(m)
 	}
 	for {
@@ -281,6 +282,7 @@ func (c *CSCF) popOwn(m *sipmsg.Message) (token.Token, bool) {
 		}
 		if own, ok := c.mine(top.URI); ok {
 			m.Pop(sipmsg.Route)
+			c.unpackRoutes(m, top.URI)
 			return own, true
 		}
 		if !c.entry(top.URI) {

@@ -68,7 +68,7 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 	timeout := service.TakeResponseTimeout(out)
 	r.Forward(transaction.Forward{
 		Groups: [][]transaction.Target{{{
-			Message: out, To: transaction.Peer{Flow: flow}, ResponseTimeout: timeout, Phone: true,
+			Message: out, To: transaction.Peer{Flow: flow}, ResponseTimeout: timeout, Phone: true, Fit: c.fit(m),
 			Reach: func() transaction.Peer {
 				if now := c.table.reach(c.table.latest(b)); !sips || now.Transport.Secure() {
 					return transaction.Peer{Flow: now}

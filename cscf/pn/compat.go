@@ -55,3 +55,6 @@ func (p *PN) anyLacksReplace(silent []chord.Peer) bool {
 		return errors.Is(err, ErrUnsupported)
 	})
 }
+
+// peersTakeOneToken is false beside a PN of 0.2.0, to which a phone may turn in the middle of a call.
+func (p *PN) peersTakeOneToken() bool { return !p.ring.HasEarlierPeer() }

@@ -117,14 +117,14 @@ func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message))
 // admit replaces what a phone may not claim, and gives the request its first Route in the
 // ring. It reports false for a request that may not enter.
 func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
-	var tokens []string
+	var entries []string
 	scope := scopeOf(m)
 	for entry := range m.Elements(sipmsg.Route) {
 		if _, ok := p.presented(scope, entry); ok {
-			tokens = append(tokens, entry)
+			entries = append(entries, entry)
 		}
 	}
-	secure := m.Secure()
+	tokens, secure := bothTokens(entries), m.Secure()
 	keepClusterRoute(m, tokens)
 	m.Remove(sipmsg.Route)
 	m.Remove(sipmsg.Path)
@@ -133,7 +133,7 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	case m.ToTag() != "" && len(tokens) == 2 && (tokens[0] != tokens[1] || isMedia(f)): // the sender's own, and the other party's: only the IBCF can be both
 		p.setStage(m, inDialog)
 		m.Add(sipmsg.Route, tokens[1])
-		p.sealer.followHubs(scope, m, tokens)
+		p.sealer.followHubs(scope, m, entries)
 		if m.Method() == "NOTIFY" { // which may form the dialog (RFC 6665 §4.3)
 			m.Set(sipmsg.RecordRoute, p.recordRoute(scope, p.tokenOf(m, f), secure))
 		}

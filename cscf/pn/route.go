@@ -292,7 +292,7 @@ func (p *PN) targets(m *sipmsg.Message, groups [][]hop) (all [][]transaction.Tar
 			}
 			t := transaction.Target{Message: next, To: to, Any: h.flow}
 			if isPhone(to) {
-				t.Phone, t.ResponseTimeout = true, service.TakeResponseTimeout(next)
+				t.Phone, t.Fit, t.ResponseTimeout = true, p.shortenRoute, service.TakeResponseTimeout(next)
 			}
 			if targets = append(targets, t); h.flow.PN != p.self && to.Group == 0 && m.Method() != "ACK" {
 				p.after(directTimeout, func() {

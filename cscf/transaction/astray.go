@@ -55,7 +55,7 @@ func (b *branch) probe() {
 	case b.cancelSent:
 		b.startCancel()
 	default:
-		b.layer.send(b.to, b.target.Message.Bytes())
+		b.layer.send(b.to, b.bytes())
 	}
 }
 
@@ -75,7 +75,7 @@ func (b *branch) reached() {
 		b.sendCancel()
 		return
 	}
-	raw := b.target.Message.Bytes()
+	raw := b.bytes()
 	if b.state == trying && (b.revived || !b.to.Reliable()) {
 		b.raw, b.interval = raw, l.cfg.T1
 		b.retry.set(l, b.interval, &b.client) // Timer A or E

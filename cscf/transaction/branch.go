@@ -21,6 +21,7 @@ type branch struct {
 	noted      time.Time       // until when the record lets it ring
 	final      *sipmsg.Message // other than 2xx
 	ack        []byte          // of final
+	sent       []byte          // the request, if fit has shortened it
 	own        bool            // our Via is the only one, see UserAgent
 	revived    bool            // a predecessor began it
 	quiet      time.Time       // what it hears until then tells nothing new
@@ -62,6 +63,7 @@ func (r *Request) newBranch(f *Forward, t *Target, index, breadth int) *branch {
 	}
 	if b.invite || !t.To.InProcess { // to be recorded or retransmitted
 		b.raw = m.Freeze()
+		b.fit()
 	}
 	return b
 }
@@ -193,7 +195,7 @@ func (b *branch) hopRequest(method, to, reason string) []byte {
 // release lets go of the request once nothing is owed upstream: the client
 // transaction may have to absorb repeats for long.
 func (b *branch) release() {
-	b.req, b.forward, b.target, b.final, b.ack = nil, nil, nil, nil, nil
+	b.req, b.forward, b.target, b.final, b.ack, b.sent = nil, nil, nil, nil, nil, nil
 }
 
 // lighten lets go of all that repeats of a 2xx do not need. They may come for 64*T1, and
@@ -201,5 +203,5 @@ func (b *branch) release() {
 func (b *branch) lighten() {
 	b.forward = &Forward{Response: b.forward.Response}
 	b.target = &Target{To: b.target.To, Any: b.target.Any, Reach: b.target.Reach}
-	b.id, b.via = "", ""
+	b.id, b.via, b.sent = "", "", nil
 }

@@ -21,6 +21,7 @@ type client struct {
 	end      timer                                  // Timer B, C, D, F, K or M
 	again    bool                                   // a predecessor, of ours or of the peer, may have had it
 	branch   *branch                                // nil for a CANCEL, and for Layer.Send
+	hidden   *hidden                                // from its target; nil: nothing
 	over     func(status int, resp *sipmsg.Message) // without a branch: gets the final status, and the response if one came; may be nil
 }
 
@@ -78,7 +79,7 @@ func (c *client) missed() bool { return c.state <= proceeding && c.branch != nil
 // had been heard.
 func (c *client) moved() {
 	if c.raw == nil && c.branch != nil { // it was let go of
-		c.raw = c.branch.target.Message.Bytes()
+		c.raw = c.branch.bytes()
 	}
 	if c.raw == nil {
 		return

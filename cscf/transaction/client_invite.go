@@ -26,6 +26,9 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 		c.raw = nil
 		c.retry.clear()
 		c.end.set(c.layer, 64*c.layer.cfg.T1, c) // Timer M
+		if r := b.req; c.hidden != nil && r.tx.kept != "" {
+			r.tx.answeredBy = &answeredBranch{CallID: []byte(r.Message.CallID()), Branch: b.id, Hidden: c.hidden}
+		}
 		b.req.succeeded(b, m)
 		if r, o := b.req, c.layer.cfg.Outbox; r.targets == 1 && r.tx.state == accepted && o.fused(c.to) && o.fused(r.tx.peer) {
 			// The outer hops absorb the INVITE's retransmissions, and those of the 2xx pass as strays.

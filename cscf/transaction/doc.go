@@ -44,5 +44,6 @@
 // the same branches, no phone rings twice. The body is recorded once; what
 // changes later is an update beside it, which means nothing without it, and
 // all of it is bounded ([Config.Ringing]). A 2xx needs no record, since its
-// sender repeats it. Other requests heal by repetition alone.
+// sender repeats it; only what [Target.Fit] has hidden from that sender is kept
+// meanwhile. Other requests heal by repetition alone.
 package transaction

@@ -10,20 +10,43 @@ import (
 func (rec *record) encode() []byte {
 	size := len(rec.Request) + 128
 	for i := range rec.Live {
-		size += len(rec.Live[i].Message) + 96
+		size += len(rec.Live[i].Message) + rec.Live[i].Hidden.size() + 96
+	}
+	if a := rec.Accepted; a != nil {
+		size += len(a.CallID) + len(a.Branch) + a.Hidden.size()
 	}
 	b := make(cborenc.Buffer, 0, size).Map().Int(0, int64(rec.V)).Bytes(1, rec.Request)
 	b = rec.From.encode(b.Number(2)).Int(3, int64(rec.Targets))
 	b = cborenc.Array(b, 4, rec.Live, (*keptBranch).encode)
 	b = cborenc.Array(b, 5, rec.Waiting, (*keptGroup).encode)
 	b = cborenc.Array(b, 6, rec.Finals, (*keptFinal).encode)
-	return b.Bool(7, rec.Cancelled).Text(8, strings.ToValidUTF8(rec.Reason, "?")).Bool(9, rec.Answered).
-		Uint(10, rec.Number).Bool(11, rec.Forked).Int(12, rec.Until).End()
+	b = b.Bool(7, rec.Cancelled).Text(8, strings.ToValidUTF8(rec.Reason, "?")).Bool(9, rec.Answered).
+		Uint(10, rec.Number).Bool(11, rec.Forked).Int(12, rec.Until)
+	if a := rec.Accepted; a != nil {
+		b = a.Hidden.encode(b.Number(13).Map().Bytes(1, a.CallID).Text(2, a.Branch), 3).End()
+	}
+	return b.End()
 }
 
 func (k *keptBranch) encode(b cborenc.Buffer) cborenc.Buffer {
-	return k.To.encode(b.Map().Bytes(1, k.Message).Number(2)).Int(3, k.Ring).Bool(4, k.Cancelled).Bool(5, k.TimedOut).
-		Text(6, strings.ToValidUTF8(k.Reason, "?")).Int(7, int64(k.Index)).Bool(8, k.Short).End()
+	b = k.To.encode(b.Map().Bytes(1, k.Message).Number(2)).Int(3, k.Ring).Bool(4, k.Cancelled).Bool(5, k.TimedOut).
+		Text(6, strings.ToValidUTF8(k.Reason, "?")).Int(7, int64(k.Index)).Bool(8, k.Short)
+	return k.Hidden.encode(b, 9).End()
+}
+
+// encode writes h, unless it is nil, as a field.
+func (h *hidden) encode(b cborenc.Buffer, field uint64) cborenc.Buffer {
+	if h == nil {
+		return b
+	}
+	return b.Number(field).Map().Bytes(1, h.Vias).Bytes(2, h.Routes).Bytes(3, h.Shown).End()
+}
+
+func (h *hidden) size() int {
+	if h == nil {
+		return 0
+	}
+	return len(h.Vias) + len(h.Routes) + len(h.Shown) + 16
 }
 
 func (k *keptGroup) encode(b cborenc.Buffer) cborenc.Buffer {

@@ -110,11 +110,12 @@ func (r *Request) record() *record {
 		b.noted = b.ring.Add(slack)
 		raw := b.raw
 		if raw == nil {
-			raw = b.target.Message.Bytes()
+			raw = b.bytes()
 		}
 		raw, short := shorten(raw, r.keptBody)
 		rec.Live = append(rec.Live, keptBranch{
 			Message: raw, Short: short, Index: b.index, To: keptPeer(b.to), Ring: r.layer.onClock(b.noted).UnixMilli(), Cancelled: b.cancelled, TimedOut: b.timedOut, Reason: b.reason,
+			Hidden: b.hidden,
 		})
 	}
 	for i := range r.waiting {

@@ -36,7 +36,7 @@ func (r *Request) PendingLeg() *sipmsg.Message {
 	if i < 0 {
 		return nil
 	}
-	if b := r.live[i]; b.raw != nil {
+	if b := r.live[i]; b.raw != nil && b.hidden == nil {
 		m, _ := sipmsg.Parse(b.raw) // we have written it
 		return m
 	}

@@ -35,7 +35,7 @@ func (b *branch) endPause() {
 		b.fail(487)
 		return
 	}
-	b.raw = b.target.Message.Bytes()
+	b.raw = b.bytes()
 	b.interval = b.layer.cfg.T1
 	b.end.set(b.layer, b.timeout(), &b.client)
 	b.repeat()

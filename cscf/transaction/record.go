@@ -36,6 +36,8 @@ type record struct {
 	Number uint64 `cbor:"10,keyasint,omitempty"` // grows with each: the highest counts
 	Forked bool   `cbor:"11,keyasint,omitempty"` // see Request.forked
 	Until  int64  `cbor:"12,keyasint,omitempty"` // as given to the Keeper, Unix ms; see Rebase
+
+	Accepted *answeredBranch `cbor:"13,keyasint,omitempty"` // in place of all else
 }
 
 // keptBranch is a branch that was sent, or was about to be.
@@ -48,6 +50,8 @@ type keptBranch struct {
 	Reason    string `cbor:"6,keyasint,omitempty"` // of its CANCEL
 	Index     int    `cbor:"7,keyasint,omitempty"` // fork index
 	Short     bool   `cbor:"8,keyasint,omitempty"` // Message lacks the request's body, with which it ends
+
+	Hidden *hidden `cbor:"9,keyasint,omitempty"`
 }
 
 // keptGroup is a serial group that waits.

@@ -25,6 +25,10 @@ func (l *Layer) Recover(raw, update []byte) error {
 	if err != nil {
 		return err
 	}
+	if rec.Accepted != nil {
+		l.recoverAnswered(rec.Accepted)
+		return nil
+	}
 	if rec, err = rec.updated(update); err != nil {
 		return err
 	}
@@ -75,6 +79,9 @@ func RecordCallID(raw []byte) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if rec.Accepted != nil {
+		return string(rec.Accepted.CallID), nil
+	}
 	m, err := sipmsg.Parse(rec.Request)
 	if err != nil {
 		return "", fmt.Errorf("recover a pending INVITE: %w", err)
@@ -124,7 +131,8 @@ func (r *Request) resume(f *Forward) {
 	target := func(m *sipmsg.Message, at keptAt, index int) Target {
 		t := Target{Message: m, To: at.peer()}
 		if index < len(current) && current[index].To.Group == 0 && t.To.Group == 0 {
-			t.To, t.Reach, t.ResponseTimeout = current[index].To, current[index].Reach, current[index].ResponseTimeout
+			now := &current[index]
+			t.To, t.Reach, t.ResponseTimeout, t.Fit = now.To, now.Reach, now.ResponseTimeout, now.Fit
 		}
 		return t
 	}
@@ -190,11 +198,16 @@ func (r *Request) revive(f *Forward, kb keptBranch, t *Target) *branch {
 	l, until := r.layer, r.layer.onClock(time.UnixMilli(kb.Ring))
 	via, _ := t.Message.TopVia()
 	top, _ := t.Message.Value(sipmsg.ViaHeader)
+	var sent []byte
+	if kb.Hidden != nil {
+		kb.Hidden.restore(t.Message, via)
+		sent = kb.Message
+	}
 	b := &branch{
-		req: r, forward: f, target: t, index: kb.Index, id: via.Branch(), via: top,
+		req: r, forward: f, target: t, index: kb.Index, id: via.Branch(), via: top, sent: sent,
 		own: firstHop(t.Message), revived: true, ring: until, noted: until, quiet: l.env.Now().Add(2 * l.cfg.T1),
 	}
-	b.client = client{layer: l, key: clientKey(b.id, "INVITE"), to: t.To, invite: true, raw: kb.Message, branch: b}
+	b.client = client{layer: l, key: clientKey(b.id, "INVITE"), to: t.To, invite: true, raw: kb.Message, branch: b, hidden: kb.Hidden}
 	return b
 }
 

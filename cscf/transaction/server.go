@@ -44,6 +44,8 @@ type server struct {
 	giveBack  func()          // its share of Config.Waiting; nil: it has none
 	acked     func()          // waits for the ACK of the non-2xx; nil: nothing does
 	back      func(Peer) Peer // where the peer is by now; nil: where it was
+
+	answeredBy *answeredBranch // takes the place of its record; nil: nothing does
 }
 
 func (s *server) invite() bool { return s.method == "INVITE" }
@@ -174,11 +176,15 @@ func (s *server) owesAck() {
 // drop removes its record. An update without one means nothing.
 func (s *server) drop() {
 	if s.kept != "" {
-		s.layer.keeper.Drop(s.kept)
+		if s.answeredBy != nil {
+			s.keepAnswered()
+		} else {
+			s.layer.keeper.Drop(s.kept)
+		}
 		if s.updated {
 			s.layer.keeper.Drop(s.kept + UpdateSuffix)
 		}
-		s.kept, s.updated = "", false
+		s.kept, s.updated, s.answeredBy = "", false, nil
 	}
 	s.vacate()
 }

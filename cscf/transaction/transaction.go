@@ -235,6 +235,9 @@ type Target struct {
 	ResponseTimeout time.Duration
 	// Phone says that To is the callee itself, whose 482 may be for an earlier branch of the call.
 	Phone bool
+	// Fit, if not nil, lets an INVITE that would be fragmented leave with only our Via. It gets the
+	// entries of Record-Route, which it does not change, and returns them or fewer that stand for them.
+	Fit func(recordRoute []string) []string
 }
 
 // Forward is where a request goes and what the role wants to see of it.

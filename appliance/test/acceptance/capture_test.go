@@ -146,8 +146,10 @@ func (v view) check(m message) (wrong []string) {
 			}
 		}
 	}
-	// The Vias are those of our entries, and last the one of a phone.
+	// The Vias are those of our entries, and last the one of a phone. An INVITE is shortened for the callee.
 	vias := slices.Collect(m.Elements(sipmsg.ViaHeader))
+	_, method := m.CSeq()
+	shortened := method == "INVITE" && m.sent != m.IsRequest()
 	for i, e := range vias {
 		via, err := sipmsg.ParseVia(e)
 		if err != nil {
@@ -156,7 +158,7 @@ func (v view) check(m message) (wrong []string) {
 		}
 		by, err := netip.ParseAddrPort(via.SentBy())
 		ours := err == nil && v.service(by) && tokenBranch.MatchString(via.Branch())
-		if phones := err == nil && v.phones[by] != ""; ours == (i == len(vias)-1) || phones == ours {
+		if phones := err == nil && v.phones[by] != ""; ours == (i == len(vias)-1 && !shortened) || phones == ours {
 			complain("Via %d of %d: %s", i+1, len(vias), e)
 		}
 	}
@@ -170,7 +172,6 @@ func (v view) check(m message) (wrong []string) {
 	if bytes.Contains(m.raw, []byte(password)) {
 		complain("shows the password")
 	}
-	_, method := m.CSeq()
 	granted := method == "REGISTER" && m.Status() == 200
 	for _, h := range []sipmsg.Header{sipmsg.Path, sipmsg.ServiceRoute, sipmsg.PAssociatedURI} {
 		if _, ok := m.Value(h); ok && !granted {
@@ -295,17 +296,18 @@ func TestACaptureShowsServiceAddressesOnly(t *testing.T) {
 		t.Errorf("messages of the phones (-want +got):\n%s", diff)
 	}
 
-	// The way of the INVITE: P, S, I, S, P; the dialog goes without the I-CSCF.
+	// The way of a request: P, S, I, S, P; the dialog goes without the I-CSCF. The INVITE hides it, to fit a frame.
+	if got, want := find(b, "< MESSAGE").ports(sipmsg.ViaHeader), []int{5060, 6060, 4060, 6060, 5060, int(a.Addr().Port())}; !slices.Equal(got, want) {
+		t.Errorf("ports of the Vias of the MESSAGE: %v, want %v", got, want)
+	}
+	if got, want := find(a, "< 200 INVITE").ports(sipmsg.RecordRoute), []int{5060, 6060, 6060, 5060}; !slices.Equal(got, want) {
+		t.Errorf("ports of the caller's Record-Routes: %v, want %v", got, want)
+	}
 	invite, offered := find(b, "< INVITE"), find(a, "> INVITE")
-	if got, want := invite.ports(sipmsg.ViaHeader), []int{5060, 6060, 4060, 6060, 5060, int(a.Addr().Port())}; !slices.Equal(got, want) {
-		t.Errorf("ports of the Vias of the INVITE: %v, want %v", got, want)
-	}
-	routes := invite.values(sipmsg.RecordRoute)
-	if got, want := invite.ports(sipmsg.RecordRoute), []int{5060, 6060, 6060, 5060}; !slices.Equal(got, want) {
-		t.Errorf("ports of the Record-Routes of the INVITE: %v, want %v", got, want)
-	}
-	if got := find(a, "< 200 INVITE").values(sipmsg.RecordRoute); !slices.Equal(got, routes) {
-		t.Errorf("the caller has the Record-Route %q, the callee %q", got, routes)
+	for _, h := range []sipmsg.Header{sipmsg.ViaHeader, sipmsg.RecordRoute} {
+		if got := invite.ports(h); !slices.Equal(got, []int{5060}) {
+			t.Errorf("ports in %v of the INVITE: %v, want only that of the P-CSCF", h, got)
+		}
 	}
 	if !bytes.Equal(invite.Body(), offered.Body()) {
 		t.Errorf("the offer was changed on its way:\n%s\n%s", offered.Body(), invite.Body())

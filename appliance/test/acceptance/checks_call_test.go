@@ -524,8 +524,8 @@ func TestCheck42OwnRoutes(t *testing.T) {
 		called := partyOf(t, newWire(t, host(2), c.Nodes[0].P()), user) // the same P- and S-CSCF, the user's
 		caller.enrol("Contact: <"+caller.contact(user)+">", "Expires: 0")
 		caller.enrol("Contact: <" + caller.contact(user) + ">;q=0.1")
-		invite, ok, got := talkBetween(caller, called)
-		if n := len(elements(got, sipmsg.RecordRoute)); n != 4 {
+		invite, ok, _ := talkBetween(caller, called)
+		if n := len(elements(ok, sipmsg.RecordRoute)); n != 4 {
 			t.Errorf("%d Record-Route entries", n)
 		}
 		hangUp(caller, called, invite, ok)

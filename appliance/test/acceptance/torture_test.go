@@ -335,7 +335,7 @@ func tortureFromAPhone(t *testing.T, set string, messages []torture.Message) {
 				callee.nothing(t)
 				return
 			}
-			m.arrived(t, callee, raw)
+			m.arrived(t, callee, raw, a)
 		})
 	}
 	alive(t, w)
@@ -357,7 +357,7 @@ func (c *callee) nothing(t testing.TB) {
 }
 
 // arrived compares what came to the phone that was called with what was sent.
-func (m torment) arrived(t *testing.T, callee *callee, raw []byte) {
+func (m torment) arrived(t *testing.T, callee *callee, raw []byte, final *answer) {
 	t.Helper()
 	sent, err := sipmsg.Parse(raw)
 	if err != nil {
@@ -379,10 +379,14 @@ func (m torment) arrived(t *testing.T, callee *callee, raw []byte) {
 	// The caller's Vias are the last ones, in their order; the first of them
 	// says where it came from.
 	vias, own := slices.Collect(got.Elements(sipmsg.ViaHeader)), slices.Collect(sent.Elements(sipmsg.ViaHeader))
-	if len(vias) != hops+len(own) {
-		t.Fatalf("%d Vias, want %d:\n%s", len(vias), hops+len(own), text)
+	ours := hops
+	if sent.Method() == "INVITE" && len(vias) == 1 { // it was shortened, and its response has got them back
+		vias, ours = slices.Collect(final.Elements(sipmsg.ViaHeader)), 0
 	}
-	same("Vias", vias[hops+1:], own[1:])
+	if len(vias) != ours+len(own) {
+		t.Fatalf("%d Vias, want %d:\n%s", len(vias), ours+len(own), text)
+	}
+	same("Vias", vias[ours+1:], own[1:])
 	if called := strings.TrimPrefix(strings.Fields(string(raw))[1], "sip:"); !strings.Contains(value(got, sipmsg.PCalledPartyID), strings.SplitN(called, "@", 2)[0]) {
 		if sent.Method() == "INVITE" || m.Name == "semicolon-in-user" {
 			t.Errorf("P-Called-Party-ID is %q, called was %s", value(got, sipmsg.PCalledPartyID), called)

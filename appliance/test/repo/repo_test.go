@@ -107,7 +107,7 @@ var imports = map[string][]string{
 	"cscf/rx/...":          sip("cscf/diameter", "cscf/report/trace", "cscf/role", "cscf/service/release", "ha", "media/offer"),
 	"cscf/service/...":     sip("cscf/service/...", "cscf/hss", "cscf/report/...", "cscf/role", "cscf/routing/home", "ha"),
 	"cscf/sipmsg/...":      {"cscf/sipmsg", "cscf/sipmsg/private"},
-	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg", "cscf/sipmsg/private"},
+	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg", "cscf/sipmsg/private", "cscf/sipmsg/sdp"},
 
 	"packaging/testrun": {"packaging/tier"},
 

@@ -46,6 +46,7 @@ type hello struct {
 type identity struct {
 	Instance uint64 `cbor:"5,keyasint,omitzero"` // random for each run of a peer
 	Session  uint64 `cbor:"6,keyasint,omitzero"` // rises within a run; 0: the connection ends after the hellos
+	Revision uint64 `cbor:"12,keyasint,omitzero"`
 }
 
 // writeFrame writes a value as CBOR, behind its length.
@@ -84,6 +85,7 @@ var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 // hello adds to h what every hello of this peer has.
 func (o *Overlay) hello(conn net.Conn, h hello) hello {
 	h.Self, h.Clock, h.Instance, h.Seen = o.cfg.Self, time.Now().Unix(), o.instance, remoteIP(conn)
+	h.Revision = revision
 	o.step(func(time.Time) { h.Joined, h.Super = o.joined && !o.node.Left() && !o.node.Ordinary(), o.node.Super() })
 	return h
 }

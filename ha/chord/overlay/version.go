@@ -22,3 +22,18 @@ func (o *Overlay) checkVersion(remote hello) error {
 	})
 	return errOldPeer
 }
+
+// revision rises with each release whose peers understand more. Version 0.2.0 has none.
+const revision = 1
+
+// HasEarlierPeer reports whether a peer with which this one has a session runs an earlier release.
+func (o *Overlay) HasEarlierPeer() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, s := range o.sessions {
+		if s.linked && s.remote.Revision < revision {
+			return true
+		}
+	}
+	return false
+}
