@@ -28,7 +28,11 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-const sipPort = 5060
+const (
+	sipPort = 5060
+	// In bytes: the UDP payload of an Ethernet frame, and a first INVITE of pjsua or linphone.
+	frameSize, inviteSize = 1472, 1100
+)
 
 // Config describes a phone, or the provider.
 type Config struct {
@@ -238,6 +242,9 @@ func (a *Agent) receive(raw []byte, from netip.AddrPort) {
 		return
 	}
 	a.cfg.Trace(a.cfg.Name, false, m)
+	if a.udp != nil && len(raw) > frameSize && isOrdinaryInvite(m) {
+		a.complain("gets an INVITE of %d bytes, whose fragments its router drops:\n%s", len(raw), raw)
+	}
 	for name := range m.Headers() {
 		if strings.HasPrefix(strings.ToLower(name), "bellwether-") || strings.EqualFold(name, "P-Charging-Vector") {
 			a.complain("gets the private header %s", name)
@@ -266,3 +273,16 @@ func userPart(text string) string {
 }
 
 func newID() string { return strings.ToLower(rand.Text()[:16]) }
+
+// isOrdinaryInvite reports whether m is an INVITE without video, and with at most one of these: a
+// diversion, as by a group; a transfer; an offer of SRTP.
+func isOrdinaryInvite(m *sipmsg.Message) bool {
+	body := string(m.Body())
+	extras := strings.Count(body, "a=crypto:")
+	for name := range m.Headers() {
+		if slices.Contains([]string{"diversion", "referred-by", "replaces"}, strings.ToLower(name)) {
+			extras++
+		}
+	}
+	return m.Method() == "INVITE" && extras <= 1 && !strings.Contains(body, "m=video")
+}

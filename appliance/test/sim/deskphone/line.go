@@ -86,10 +86,18 @@ func (p *Party) call(target string, headers ...string) *line {
 	}
 	l := p.newLine(d)
 	l.outgoing, l.inviting = true, true
-	request := p.nextRequest(&l.dialog, "INVITE", headers...)
+	request := p.nextRequest(&l.dialog, "INVITE")
 	request.SetBody("application/sdp", l.offer())
-	p.send(&l.dialog, request, l.firstResponse)
+	p.send(&l.dialog, p.complete(pad(request), &l.dialog, headers...), l.firstResponse)
 	return l
+}
+
+// pad gives an INVITE the size of a real phone's, not counting its Route.
+func pad(invite *sipmsg.Message) *sipmsg.Message {
+	invite.Add(sipmsg.UserAgent, "deskphone/1.0 (simulation)")
+	size := len(invite.Bytes()) - len(header(invite, "Route")) + len("Organization: \r\n")
+	invite.AddNamed("Organization", strings.Repeat("x", max(1, inviteSize-size)))
+	return invite
 }
 
 func (d *dialog) establish(response *sipmsg.Message) {
@@ -188,7 +196,7 @@ func (l *line) reinvite(withOffer bool) {
 		request.SetBody("application/sdp", l.offer())
 	}
 	l.inviting = true
-	l.send(&l.dialog, request, func(_, m *sipmsg.Message) {
+	l.send(&l.dialog, pad(request), func(_, m *sipmsg.Message) {
 		if m.Status() < 200 || l.acknowledgeAgain(m) {
 			return
 		}
