@@ -53,7 +53,7 @@ func (a *ALG) Retry(r *transaction.Request, sent, refusal *sipmsg.Message, o Off
 	m.SetBody(contentType, o.body)
 	m.Set(sipmsg.CSeq, fmt.Sprint(received, " INVITE"))
 	sdp.SetSource(m, o.source)
-	if !a.admitRetry(r.Layer(), attempt{o, m, sent, refusal}, e) || a.Pass(r.Layer(), m, core, e) != 0 {
+	if !voiceOf(m).RTP.IsValid() || !a.admitRetry(r.Layer(), attempt{o, m, sent, refusal}, e) || a.Pass(r.Layer(), m, core, e) != 0 {
 		return nil
 	}
 	return m

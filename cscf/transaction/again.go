@@ -28,6 +28,28 @@ func objectsToRepetition(status int) bool {
 	return status == 400 || status == 481 || status == 482 || status == 491 || status/100 == 5
 }
 
+// repeatsEarlierStep reports whether a 482 is for an INVITE with the same CSeq that the peer has had
+// in another transaction of the call; see awaitTimerI.
+func (b *branch) repeatsEarlierStep() bool {
+	if b.final.Status() != 482 {
+		return false
+	}
+	number, _ := b.target.Message.CSeq()
+	for _, c := range b.layer.clients {
+		if c == &b.client || !c.invite || c.to != b.to {
+			continue
+		}
+		m, err := sipmsg.Parse(c.raw) // the INVITE or its ACK
+		if err != nil {
+			continue
+		}
+		if other, _ := m.CSeq(); other == number && m.CallID() == b.req.Message.CallID() {
+			return true
+		}
+	}
+	return false
+}
+
 // tryAgain reports whether a further try has replaced a refused branch.
 func (b *branch) tryAgain() bool {
 	r, f, t, l := b.req, b.forward, b.target, b.layer
@@ -39,7 +61,7 @@ func (b *branch) tryAgain() bool {
 		cseq, _ := r.Message.Value(sipmsg.CSeq)
 		b.final.Set(sipmsg.CSeq, cseq)
 	}
-	if repeated && objectsToRepetition(b.final.Status()) {
+	if repeated && objectsToRepetition(b.final.Status()) && !b.repeatsEarlierStep() {
 		b.final = b.final.Response(488, "", "")
 		return false
 	}
