@@ -60,7 +60,7 @@ func (p *PN) namesNoUser(aor string) bool {
 
 // continueDialog passes a request of a dialog on, at a PN that has the records of To. A phone that has
 // registered the Request-URI since the dialog began gets it over that registration's flow.
-// Without a route set only a registered phone without a NAT is reached.
+// Without a route set only a phone that has registered its own private source is reached.
 func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {
 	if recorded, routed := p.recordedFlow(m); routed {
 		p.toFlow(j, m, p.latestFlow(m, a, recorded))
@@ -69,7 +69,7 @@ func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {
 	requestURI, _ := sipmsg.ParseURI(m.RequestURI())
 	target, _ := requestURI.HostPort()
 	for _, c := range a.contacts {
-		if flow, _ := p.sealer.open(pathScope, c.Path[0]); flow.Direct && flow.Remote == target {
+		if flow, _ := p.sealer.open(pathScope, c.Path[0]); flow.Remote == target && flow.isNamedBy(c.Target()) {
 			p.toFlow(j, m, flow)
 			return
 		}

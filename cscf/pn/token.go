@@ -138,13 +138,18 @@ func (p *PN) tokenOf(m *sipmsg.Message, f sipmsg.Flow) flowToken {
 		return flowToken{PN: p.self, Transport: f.Transport, Conn: f.Conn}
 	}
 	contact, _ := sipmsg.ParseNameAddr(top(m, sipmsg.Contact))
-	u, _ := sipmsg.ParseURI(contact.URI)
-	addr, _ := u.HostPort()
-	// Behind a NAT, STUN or the router may have put the public address into the Contact.
-	private := f.Remote.Addr().IsPrivate() || f.Remote.Addr().IsLoopback()
 	via, _ := m.TopVia()
-	direct := f.Transport == sipmsg.UDP && private && addr == f.Remote && !via.BehindNAT(f.Remote.Addr()) && !p.alg.IsNAT(f.Remote)
-	return flowToken{PN: p.self, Transport: f.Transport, Remote: f.Remote, Conn: f.Conn, Direct: direct}
+	t := flowToken{PN: p.self, Transport: f.Transport, Remote: f.Remote, Conn: f.Conn}
+	t.Direct = t.isNamedBy(contact.URI) && !via.BehindNAT(f.Remote.Addr()) && !p.alg.IsNAT(f.Remote)
+	return t
+}
+
+// isNamedBy reports whether a Contact has the private source of a flow over UDP. Behind a NAT, STUN or
+// the router may have put a public one there.
+func (t flowToken) isNamedBy(contact string) bool {
+	u, _ := sipmsg.ParseURI(contact)
+	at, _ := u.HostPort()
+	return t.Transport == sipmsg.UDP && at == t.Remote && (at.Addr().IsPrivate() || at.Addr().IsLoopback())
 }
 
 // top returns the first element of a header, or "".
