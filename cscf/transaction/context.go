@@ -11,6 +11,16 @@ import (
 // §2, §3.1).
 const answeredElsewhere = `SIP;cause=200;text="Call completed elsewhere"`
 
+// reasonAfter returns the Reason for the branches that a 2xx ends. After a mailbox or an attendant
+// (RFC 3840, sip.actor) there is none, so that phones and call records have a missed call.
+func reasonAfter(answer *sipmsg.Message) string {
+	contact, _ := answer.Value(sipmsg.Contact)
+	if strings.HasSuffix(contact, `;actor="msg-taker"`) || strings.HasSuffix(contact, `;actor="attendant"`) {
+		return ""
+	}
+	return answeredElsewhere
+}
+
 // final is how a branch ended: with a response, or without, m being nil.
 type final struct {
 	forward *Forward
@@ -143,7 +153,7 @@ func (r *Request) succeeded(b *branch, m *sipmsg.Message) {
 		r.tx.drop() // a 2xx that is lost is repeated, and passes without a transaction
 	}
 	r.carryOut(verdict, m)
-	r.cancelLive(answeredElsewhere)
+	r.cancelLive(reasonAfter(m))
 	r.settle()
 }
 
