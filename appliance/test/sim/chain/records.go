@@ -38,6 +38,7 @@ type record struct {
 	heir               *leg        // that is being transferred by the leg which has the record
 	answerer           *leg        // the dialler's last peer
 	legs               []ListedLeg // for the reader of an error
+	transferred        bool        // by its dialler, or by an heir
 	inVain             bool        // at some time no person has answered
 }
 
@@ -72,7 +73,7 @@ func (w *world) noteEnd(l *leg) {
 // noteTransfer takes the transferor's leg in a blind transfer.
 func (w *world) noteTransfer(l *leg) {
 	if l.record != nil {
-		l.record.heir = l.peer
+		l.record.heir, l.record.transferred = l.peer, true
 	}
 }
 
@@ -210,7 +211,7 @@ func (w *world) checkLine(r *record, l Listed, began time.Time) error {
 		return nil
 	case l.Missed && !r.inVain:
 		problem = "the outcome missed"
-	case r.heir != nil:
+	case r.transferred:
 		return nil
 	case by.party != nil && !w.isShown(by.party.name, l.Answerer), strings.HasPrefix(by.service, MailboxPrefix) && l.Answerer != "mailbox":
 		problem = fmt.Sprintf("%q as who has answered", l.Answerer)
