@@ -60,7 +60,7 @@ func (c EndedCall) Details() []CallRecord {
 
 // Target returns whom a leg has reached, or has tried to.
 func (r CallRecord) Target() string {
-	if r.AnsweredBy != "" {
+	if r.AnsweredBy != "" || strings.HasPrefix(r.Callee, "sip:media@") { // a ring's media server
 		return r.To
 	}
 	return cmp.Or(r.Callee, r.To)

@@ -145,3 +145,18 @@ func TestEndedCallsHaveTheirLegsAndFilters(t *testing.T) {
 	st.do(trunks, viewtest.Press("M"))
 	st.shows("bob")
 }
+
+func TestACallNamesWhoHasAnsweredForItsNumber(t *testing.T) {
+	src := cluster()
+	src.CallList = []api.Call{
+		{CallID: "a", From: "sip:35@192.0.2.1", To: "sip:60@example.org", Callee: "sip:22@example.org", State: "confirmed"},
+		{CallID: "b", From: "sip:conf=70@example.org", To: "sip:21@example.org", Callee: "sip:21@example.org", State: "confirmed"},
+		{CallID: "c", From: "tel:+4930123", To: "sip:23@example.org", AnsweredBy: "mailbox", State: "confirmed"},
+	}
+	for i := range src.CallList {
+		src.CallList[i].Started = viewtest.Now.Add(time.Duration(i-3) * time.Minute)
+	}
+	st := newStage(t, src, New())
+	st.shows("60 → 22", "23 → mailbox")
+	viewtest.Golden(t, "answered", st.top(), st.c)
+}
