@@ -168,7 +168,7 @@ func (m *mixer) newPipe() (int, error) {
 
 // play reads at the pace of a sound card, until the call closes its pipe.
 func (m *mixer) play(pipe *os.File) {
-	defer pipe.Close()
+	defer func() { _ = pipe.Close() }() // it was only read
 	const ptime = 20 * time.Millisecond
 	frame := make([]int16, chain.Rate/50)
 	for due := time.Now(); binary.Read(pipe, binary.LittleEndian, frame) == nil; <-time.After(time.Until(due)) {

@@ -304,6 +304,7 @@ func (w *world) answer(c *call, by *leg) {
 	if by.party == nil {
 		w.noteMiss(c)
 	}
+	by.diverted = by.party != nil && UserOf(by.party.name) != c.target
 	w.finish(c)
 	if transferor := c.caller.peer; transferor != nil {
 		w.remove(transferor)

@@ -41,6 +41,7 @@ type leg struct {
 	held  bool   // by its own party
 
 	answered bool
+	diverted bool // to its party, from another number
 	hasHeld  bool // while its peer has held too
 
 	ringing *hunt // that rings it
