@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -29,14 +30,21 @@ type baresipLines struct {
 	t      *testing.T
 	driver *baresipDriver
 
-	mu      sync.Mutex
-	calls   []line
-	answers map[string]int // of SDP, by Call-ID
-	resumed string         // baresip resumes a call when another one ends, and its user then holds it again
+	mu    sync.Mutex
+	calls []*baresipCall
+}
+
+// baresipCall has the number of its line as its id, since two calls can have one Call-ID.
+type baresipCall struct {
+	line
+	callID   string // "" until the first response
+	outgoing bool
+	answers  int  // of SDP
+	resumed  bool // baresip resumes a call when another one ends, and its user then holds it again
 }
 
 func newBaresipUser(t *testing.T, ns netns.Namespace, a account, microphone string) user {
-	b := &baresipLines{mixer: newMixer(t), t: t, answers: map[string]int{}}
+	b := &baresipLines{mixer: newMixer(t), t: t}
 	config := strings.NewReplacer("aubridge,microphone", "aufile,"+microphone, "aubridge,speaker", "alsa,file:'"+b.path+"'").Replace(baresipConfig)
 	b.driver = startBaresipWith(t, ns, a, config+"module aufile.so\nmodule alsa.so\naudio_buffer 300-900\n", a.baresipLine())
 	b.driver.observer.Store(new(b.follow))
@@ -44,84 +52,125 @@ func newBaresipUser(t *testing.T, ns netns.Namespace, a account, microphone stri
 	return user{b, b.driver.phone}
 }
 
+// find returns the newest call that matches, or nil.
+func (b *baresipLines) find(matches func(*baresipCall) bool) *baresipCall {
+	for _, c := range slices.Backward(b.calls) {
+		if matches(c) {
+			return c
+		}
+	}
+	return nil
+}
+
+func (b *baresipLines) onLine(id string) *baresipCall {
+	return b.find(func(c *baresipCall) bool { return c.id == id })
+}
+
+// callOf returns the call of an event, or nil. A new one gets the lowest free line.
+func (b *baresipLines) callOf(e baresip.Event) *baresipCall {
+	outgoing := strings.Contains(e.Raw, `"direction":"outgoing"`)
+	if e.Type == "CALL_INCOMING" || outgoing && e.ID == "" && e.Type == "CALL_LOCAL_SDP" {
+		number := 1
+		for b.onLine(strconv.Itoa(number)) != nil {
+			number++
+		}
+		l := line{id: strconv.Itoa(number), peer: userOf(e.PeerURI), ringing: !outgoing, state: chain.Calling}
+		b.calls = append(b.calls, &baresipCall{line: l, callID: e.ID, outgoing: outgoing})
+	}
+	with := func(id string) *baresipCall {
+		return b.find(func(c *baresipCall) bool { return c.callID == id && c.outgoing == outgoing })
+	}
+	return cmp.Or(with(e.ID), with(""))
+}
+
 func (b *baresipLines) follow(e baresip.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	outgoing := strings.Contains(e.Raw, `"direction":"outgoing"`)
-	if e.Type == "CALL_INCOMING" || outgoing && e.ID == "" && e.Type == "CALL_LOCAL_SDP" { // the first offer is before the Call-ID
-		b.calls = append(b.calls, line{id: e.ID, peer: userOf(e.PeerURI), state: chain.Calling})
-	}
-	i := slices.IndexFunc(b.calls, func(l line) bool { return l.id == e.ID })
-	if i < 0 && outgoing {
-		i = slices.IndexFunc(b.calls, func(l line) bool { return l.id == "" })
-	}
-	if i < 0 {
+	if e.Type == "CALL_CLOSED" && e.Param == "Connection reset by user" { // press has removed it
 		return
 	}
-	b.calls[i].id = e.ID
-	switch l := &b.calls[i]; e.Type {
-	case "CALL_INCOMING":
-		l.ringing = true
-	case "CALL_RINGING", "CALL_PROGRESS":
-		l.state = chain.Alerting
-	case "CALL_ESTABLISHED":
-		l.ringing, l.state = false, chain.Talking
-	case "CALL_REMOTE_SDP":
-		if e.Param == "answer" {
-			b.answers[e.ID]++
-		}
-		if e.Param == "answer" && b.resumed == e.ID && l.held {
-			b.resumed = ""
-			b.sendFor(e.ID, "hold", "")
-		}
-	case "TRANSFER":
-		l.referred = true
-	case "CALL_CLOSED":
-		b.calls = slices.Delete(b.calls, i, i+1)
-		if held, ok := findLine(b.calls, isHeld); ok {
-			b.resumed = held.id
-		}
+	c := b.callOf(e)
+	if c == nil || e.ID == "" {
+		return
+	}
+	switch c.callID = e.ID; {
+	case e.Type == "CALL_RINGING", e.Type == "CALL_PROGRESS":
+		c.state = chain.Alerting
+	case e.Type == "CALL_ESTABLISHED":
+		c.ringing, c.state = false, chain.Talking
+	case e.Type == "TRANSFER":
+		c.referred = true
+	case e.Type == "CALL_CLOSED":
+		b.remove(c)
+	case e.Type == "CALL_REMOTE_SDP" && e.Param == "answer":
+		b.answered(e.ID)
 	}
 }
 
-func (b *baresipLines) lines() []line {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.Clone(b.calls)
+func (b *baresipLines) answered(callID string) {
+	for _, c := range b.calls {
+		if c.callID != callID {
+			continue
+		}
+		if c.resumed && c.held {
+			b.sendFor(c, "hold", "")
+		}
+		c.answers, c.resumed = c.answers+1, false
+	}
 }
 
-// sendFor needs the lock.
-func (b *baresipLines) sendFor(id, command, argument string) {
-	b.driver.Send(b.t, "callfind", id)
+func (b *baresipLines) remove(ended *baresipCall) {
+	b.calls = slices.DeleteFunc(b.calls, func(c *baresipCall) bool { return c == ended })
+	for _, c := range b.calls {
+		c.resumed = c.held
+	}
+}
+
+func (b *baresipLines) sendFor(c *baresipCall, command, argument string) {
+	b.driver.Send(b.t, "line", c.id)
 	b.driver.Send(b.t, command, argument)
+}
+
+func (b *baresipLines) lines() (all []line) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, c := range b.calls {
+		all = append(all, c.line)
+	}
+	return all
 }
 
 func (b *baresipLines) dial(number string) { b.driver.dial(b.t, number) }
 
-// mark notes a hold or its end, and returns how many offers of the line were answered.
-func (b *baresipLines) mark(id string, held bool) int {
+func (b *baresipLines) press(verb string, l line, argument string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if i := slices.IndexFunc(b.calls, func(l line) bool { return l.id == id }); i >= 0 {
-		b.calls[i].held, b.calls[i].referred = held, false
-	}
-	return b.answers[id]
-}
-
-func (b *baresipLines) press(verb string, l line, argument string) error {
-	command := cmp.Or(map[string]string{"answer": "accept", "refresh": "reinvite", "key": "sndcode"}[verb], verb)
-	var before int
-	if verb == "hold" || verb == "resume" {
-		before = b.mark(l.id, verb == "hold")
-	}
-	b.mu.Lock()
-	b.sendFor(l.id, command, argument)
-	b.mu.Unlock()
-	if verb != "hold" {
+	c := b.onLine(l.id)
+	if c == nil { // it has just ended
 		return nil
 	}
+	b.sendFor(c, cmp.Or(map[string]string{"answer": "accept", "refresh": "reinvite", "key": "sndcode"}[verb], verb), argument)
+	switch verb {
+	case "hangup":
+		b.remove(c)
+	case "resume":
+		c.held = false
+	case "hold":
+		c.held, c.referred, c.resumed = true, false, false
+		return b.awaitAnswer(c)
+	}
+	return nil
+}
+
+// awaitAnswer gives the lock up meanwhile.
+func (b *baresipLines) awaitAnswer(c *baresipCall) error {
+	before := c.answers
+	b.mu.Unlock()
+	defer b.mu.Lock()
 	return eventually.Poll(chainPace.Patience, func() error {
-		if b.mark(l.id, true) == before {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if c.answers == before {
 			return fmt.Errorf("the hold of %v is not answered", b.driver.phone)
 		}
 		return nil
