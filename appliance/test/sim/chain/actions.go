@@ -223,6 +223,7 @@ func (w *world) join(p *party, _ Action) {
 	w.remove(held)
 	w.remove(second)
 	w.connect(a, b)
+	a.remote, b.remote = Dialled("", b.user()), a.user()
 	w.handOver(a)
 	w.handOver(b)
 }

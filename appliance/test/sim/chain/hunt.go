@@ -68,6 +68,7 @@ type hunt struct {
 
 // dial begins a call of a leg.
 func (w *world) dial(c *call) {
+	c.caller.remote = Dialled("", c.target) // an outside party's calls come from another domain
 	c.caller.call, c.began = c, w.event.from
 	c.timer = w.after(timerC, 10*time.Second, func() { w.fail(c) })
 	c.root = &hunt{call: c, steps: []step{{targets: []string{c.target}}}}
@@ -180,19 +181,32 @@ func (p *party) ringsFor(c *call) bool {
 	return first(p.legs, func(l *leg) bool { return l.ringing != nil && l.ringing.call == c }) != nil
 }
 
+func (p *party) hasCallWith(other *party) bool {
+	return first(p.legs, func(l *leg) bool { return l.remote == UserOf(other.name) }) != nil
+}
+
+// user returns the user or the outside party of a leg, and "" for a service.
+func (l *leg) user() string {
+	if l.party == nil {
+		return ""
+	}
+	return UserOf(l.party.name)
+}
+
 func (w *world) offer(h *hunt, p *party) {
 	switch c := h.call; {
 	case w.isBusy(UserOf(p.name)):
 		w.refused(h, busy)
 	case p.unplugged:
 		h.timers = append(h.timers, w.after(0, w.patience(h), func() { w.refused(h, unreachable) }))
-	case p.habits.Has("single") && len(p.legs) > 0:
+	case p.habits.Has("single") && len(p.legs) > 0, p.habits.Has("one-each") && p.hasCallWith(c.caller.party):
 		w.refused(h, busy)
-	case !w.compatible(c.caller.party, p), p.ringsFor(c):
+	case !w.compatible(c.caller.party, p), p.ringsFor(c) && !p.habits.Has("takes-merged"):
 		w.refused(h, unreachable)
 	default:
 		l := p.addLeg()
 		l.ringing, h.legs, c.rung = h, append(h.legs, l), append(c.rung, p)
+		l.remote = c.caller.user()
 		w.limitRinging(l)
 	}
 }
@@ -304,7 +318,7 @@ func (w *world) answer(c *call, by *leg) {
 	if by.party == nil {
 		w.noteMiss(c)
 	}
-	by.diverted = by.party != nil && UserOf(by.party.name) != c.target
+	by.remote, by.diverted = c.caller.user(), by.user() != c.target
 	w.finish(c)
 	if transferor := c.caller.peer; transferor != nil {
 		w.remove(transferor)

@@ -40,6 +40,7 @@ type leg struct {
 	peer  *leg   // once it is answered; nil again if a transferor has left
 	held  bool   // by its own party
 
+	remote   string // whom its party's phone takes for the far end
 	answered bool
 	diverted bool // to its party, from another number
 	hasHeld  bool // while its peer has held too
