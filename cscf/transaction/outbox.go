@@ -43,6 +43,7 @@ type outgoing struct {
 	expires time.Time
 	size    int  // counted in Outbox.queued
 	answer  bool // a 2xx to an INVITE
+	ack     bool
 	then    func()
 	waiting bool // the write is not safe yet
 }
@@ -56,6 +57,16 @@ func (o *Outbox) find(callID string) *callQueue {
 		}
 	}
 	return nil
+}
+
+// followsAck reports whether m, which may be nil, is a re-INVITE or an UPDATE that would overtake an
+// ACK. Its receiver would refuse it, as the earlier INVITE is not over (RFC 3261 §14.2).
+func (o *Outbox) followsAck(to Peer, m *sipmsg.Message) bool {
+	if m == nil || m.Method() != "INVITE" && m.Method() != "UPDATE" || m.ToTag() == "" {
+		return false
+	}
+	q := o.find(m.CallID())
+	return q != nil && slices.ContainsFunc(q.items, func(item *outgoing) bool { return item.ack && item.to == to })
 }
 
 // Hold holds back the messages of a call from now on, for a write. release is to be called
@@ -120,7 +131,7 @@ func (l *Layer) queue(to Peer, m *sipmsg.Message, raw []byte) bool {
 	}
 	// An ACK lets the next hop drop its record, so ours has to be safe first.
 	ack := bytes.HasPrefix(raw, []byte("ACK ")) || m != nil && m.Method() == "ACK"
-	if !ack && o.fused(to) {
+	if !ack && o.fused(to) && !o.followsAck(to, m) {
 		return false
 	}
 	if m == nil {
@@ -134,7 +145,7 @@ func (l *Layer) queue(to Peer, m *sipmsg.Message, raw []byte) bool {
 		raw = m.Freeze()
 	}
 	_, method := m.CSeq()
-	out := &outgoing{layer: l, to: to, raw: raw, expires: l.env.Now().Add(64 * l.cfg.T1), answer: method == "INVITE" && m.Status()/100 == 2}
+	out := &outgoing{layer: l, to: to, raw: raw, expires: l.env.Now().Add(64 * l.cfg.T1), answer: method == "INVITE" && m.Status()/100 == 2, ack: ack}
 	if ack || !m.IsRequest() {
 		out.size = len(raw)
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"bellwether/cscf/sipmsg"
 )
 
 // hops are two layers that share an Outbox. sent has the names of the messages that left.
@@ -62,6 +64,16 @@ func TestOutbox(t *testing.T) {
 			h.expect("fused")
 			release(nil)
 			h.expect("ack unfused")
+		},
+		"a re-INVITE does not overtake the ACK to a fused hop": func(h *hops) {
+			release := h.a.Hold("x")
+			h.a.send(near, named(ack, "x", "ack"))
+			raw := named(invite+"\r\nTo: <sip:b>;tag=1", "x", "hold")
+			m, _ := sipmsg.Parse(raw) // it lacks headers
+			h.a.pass(near, m, raw)
+			h.expect("")
+			release(nil)
+			h.expect("ack hold")
 		},
 		"a deposed hop sends nothing, and no hop confirms the call": func(h *hops) {
 			release := h.a.Hold("x")
