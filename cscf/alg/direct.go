@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
+	codecs "bellwether/media/offer"
 	"bellwether/media/relay/session"
 )
 
@@ -105,7 +106,7 @@ func (a *ALG) passDirect(l *transaction.Layer, g *leg, m *sipmsg.Message, from D
 		if d == nil || d.isOutdated(m, from, g.ended) {
 			return
 		}
-		if !g.ended && a.continueHold(l, g, d, m, from) {
+		if !g.ended && (a.refreshHold(l, g, d, m, from) || a.continueHold(l, g, d, m, from)) {
 			return
 		}
 		a.endBefore(l, g) // or a successor would play into the conversation
@@ -142,6 +143,43 @@ func (a *ALG) beginHold(l *transaction.Layer, m *sipmsg.Message, e Edge) {
 	}
 	a.add(g)
 	a.save(l, g)
+}
+
+// refreshHold takes the offer of a held phone that keeps its address and codec but would send (RFC 6337
+// §5.3), and reports whether m is one. The holder gets the direction and the version that it has.
+func (a *ALG) refreshHold(l *transaction.Layer, g *leg, d *dialog, m *sipmsg.Message, from Direction) bool {
+	if from != access || !mayOffer(m) {
+		return false
+	}
+	sides, index, _ := d.voice()
+	was := sides[access]
+	now, ok := plainAudio(m)
+	if !ok || was.direction() != codecs.RecvOnly || now.direction() != codecs.SendRecv || now.RTP != was.RTP || commonFormat(was, now).Rate == 0 {
+		return false
+	}
+	held := m.Clone()
+	part, _ := sdp.Find(held)
+	parsed, _ := sdp.Parse(part.Text(), session.MaxStreams) // as plainAudio has
+	if len(parsed.Sections) != len(d.Agreed[access]) {
+		return false
+	}
+	var lines []string
+	for _, line := range parsed.Lines {
+		lines = append(lines, withVersion(line, was.Version-now.Version))
+	}
+	for i, s := range parsed.Sections {
+		if i == index {
+			s.Lines = append(slices.DeleteFunc(s.Lines, func(line string) bool { return line == "a=sendrecv" }), "a=recvonly")
+		}
+		lines = append(append(lines, "m="+strings.Join(s.Fields, " ")), s.Lines...)
+	}
+	part.Replace(held, sdp.Join(lines))
+	if !a.continueHold(l, g, d, held, from) {
+		return false
+	}
+	part, _ = sdp.Find(m)
+	part.Replace(m, sdp.Body(held))
+	return true
 }
 
 // continueHold reports whether the hold outlasts a message. If not, the message is unchanged.

@@ -1,6 +1,7 @@
 package alg
 
 import (
+	"strings"
 	"testing"
 
 	"bellwether/media/relay/session"
@@ -20,6 +21,19 @@ func TestTheHoldOfADirectCall(t *testing.T) {
 		hold(w)
 		w.pass(access, 200, "7 INVITE", answer)
 		w.installed(0)
+	})
+	run(t, "outlasts a refresh of the held phone, whose later answer is new to the holder", func(w *world) {
+		hold(w)
+		w.pass(access, 200, "7 INVITE", answer)
+		refresh := strings.Replace(sdpAt("203.0.113.7", audio, "a=sendrecv"), "o=- 1 1 ", "o=- 1 2 ", 1)
+		w.has(refresh, "o=- 1 2 IN IP4 203.0.113.7")
+		for _, cseq := range []string{"2 INVITE", "3 UPDATE"} {
+			w.has(w.pass(access, 0, cseq, refresh), "o=- 1 1 IN IP4 203.0.113.7", "a=recvonly")
+			w.has(w.pass(core, 200, cseq, offer), "c=IN IP4 198.51.100.1")
+			w.plays(session.Music, "")
+		}
+		w.equal(w.pass(core, 0, "8 INVITE", far(audio)), far(audio))
+		w.equal(w.pass(access, 200, "8 INVITE", refresh), refresh)
 	})
 	run(t, "ends when an early dialog fails", func(w *world) {
 		w.passWith(core, 0, "7 UPDATE", offer, "Bellwether-Hold", "music")
