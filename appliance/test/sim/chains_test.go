@@ -127,14 +127,5 @@ func playChains(t *testing.T, first, n uint64) (missing []chain.Pair) {
 	return missing
 }
 
-// TestRandomChains draws SIM_CHAINS chains, from the seed SIM_SEED on.
-//
-//test:soak
-func TestRandomChains(t *testing.T) {
-	n, all := number(t, "SIM_CHAINS", 30), len(chain.AllPairs())
-	missing := playChains(t, number(t, "SIM_SEED", 1), n)
-	t.Logf("%d of %d pairs of actions have occurred", all-len(missing), all)
-	if n >= 3*uint64(all) && len(missing) > 0 { // a fault can take its turn from a pair
-		t.Errorf("these pairs have not occurred: %v", missing)
-	}
-}
+//test:long
+func TestFixedChains(t *testing.T) { playChains(t, 1, 30) }

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"bellwether/appliance/test/sim/chain"
 )
 
 // faultsEach is how many faults one cluster suffers, so that a seed is soon repeated.
@@ -74,5 +76,15 @@ func (c *cluster) drawChange() change {
 		if ch.possible(c) {
 			return ch
 		}
+	}
+}
+
+// TestRandomChains draws SIM_CHAINS chains, from the seed SIM_SEED on.
+func TestRandomChains(t *testing.T) {
+	n, all := number(t, "SIM_CHAINS", 30), len(chain.AllPairs())
+	missing := playChains(t, number(t, "SIM_SEED", rand.Uint64N(1e9)), n)
+	t.Logf("%d of %d pairs of actions have occurred", all-len(missing), all)
+	if n >= 3*uint64(all) && len(missing) > 0 { // a fault can take its turn from a pair
+		t.Errorf("these pairs have not occurred: %v", missing)
 	}
 }
