@@ -100,7 +100,7 @@ func (b *baresipLines) follow(e baresip.Event) {
 		c.ringing, c.state = false, chain.Talking
 	case e.Type == "TRANSFER":
 		c.referred = true
-	case e.Type == "CALL_CLOSED":
+	case e.Type == "CALL_CLOSED", e.Type == "TRANSFER_FAILED": // at which it hangs up
 		b.remove(c)
 	case e.Type == "CALL_REMOTE_SDP" && e.Param == "answer":
 		b.answered(e.ID)

@@ -260,6 +260,9 @@ func (w *world) canPickUp(p *party, user string) bool {
 		}
 	}
 	l := w.toPickUp(p, user)
+	if l != nil && p.habits.Has("one-each") && p.hasCallWith(l.ringing.call.caller.party) {
+		return false
+	}
 	return l != nil && !l.ringing.call.isCaller(UserOf(p.name)) && w.compatible(p, l.ringing.call.caller.party)
 }
 

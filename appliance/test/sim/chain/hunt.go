@@ -329,6 +329,9 @@ func (w *world) answer(c *call, by *leg) {
 // fail leaves a transferred party with the transferor, who is called back for an outside party.
 func (w *world) fail(c *call) {
 	w.abandon(c)
+	if old := c.caller.peer; old != nil && old.party != nil && old.party.habits.Has("leaves-failed") {
+		w.remove(old)
+	}
 	switch l := c.caller; {
 	case l.peer != nil && l.peer.service == Menu:
 		w.repeatMenu(l.peer)
