@@ -21,10 +21,9 @@ type branch struct {
 	noted      time.Time       // until when the record lets it ring
 	final      *sipmsg.Message // other than 2xx
 	ack        []byte          // of final
-	sent       []byte          // the request, if fit has shortened it
+	quiet      time.Time       // what it hears until then tells nothing new
 	own        bool            // our Via is the only one, see UserAgent
 	revived    bool            // a predecessor began it
-	quiet      time.Time       // what it hears until then tells nothing new
 	cancelled  bool            // a CANCEL was sent, or waits for a provisional response
 	cancelSent bool            // it was sent
 	abandoned  bool            // see Request.Abandon
@@ -195,7 +194,8 @@ func (b *branch) hopRequest(method, to, reason string) []byte {
 // release lets go of the request once nothing is owed upstream: the client
 // transaction may have to absorb repeats for long.
 func (b *branch) release() {
-	b.req, b.forward, b.target, b.final, b.ack, b.sent = nil, nil, nil, nil, nil, nil
+	b.req, b.forward, b.target, b.final, b.ack = nil, nil, nil, nil, nil
+	b.forgetSent()
 }
 
 // lighten lets go of all that repeats of a 2xx do not need. They may come for 64*T1, and
@@ -203,5 +203,6 @@ func (b *branch) release() {
 func (b *branch) lighten() {
 	b.forward = &Forward{Response: b.forward.Response}
 	b.target = &Target{To: b.target.To, Any: b.target.Any, Reach: b.target.Reach}
-	b.id, b.via, b.sent = "", "", nil
+	b.id, b.via = "", ""
+	b.forgetSent()
 }

@@ -14,12 +14,12 @@ type client struct {
 	key      key
 	to       Peer
 	invite   bool
+	again    bool // a predecessor, of ours or of the peer, may have had it
 	state    state
 	raw      []byte // the request while it may have to be repeated, then the ACK
 	interval time.Duration
 	retry    timer                                  // Timer A or E
 	end      timer                                  // Timer B, C, D, F, K or M
-	again    bool                                   // a predecessor, of ours or of the peer, may have had it
 	branch   *branch                                // nil for a CANCEL, and for Layer.Send
 	hidden   *hidden                                // from its target; nil: nothing
 	over     func(status int, resp *sipmsg.Message) // without a branch: gets the final status, and the response if one came; may be nil

@@ -24,6 +24,8 @@ type hidden struct {
 	Vias   []byte `cbor:"1,keyasint"`           // below ours, each ended by a line feed
 	Routes []byte `cbor:"2,keyasint,omitempty"` // the whole Record-Route, likewise; empty: it is shown
 	Shown  []byte `cbor:"3,keyasint,omitempty"` // the user part of the first entry that stands for Routes
+
+	sent []byte // the request as fit has shortened it
 }
 
 // answeredBranch is all that is recorded of a shortened INVITE while its 2xx may be repeated.
@@ -51,15 +53,21 @@ func (b *branch) fit() {
 	m := b.target.Message.Clone()
 	b.hidden = hide(m, b.target.Fit)
 	b.raw = squeeze(m, room)
-	b.sent = b.raw
+	b.hidden.sent = b.raw
 }
 
 // bytes is the request as it is sent.
 func (b *branch) bytes() []byte {
-	if b.sent != nil {
-		return b.sent
+	if b.hidden != nil && b.hidden.sent != nil {
+		return b.hidden.sent
 	}
 	return b.target.Message.Bytes()
+}
+
+func (b *branch) forgetSent() {
+	if b.hidden != nil {
+		b.hidden.sent = nil
+	}
 }
 
 // hide leaves a request its first Via, and what shorten makes of its Record-Route.

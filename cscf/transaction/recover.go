@@ -198,13 +198,12 @@ func (r *Request) revive(f *Forward, kb keptBranch, t *Target) *branch {
 	l, until := r.layer, r.layer.onClock(time.UnixMilli(kb.Ring))
 	via, _ := t.Message.TopVia()
 	top, _ := t.Message.Value(sipmsg.ViaHeader)
-	var sent []byte
 	if kb.Hidden != nil {
 		kb.Hidden.restore(t.Message, via)
-		sent = kb.Message
+		kb.Hidden.sent = kb.Message
 	}
 	b := &branch{
-		req: r, forward: f, target: t, index: kb.Index, id: via.Branch(), via: top, sent: sent,
+		req: r, forward: f, target: t, index: kb.Index, id: via.Branch(), via: top,
 		own: firstHop(t.Message), revived: true, ring: until, noted: until, quiet: l.env.Now().Add(2 * l.cfg.T1),
 	}
 	b.client = client{layer: l, key: clientKey(b.id, "INVITE"), to: t.To, invite: true, raw: kb.Message, branch: b, hidden: kb.Hidden}

@@ -37,9 +37,9 @@ type server struct {
 	req      *Request
 	// cancelled: repeats of a CANCEL that was answered 200 may come.
 	cancelled bool
+	updated   bool            // there is an update of it
 	counted   *Budget         // where it has a place; nil: nowhere
 	kept      string          // key of its record; "": there is none
-	updated   bool            // there is an update of it
 	space     int64           // that it takes of Config.Ringing
 	giveBack  func()          // its share of Config.Waiting; nil: it has none
 	acked     func()          // waits for the ACK of the non-2xx; nil: nothing does
