@@ -158,9 +158,11 @@ func (w *world) advance(h *hunt) {
 			w.ring(h, p)
 		}
 	}
-	for _, target := range h.step.targets {
-		if target != "" && !h.over {
-			w.try(h, target)
+	for _, outside := range []bool{true, false} { // a member rings on when the also-ring of another ends
+		for _, target := range h.step.targets {
+			if target != "" && !h.over && IsOutside(target) == outside {
+				w.try(h, target)
+			}
 		}
 	}
 	w.refused(h, unreachable) // the one that was pending while the others began
