@@ -88,7 +88,7 @@ func (u user) holdCurrent() error {
 
 func (u user) call(number string) error {
 	err := u.holdCurrent()
-	u.softphone.dial(number)
+	u.dial(number)
 	return err
 }
 

@@ -177,7 +177,7 @@ func (l *leg) movable() bool { return l.established() && !l.peer.held }
 
 func (w *world) canTransfer(p *party, target string) bool {
 	l := p.toHangUp()
-	return !p.outside() && l.movable() && l.peer.party != nil && !(l.peer.diverted && l.peer.party.lacks("own-from")) &&
+	return !p.outside() && l.movable() && l.peer.party != nil && (!l.peer.diverted || !l.peer.party.lacks("own-from")) &&
 		target != UserOf(p.name) && target != UserOf(l.peer.party.name)
 }
 

@@ -132,7 +132,7 @@ func (a *Agent) Close() {
 	a.locked(func() {
 		a.closed = true
 		for _, l := range a.lines {
-			l.audio.close()
+			l.close()
 		}
 		if a.udp != nil {
 			_ = a.udp.Close() // nothing is buffered

@@ -155,7 +155,7 @@ func (l *line) answerTo(m *sipmsg.Message) []byte {
 	if i := slices.IndexFunc(offer.formats, func(f format) bool { return f.name == events && f.clock == codecs[0].clock }); i >= 0 {
 		d.formats = append(d.formats, offer.formats[i])
 	}
-	sends, receives := offer.receives() && !(l.held && l.habits.Has("hold=inactive")), offer.sends() && !l.held
+	sends, receives := offer.receives() && (!l.held || !l.habits.Has("hold=inactive")), offer.sends() && !l.held
 	d.direction = map[[2]bool]string{{true, true}: "sendrecv", {true, false}: "sendonly", {false, true}: "recvonly", {false, false}: "inactive"}[[2]bool{sends, receives}]
 	answer := l.describe(d)
 	l.negotiated(offer, codecs[0])
