@@ -99,3 +99,21 @@ func TestAnOrderlyStopExplainsALossOfTheQuorum(t *testing.T) {
 		}
 	}
 }
+
+// The old leader is back before the new one has seen it down.
+func TestTheLeasesThatASlowElectionCostsBelongToTheLeadersFailure(t *testing.T) {
+	at := func(s int) time.Time { return time.Date(2026, 5, 4, 12, 0, s, 0, time.UTC) }
+	st, _ := state.New().Apply(1, []state.Command{
+		{PutNode: &state.Node{Name: "n1", Service: netip.MustParseAddr("192.0.2.1")}},
+		{PutNode: &state.Node{Name: "n2", Service: netip.MustParseAddr("192.0.2.2")}},
+		{PutNode: &state.Node{Name: "n3", Service: netip.MustParseAddr("192.0.2.3")}},
+	})
+	held := Spans{{1, "n2", "n2", at(0), at(3)}, {2, "n3", "n3", at(1), at(3)}, {3, "n1", "n2", at(6), at(10)}, {4, "n1", "n3", at(7), at(10)}}
+	got := new(Tracker).Step(View{
+		Past: Past{Held: held}, Now: at(10), State: st, Lead: &Lead{Previous: "n3", Vacant: at(3), Elected: at(5)},
+		Nodes: map[string]Node{"n1": {Up: true}, "n2": {Up: true}, "n3": {Up: true, Started: at(7)}},
+	})
+	if len(got) != 1 || describe(got[0]).Title() != "n3 went down" || len(got[0].Outages) != 2 {
+		t.Errorf("got %+v, want one incident of n3 with both addresses", got)
+	}
+}

@@ -45,8 +45,12 @@ func (t *Tracker) record(v View) (changed []state.Incident) {
 	for n := range v.State.Nodes() {
 		l.openNode(n.Name)
 	}
-	for _, p := range l.outages {
-		l.attach(p)
+	for _, ofLeader := range []bool{true, false} { // whose failure may explain the others
+		for _, p := range l.outages {
+			if (p.node == v.Lead.Previous) == ofLeader {
+				l.attach(p)
+			}
+		}
 	}
 	for i := range l.all {
 		if in := &l.all[i]; !leaderless(in) && (in.End == 0 || i >= len(before) || !same(*in, before[i])) {
