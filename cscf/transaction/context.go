@@ -264,10 +264,10 @@ func (r *Request) decide() {
 }
 
 // rank orders final responses, the best first: 6xx, then the lowest class,
-// and within a class first those that help the client to try again. A 408, a
+// and within a class first those that help the client to try again. Then come
+// 487 and 486, which tell of a phone that could take the call. A 408, a
 // flow that failed, and the 503 that another hop must not take for ours, come
-// last in theirs. Ties
-// go to the first that came.
+// last in theirs. Ties go to the first that came.
 func rank(status int) int {
 	class := status / 100 * 10
 	switch {
@@ -277,16 +277,24 @@ func rank(status int) int {
 		return class
 	case status == 415 || status == 420 || status == 484:
 		return class + 1
-	case status == 408 || status == 430 || status == 503:
+	case status == 487:
+		return class + 2
+	case status == 486:
 		return class + 3
+	case status == 408 || status == 430 || status == 503:
+		return class + 6
 	}
-	return class + 2
+	return class + 5
 }
 
 // rank puts a 480 with Warning 380 last in its class: that target was never
 // asked, because it has no TLS (RFC 5630 §5.3).
 func (f final) rank() int {
-	if f.status >= 600 && f.forward.SeveralUsers {
+	switch {
+	case !f.forward.SeveralUsers:
+	case f.status == 600 || f.status == 603:
+		return rank(486) + 1
+	case f.status >= 600:
 		return rank(503) + 1
 	}
 	if f.status == 480 && f.m != nil {

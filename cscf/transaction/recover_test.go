@@ -61,7 +61,7 @@ func tales() []tale {
 			acts: map[Peer][]act{bob: {{0, 180}}, carol: {{0, 183}}}, ends: map[Peer]string{bob: "487", carol: "487"},
 		},
 		{
-			name: "cancelled while the second phone rings", groups: [][]Peer{{bob}, {carol}}, cancel: 6 * second, want: "480", // which came first
+			name: "cancelled while the second phone rings", groups: [][]Peer{{bob}, {carol}}, cancel: 6 * second, want: "487",
 			acts: map[Peer][]act{bob: {{2 * second, 480}}, carol: {{0, 180}}}, ends: map[Peer]string{bob: "480", carol: "487"},
 		},
 		{

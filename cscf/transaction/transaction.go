@@ -246,7 +246,7 @@ type Forward struct {
 	// (RFC 3261 §16.6). The layer keeps them.
 	Groups [][]Target
 	// SeveralUsers says that the targets are not one user's. A 6xx speaks for one user
-	// (RFC 3261 §21.6), so it ends only its branch, and any other response is better.
+	// (RFC 3261 §21.6), so it ends only its branch, and ranks after a 486.
 	SeveralUsers bool
 	// Decisive reports whether a refusal speaks for the targets that are still pending, as a 6xx
 	// does. nil is allowed.

@@ -42,6 +42,8 @@ type chainStage struct {
 	hosts  map[string]*virtual.Host
 	began  time.Time
 
+	outage struct{ from, to time.Time } // of the fault that may end calls
+
 	mu       sync.Mutex
 	ladder   []string
 	callIDs  []string      // of INVITEs
@@ -194,7 +196,15 @@ func (s *chainStage) Do(a chain.Action) (chain.Damage, error) {
 	case <-time.After(time.Duration(a.Fault.After) * 30 * ms):
 	}
 	s.note("%s", a.Fault.Name)
-	return strike(), err
+	struck, damage := time.Now(), strike()
+	if damage.Calls {
+		s.outage.from, s.outage.to = struck, time.Now().Add(chain.Retransmission)
+	}
+	return damage, err
+}
+
+func (s *chainStage) inOutage(t time.Time) bool {
+	return !t.Before(s.outage.from) && !t.After(s.outage.to)
 }
 
 func (s *chainStage) begin(a chain.Action) error {
@@ -241,7 +251,7 @@ func (s *chainStage) Leftovers() error {
 		errs = append(errs, fmt.Errorf("the lamps of %v are still lit", lit))
 	}
 	for _, a := range s.agents {
-		errs = append(errs, a.Complaints())
+		errs = append(errs, a.Complaints(s.inOutage))
 	}
 	return errors.Join(errs...)
 }

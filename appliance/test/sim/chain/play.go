@@ -43,8 +43,8 @@ type Pace struct {
 const (
 	// faultGuard is the time that a fault's action has before a ring time ends.
 	faultGuard = 9 * time.Second
-	// retransmission is the longest pause of SIP after an outage that is shorter than faultGuard.
-	retransmission = 4 * time.Second
+	// Retransmission is the longest pause of SIP after an outage that is shorter than faultGuard.
+	Retransmission = 4 * time.Second
 	// LastTimer is how long a transaction may outlast its call.
 	LastTimer = timerB + 3*time.Second
 )
@@ -140,7 +140,7 @@ func (p *player) retry(until time.Duration, check func() error) error {
 func (w *world) begin(a Action, took span) {
 	w.event = span{took.from, took.to + w.pace.Slack}
 	if a.Fault != nil {
-		w.event.to += retransmission
+		w.event.to += Retransmission
 		for _, t := range w.timers {
 			t.to = max(t.to, w.event.to)
 		}
@@ -172,7 +172,7 @@ func (p *player) giveUp(parties []*party) {
 			}
 		}
 	}
-	time.Sleep(retransmission)
+	time.Sleep(Retransmission)
 	p.hangUpAll(parties)
 	time.Sleep(LastTimer)
 	p.hangUpAll(slices.DeleteFunc(slices.Clone(p.parties), func(q *party) bool { return len(q.legs) > 0 })) // a call may have rung anybody

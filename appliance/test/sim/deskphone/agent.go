@@ -63,6 +63,7 @@ type Agent struct {
 	lines      []*line // with a dialog or an INVITE, of all parties
 	nextPort   uint16
 	complaints []error
+	refusals   []refusal
 
 	registration dialog
 	registered   bool
@@ -144,11 +145,24 @@ func (a *Agent) complain(format string, args ...any) {
 	a.complaints = append(a.complaints, fmt.Errorf("%s: %s", a.cfg.Name, fmt.Sprintf(format, args...)))
 }
 
-// Complaints returns what the agent has found wrong with its peers.
-func (a *Agent) Complaints() error {
+// refusal is that of a re-INVITE.
+type refusal struct {
+	at     time.Time
+	status int
+}
+
+// Complaints returns what the agent has found wrong with its peers. A call may be lost at the times
+// for which outage is true.
+func (a *Agent) Complaints(outage func(time.Time) bool) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return errors.Join(a.complaints...)
+	all := slices.Clone(a.complaints)
+	for _, r := range a.refusals {
+		if !outage(r.at) {
+			all = append(all, fmt.Errorf("%s: gets %d for a re-INVITE", a.cfg.Name, r.status))
+		}
+	}
+	return errors.Join(all...)
 }
 
 func (a *Agent) listen(port uint16, receive func([]byte, netip.AddrPort)) (machine.UDPConn, error) {

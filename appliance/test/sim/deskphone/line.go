@@ -231,7 +231,7 @@ func (l *line) reinvited(m *sipmsg.Message, withOffer bool) {
 	case status == 481 || status == 408:
 		l.hangUp()
 	default:
-		l.complain("gets %d for a re-INVITE", status)
+		l.refusals = append(l.refusals, refusal{time.Now(), status})
 	}
 }
 
