@@ -45,6 +45,23 @@ func TestAnOldPeerGetsNoLink(t *testing.T) {
 	})
 }
 
+func TestAPeerWithoutARevisionIsEarlierWhileItsSessionLasts(t *testing.T) {
+	inNetwork(t, func(t *testing.T, w *network) {
+		ring := w.ring(2)
+		if ring[0].HasEarlierPeer() || ring[1].HasEarlierPeer() {
+			t.Error("a peer of this release counts as earlier")
+		}
+		conn := w.link(ring[1], ring[0], 0)
+		if time.Sleep(100 * time.Millisecond); !ring[0].HasEarlierPeer() {
+			t.Error("a peer of 0.2.0 is not noticed")
+		}
+		must(t, conn.NetConn().Close())
+		if time.Sleep(time.Minute); ring[0].HasEarlierPeer() {
+			t.Error("it still counts after it has gone")
+		}
+	})
+}
+
 func TestANewPeerDoesNotJoinAnOldRing(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		old, h := w.hosts[0], w.hosts[1]
