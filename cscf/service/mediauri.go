@@ -30,6 +30,11 @@ func IsOutsideLogin(u sipmsg.URI) bool {
 	return IsAnyMailbox(target)
 }
 
+// IsLogin reports whether a URI lets its caller listen to a mailbox.
+func IsLogin(u sipmsg.URI) bool {
+	return u.User == VoicemailUser && (!IsDeposit(u) || IsOutsideLogin(u))
+}
+
 // RetrievalURI returns the Request-URI that opens the caller's own mailbox.
 func RetrievalURI(host string) string { return "sip:" + VoicemailUser + "@" + host }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver/conference"
 	"bellwether/media/mediaserver/ivr"
@@ -38,6 +39,9 @@ func (s *Server) confer(asked ivr.Service) (func(ivr.Call), int) {
 	extension, _ := st.Extension(number)
 	if extension.Room == nil {
 		return nil, 404
+	}
+	if from, _ := st.Extension(dialplan.UserOf(asked.Asserted)); from.Room != nil && !dialplan.HasUser(st, asked.Asserted) {
+		return nil, 403 // nobody would ever hang up
 	}
 	caller := conference.Caller{Identity: cmp.Or(asked.Asserted, asked.From)}
 	if impi, ok := st.PrivateIdentity(asked.Asserted); ok {

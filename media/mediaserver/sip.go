@@ -132,6 +132,8 @@ func (s *Server) invite(r *transaction.Request, invite dialog.Request) {
 		shard.Post(func() {
 			if !found {
 				status = 481
+			} else if replaced != nil && isLogin(asked.URI) && asked.Asserted != replaced.Service().Asserted {
+				status = 403
 			}
 			if status != 0 || r.Finished() {
 				if s.calls.release(nil); !r.Finished() {
