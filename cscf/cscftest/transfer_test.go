@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/ua"
 )
 
 // transfer is alice in a call with bob, whom she hands over to one of carol's phones.
@@ -55,9 +57,9 @@ func replaces(callID, fromTag, toTag string) string {
 }
 
 // refer sends alice's REFER, and returns the URI in the Refer-To that bob receives.
-func (s *transfer) refer(uri string) string {
+func (s *transfer) refer(uri string, headers ...string) string {
 	s.t.Helper()
-	s.alice.Send(s.alice.InDialog("REFER", s.invite, s.ok, "Refer-To: <"+uri+">"))
+	s.alice.Send(s.alice.InDialog("REFER", s.invite, s.ok, append(headers, "Refer-To: <"+uri+">")...))
 	got := s.bob.Expect(0, "REFER")
 	s.bob.Answer(got, 202)
 	s.alice.Expect(202, "REFER")
@@ -225,6 +227,17 @@ func TestWhoMayReplaceADialog(t *testing.T) {
 		s.alice.Expect(403, "REFER")
 		s.bob.Silent()
 	})
+	runTransfer(t, "a Replaces that is incomplete, huge or doubled admits nobody", func(t *testing.T, s *transfer) {
+		others, _ := ua.ReplacesOf(s.follow(s.carol.AOR + s.consult()))
+		own := ua.Replaces{CallID: s.ok.CallID(), FromTag: s.ok.ToTag(), ToTag: s.ok.FromTag()}.String()
+		for _, value := range []string{";", others.CallID, others.CallID + ";to-tag=;from-tag=", strings.Repeat("x", 8000) + own, own + ", " + others.String()} {
+			wantRejected(s.bob, s.bob.Request("INVITE", s.carol.AOR, "Replaces: "+value), 481)
+		}
+		invite := s.bob.Request("INVITE", s.carol.AOR, "Replaces: "+own)
+		invite.AddNamed("Replaces", others.String())
+		s.bob.Send(invite)
+		wantText(t, s.alice.Expect(0, "INVITE"), own, "!"+others.CallID)
+	})
 	runTransfer(t, "a party moves its own call", func(_ *testing.T, s *transfer) {
 		connect(s.alice, s.carol, (&transfer{bob: s.alice}).follow(s.carol.AOR+s.consult()))
 	})
@@ -251,4 +264,27 @@ func TestTransferWhileTheTargetRings(t *testing.T) {
 			want(t, s.bob.Expect(0, "REFER"), sipmsg.ReferTo, "<"+s.carol.AOR+">")
 		})
 	}
+}
+
+func TestOnlyATransferByItsTargetGetsPastAForwarding(t *testing.T) {
+	claims := func(user string) []string {
+		return []string{"Referred-By: <sip:" + user + "@ims.test>", "P-Charging-Vector: icid-value=1;bw-reason=transfer;bw-transferor=" + user}
+	}
+	runTransfer(t, "also without Referred-By, and after a takeover", func(_ *testing.T, s *transfer) {
+		s.Apply(state.MMTel{IMPI: "carol", ForwardAlways: "alice"}.Put())
+		referTo := s.refer(s.carol.AOR)
+		s.lives(successor, true, 1, 3, 4, 6)
+		connect(s.bob, s.carol, s.follow(referTo))
+	})
+	runTransfer(t, "not a caller who claims one", func(_ *testing.T, s *transfer) {
+		s.Apply(state.MMTel{IMPI: "carol", ForwardAlways: "alice"}.Put())
+		connect(s.bob, s.alice, s.bob.Request("INVITE", s.carol.AOR, claims("alice")...))
+	})
+	runTransfer(t, "not a transferor who claims to be that target", func(_ *testing.T, s *transfer) {
+		s.Subscriber("dave", "sip:dave@ims.test")
+		dave := s.NewPhone("b", "192.0.2.4:5060", "dave", "sip:dave@ims.test")
+		registered(dave)
+		s.Apply(state.MMTel{IMPI: "carol", ForwardAlways: "dave"}.Put())
+		connect(s.bob, dave, s.bob.Request("INVITE", s.refer(s.carol.AOR, claims("dave")...), claims("dave")...))
+	})
 }

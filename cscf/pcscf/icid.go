@@ -31,6 +31,9 @@ func (c *CSCF) legOf(m *sipmsg.Message, b *binding, flow sipmsg.Flow) private.Le
 	if !ok || !c.alg.MayBeWebCallProxy(flow.Remote.Addr().Unmap()) {
 		return leg
 	}
+	if leg.ICID == web.ICID {
+		web.Transferor = leg.Transferor
+	}
 	_, referred := m.Value(sipmsg.ReferredBy)
 	if _, replaces := ua.ReplacesOf(m); referred || replaces || leg.ICID == web.ICID {
 		web.Reason = private.Transfer

@@ -73,7 +73,10 @@ func (u user) Request(r *transaction.Request) {
 	}
 	if m.ToTag() != "" && u.followsDialog(m) {
 		u.inCall(m, r.From)
-		charging.CompleteRefer(m, u.transferorsDialog)
+		if m.Method() == "REFER" {
+			author, _ := u.transferor(j, m)
+			charging.CompleteRefer(m, author, u.transferorsDialog)
+		}
 		if m.Method() == "REFER" && r.From.Group == 0 {
 			u.admitRefer(j, m, func() { u.route(j, m) })
 			return

@@ -462,11 +462,13 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 		r.Reply(404, "", nil) // the route set leads out of the trust domain: nowhere
 		return
 	}
-	charging.CompleteRefer(m, c.dialogs.transferorsDialog)
-	if m.Method() == "REFER" && from == state.PCSCF {
-		if sender, ok := asserted(r.Message); ok {
+	if m.Method() == "REFER" {
+		var author string
+		if sender, ok := asserted(r.Message); ok && from == state.PCSCF {
+			author = sender
 			m.Set(sipmsg.PServedUser, "<"+sender+">") // a ring has a dial plan of its own
 		}
+		charging.CompleteRefer(m, author, c.dialogs.transferorsDialog)
 	}
 	var timer refresh
 	if method := m.Method(); (method == "INVITE" || method == "UPDATE") && !shard.inEmergency(k) {

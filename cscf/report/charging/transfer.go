@@ -50,9 +50,9 @@ func Transfer(referred, replaced Dialog) private.Leg {
 }
 
 // CompleteRefer writes the result of Transfer into a REFER of a dialog, unless an earlier hop has.
-// find is given the tags of the transferor and of the other party.
-func CompleteRefer(m *sipmsg.Message, find func(callID, localTag, remoteTag string) Dialog) {
-	if m.Method() != "REFER" || private.LegOf(m).Reason == private.Transfer {
+// author is the user who has sent it, or "". find is given the tags of the transferor and of the other party.
+func CompleteRefer(m *sipmsg.Message, author string, find func(callID, localTag, remoteTag string) Dialog) {
+	if private.LegOf(m).Reason == private.Transfer {
 		return
 	}
 	var replaced Dialog
@@ -60,5 +60,8 @@ func CompleteRefer(m *sipmsg.Message, find func(callID, localTag, remoteTag stri
 		r := ua.ParseReplaces(referral.Replaces)
 		replaced = find(r.CallID, r.FromTag, r.ToTag)
 	}
-	private.SetLeg(m, Transfer(find(m.CallID(), m.FromTag(), m.ToTag()), replaced))
+	l := Transfer(find(m.CallID(), m.FromTag(), m.ToTag()), replaced)
+	by, _ := sipmsg.ParseURI(author)
+	l.Transferor = by.User
+	private.SetLeg(m, l)
 }

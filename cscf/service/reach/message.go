@@ -22,8 +22,8 @@ func CallOf(st *state.State, domain string, m *sipmsg.Message, now time.Time) Ca
 	for element := range m.Elements(sipmsg.PAssertedIdentity) {
 		c.Caller = cmp.Or(c.Caller, identityIn(element))
 	}
-	if by, ok := m.Value(sipmsg.ReferredBy); ok { // its host may be any name of the domain, or the phone's
-		c.Transferor = dialplan.Identity(st, domain, dialplan.UserOf(identityIn(by)))
+	if by := private.LegOf(m).Transferor; by != "" {
+		c.Transferor = dialplan.Identity(st, domain, by)
 	}
 	for a := range service.Diversions(m) {
 		if !isOwn(st, domain, a) {

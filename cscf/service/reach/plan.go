@@ -88,7 +88,7 @@ type Call struct {
 	EmergencyNumbers []string // of the configuration, beside those of the dial plan
 
 	Caller     string   // canonical identity
-	Transferor string   // who has sent the caller here, by Referred-By
+	Transferor string   // the user who has sent the caller here
 	Anonymous  bool     // the caller withholds it
 	Diverters  []string // the identities of the home network that have diverted the call, one for each diversion
 	Groups     []string // those of them that are ring groups and ring their members, the last one first

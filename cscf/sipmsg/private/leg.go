@@ -15,6 +15,8 @@ type Leg struct {
 	// CalleeICID is that of a call which the callee has made, and which goes on in this leg after an
 	// attended transfer. If it equals ICID, the caller has made none.
 	CalleeICID string `cbor:"4,keyasint,omitempty"`
+	// Transferor is the user part of the user whose REFER the caller follows. Unlike Referred-By, no phone writes it.
+	Transferor string `cbor:"5,keyasint,omitempty"`
 }
 
 // The reasons for a further leg.
@@ -30,6 +32,7 @@ const (
 	parentParam = ownParams + "parent="
 	reasonParam = ownParams + "reason="
 	calleeParam = ownParams + "callee="
+	byParam     = ownParams + "transferor="
 
 	maxID = 64 // bytes
 )
@@ -41,6 +44,7 @@ func LegOf(m *sipmsg.Message) Leg {
 	if i := strings.Index(value, ownParams); i >= 0 && l.ICID != "" {
 		own := value[i:]
 		l.Parent, l.Reason, l.CalleeICID = idAfter(own, parentParam), idAfter(own, reasonParam), idAfter(own, calleeParam)
+		l.Transferor = idAfter(own, byParam)
 	}
 	return l
 }
@@ -71,7 +75,7 @@ func SetLeg(m *sipmsg.Message, l Leg) {
 	} else {
 		value = icidParam + l.ICID
 	}
-	for _, p := range [...][2]string{{parentParam, l.Parent}, {reasonParam, l.Reason}, {calleeParam, l.CalleeICID}} {
+	for _, p := range [...][2]string{{parentParam, l.Parent}, {reasonParam, l.Reason}, {calleeParam, l.CalleeICID}, {byParam, l.Transferor}} {
 		if p[1] != "" {
 			value += p[0] + p[1]
 		}
@@ -81,7 +85,7 @@ func SetLeg(m *sipmsg.Message, l Leg) {
 
 // Below returns the leg that follows one whose call record has an id.
 func (l Leg) Below(record string) Leg {
-	return Leg{ICID: l.ICID, Parent: record, CalleeICID: l.CalleeICID}
+	return Leg{ICID: l.ICID, Parent: record, CalleeICID: l.CalleeICID, Transferor: l.Transferor}
 }
 
 // MarkDiverted gives the reason Diversion to the leg of an INVITE.
