@@ -41,6 +41,19 @@ func TestTheVisitorHangsUp(t *testing.T) {
 	}
 }
 
+func TestTheRecordHasTheICIDOfItsInvite(t *testing.T) {
+	w := startWith(t, Params{ID: cdr.NewID()})
+	w.assign(alice)
+	leg, _ := cdr.WebLeg(w.last("INVITE", alice).CallID())
+	w.respond("INVITE", alice, 200, "alice")
+	w.send(protocol.Message{Type: protocol.ACK})
+	w.request("BYE", "")
+	w.wantEnd(cdr.Answered, cdr.Callee, 200)
+	if r := w.ended[0]; r.ICID == "" || r.ICID != leg.ICID || r.ID != leg.Parent {
+		t.Errorf("the record %s has the ICID %q, and its INVITE gets %+v", r.ID, r.ICID, leg)
+	}
+}
+
 func TestTheAgentHangsUp(t *testing.T) {
 	w := established(t)
 	w.request("BYE", "", "From: <sip:eve@pbx.test>;tag=eve")

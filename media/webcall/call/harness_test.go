@@ -1,6 +1,7 @@
 package call
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -114,7 +115,7 @@ func start(t *testing.T) *world { return startWith(t, Params{}) }
 
 func startWith(t *testing.T, p Params) *world {
 	w := newWorld(t)
-	p.ID, p.Group, p.Ring, p.MaxWait = "c0ffee", "sales", 20*time.Second, 10*time.Minute
+	p.ID, p.Group, p.Ring, p.MaxWait = cmp.Or(p.ID, "c0ffee"), "sales", 20*time.Second, 10*time.Minute
 	w.call = Start(w, w.media, accountAt("192.0.2.1:7060"), p, protocol.Message{SDP: "page", Audio: true})
 	w.want("page Media")
 	return w
