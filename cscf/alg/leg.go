@@ -34,6 +34,8 @@ type leg struct {
 	Peer  netip.AddrPort // where the user agent's SIP comes from
 	NAT   bool           `json:",omitempty"`
 
+	CoreLeg CoreLeg `json:",omitzero"`
+
 	Emergency bool `json:",omitempty"`
 	HoldOnly  bool `json:",omitempty"` // see direct.go; Caller is then the holder's side
 

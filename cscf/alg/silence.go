@@ -47,8 +47,9 @@ func (a *ALG) reportSilence(now time.Time) {
 	for _, g := range a.live {
 		for side, heard := range g.heard {
 			if d := g.confirmed(); d != nil && !g.HoldOnly && now.Sub(g.reported) < maxReportAge && g.reported.Sub(heard) >= mediaTimeout {
+				callID, caller := g.listed()
 				silent = append(silent, release.Silence{
-					CallID: release.Listed(g.CallID), Callee: Direction(side) != g.Caller, Held: !d.flowing() || g.Ringback, Trunk: g.Trunk != "",
+					CallID: release.Listed(callID), Callee: Direction(side) != caller, Held: !d.flowing() || g.Ringback, Trunk: g.Trunk != "",
 				})
 			}
 		}
@@ -62,11 +63,9 @@ func (a *ALG) reportSilence(now time.Time) {
 func (a *ALG) keepSessions(callIDs []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, id := range callIDs {
-		for _, g := range a.calls[id] {
-			if !g.ended && g.confirmed() != nil {
-				g.seen = time.Now()
-			}
+	for _, g := range a.listedAs(callIDs) {
+		if g.confirmed() != nil {
+			g.seen = time.Now()
 		}
 	}
 }

@@ -49,11 +49,9 @@ func Summary(m *sipmsg.Message, byCaller bool) session.Summary {
 func (a *ALG) summaries(_ context.Context, callIDs []string) (map[string]Live, error) {
 	found := map[string]Live{}
 	a.mu.Lock()
-	for _, id := range callIDs {
-		for _, g := range a.calls[id] {
-			if !g.ended && !g.Transit && !g.HoldOnly && time.Since(g.reported) < maxReportAge {
-				found[id] = found[id].With(Live{g.report.Summary(g.Caller == access), []string{a.hostOf(g.Host).node}})
-			}
+	for _, g := range a.listedAs(callIDs) {
+		if id, caller := g.listed(); !g.Transit && !g.HoldOnly && time.Since(g.reported) < maxReportAge {
+			found[id] = found[id].With(Live{g.report.Summary(caller == access), []string{a.hostOf(g.Host).node}})
 		}
 	}
 	a.mu.Unlock()
@@ -72,10 +70,10 @@ func (a *ALG) Users() (users []string) {
 
 // AddQuality gives private.Media to a message that the IBCF sends to the core on behalf of a relayed
 // trunk: an INVITE, or the response to a BYE.
-func (a *ALG) AddQuality(m *sipmsg.Message, e Edge) {
+func (a *ALG) AddQuality(m *sipmsg.Message, callID string, e Edge) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, g := range a.calls[m.CallID()] {
+	for _, g := range a.calls[callID] {
 		switch {
 		case g.Edge != e.ID || g.Trunk != e.Trunk:
 		case m.IsRequest():

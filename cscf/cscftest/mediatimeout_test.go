@@ -2,6 +2,7 @@ package cscftest_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -120,6 +121,24 @@ func TestMediaTimeout(t *testing.T) {
 		getsBye(t, provider, release.MediaTimeout)
 		c.wantCause(t, release.MediaTimeout)
 	})
+	for _, dies := range []bool{false, true} {
+		runBorder(t, fmt.Sprint("a silent target of another Call-ID dies: ", dies), relayedTrunk, func(t *testing.T, b *border) {
+			k := b.customerCalls()
+			refers(b.alice, k, b.bob.AOR)
+			picksUp(b.bob)
+			picksUp(b.provider)
+			k.calleeLeaves(b.alice)
+			b.failOverAll()
+			bye := probed(b.provider, 200)
+			if !dies {
+				probed(b.bob, 200)
+			}
+			b.relayFor(t, 20*time.Minute, dies, false)
+			if sessions := b.p[0].ALG().Stats().Sessions; bye.Load() != dies || !dies && sessions != 1 {
+				t.Errorf("BYE to the provider: %v; %d sessions", bye.Load(), sessions)
+			}
+		})
+	}
 	runRelayed(t, "a phone on hold may be away for a minute, but not for ever", func(t *testing.T, c *ims, alice, provider *cscftest.Phone) {
 		invite := withAudio(alice.Request("INVITE", outside), alice, "a=inactive\r\n")
 		alice.Send(invite)

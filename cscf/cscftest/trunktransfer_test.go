@@ -306,3 +306,29 @@ func TestBorderEndsACallOfTwoOutsideParties(t *testing.T) {
 		}
 	}
 }
+
+// RFC 3261 §8.1.1.4: each call of a transfer has a Call-ID of its own.
+func TestBorderGivesATransferItsOwnCallID(t *testing.T) {
+	runBorder(t, "the first call, the transfer and the recall differ", state.Trunk{}, func(t *testing.T, b *border) {
+		k := b.customerCalls()
+		refers(b.alice, k, b.bob.AOR)
+		refused := rejects(b.bob, 486)
+		b.alice.Answer(b.alice.Expect(0, "NOTIFY"), 200)
+		k.calleeLeaves(b.alice)
+		ids := map[string]bool{k.got.CallID(): true, refused.CallID(): true, picksUp(b.alice).CallID(): true}
+		if len(ids) != 3 {
+			t.Errorf("three calls have the Call-IDs %v", ids)
+		}
+	})
+	runBorder(t, "an operator ends the call by that of a target that rings, and nobody is recalled", state.Trunk{}, func(t *testing.T, b *border) {
+		k := b.customerCalls()
+		refers(b.alice, k, b.bob.AOR)
+		invite := b.bob.Expect(0, "INVITE")
+		b.bob.Answer(invite, 180)
+		k.calleeLeaves(b.alice)
+		b.failOverAll()
+		b.order(t, release.Order{CallID: invite.CallID()}, 1, 0)
+		getsBye(t, b.provider, release.Operator)
+		b.alice.Silent()
+	})
+}

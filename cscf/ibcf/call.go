@@ -74,6 +74,7 @@ type call struct {
 
 	trunk        *state.Trunk // as last seen, for a BYE after its removal
 	charged      bool         // it counts for User; guarded by callTable.mu
+	listed       []string     // see noteCoreLegs; guarded by callTable.mu
 	diversionKey string       // see IBCF.loops; set before the call is in the table
 	stopRefresh  func()
 	stopExpiry   func() // guarded by callTable.mu
@@ -106,7 +107,7 @@ type leg struct {
 	ackDue  bool // a trunk's 2xx to our offer waits for the phone's ACK
 
 	Party   party  `cbor:",omitzero"`
-	Joined  string `cbor:",omitempty"` // the Call-ID of a leg that began with Replaces
+	Joined  string `cbor:",omitempty"` // the Call-ID of a leg that a transfer or Replaces began
 	Refusal int    `cbor:",omitempty"` // the status with which that INVITE was refused
 
 	reliable    ua.Provisionals // to an INVITE whose PRACKs we send

@@ -7,6 +7,9 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
+// transferCallIDSchema is the first whose IBCFs can go on with a transfer's leg of another Call-ID.
+const transferCallIDSchema = 5
+
 // widenForOldEdge is widen for an incoming call. A P-CSCF or PN of version 0.2.0 leaves the second
 // INVITE to the IBCF, and does not mark the refusal.
 func (h *hunt) widenForOldEdge(refusal *sipmsg.Message) bool {

@@ -3,9 +3,8 @@
 // and replicated store. In a ring, each PN hosts one for its own trunks; see Site.
 //
 // The IBCF is a back-to-back user agent: a trunk sees one Via, no Record-Route and the
-// cluster's Contact. Only the Call-ID is the same on both sides, until a leg is replaced.
-// Where a call goes is the
-// decision of package dialplan, and the S-CSCF writes its call record.
+// cluster's Contact. Only the Call-ID is the same on both sides, until the call is transferred.
+// Where a call goes is the decision of package dialplan, and the S-CSCF writes its call record.
 //
 // Invariants:
 //   - A request counts as a trunk's only if it comes from one of the trunk's addresses, and
@@ -152,7 +151,7 @@ func (b *IBCF) StraySuccess(l *transaction.Layer, m *sipmsg.Message, from transa
 // findLeg returns the leg with these tags, if the sender is on that leg's side of the border.
 func (b *IBCF) findLeg(callID, localTag, remoteTag string, from transaction.Peer) (*call, *leg) {
 	if from.Group != 0 {
-		callID, _ = b.joins.home(callID, remoteTag)
+		callID, _ = b.homeOf(callID, localTag, remoteTag)
 	}
 	for _, c := range b.calls.withCallID(callID) {
 		if g := c.find(localTag, remoteTag); g != nil && b.sentBy(g, from) {

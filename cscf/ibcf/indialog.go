@@ -226,7 +226,7 @@ func (b *IBCF) originate(l *transaction.Layer, g *leg, method string, edit func(
 // ownRequest takes a request of originate.
 func (b *IBCF) ownRequest(r *transaction.Request) {
 	m := r.Message
-	home, _ := b.joins.home(m.CallID(), m.ToTag())
+	home, _ := b.homeOf(m.CallID(), m.FromTag(), m.ToTag())
 	for _, c := range b.calls.withCallID(home) {
 		if out := c.find(m.FromTag(), m.ToTag()); out != nil {
 			b.forward(r, c, out, m, func(final *sipmsg.Message) {
@@ -242,6 +242,9 @@ func (b *IBCF) ownRequest(r *transaction.Request) {
 				}
 				r.Reply(final.Status(), "", nil)
 			})
+			if m.ToTag() == "" && out.Joined != "" { // the INVITE's record holds back only its own Call-ID
+				b.save(r.Layer(), c)
+			}
 			return
 		}
 	}

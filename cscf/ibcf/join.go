@@ -7,14 +7,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/cscf/alg"
+	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
 )
 
-// An INVITE with Replaces joins a dialog of another Call-ID to a call. That leg is stored in the
-// call's one record, so no failover finds half a hand-over. The shard of the leg's Call-ID only
-// passes its messages to the call's shard; see transaction.Joiner.
+// An INVITE with Replaces, or ours for a transfer, joins a dialog of another Call-ID to a call. That
+// leg is stored in the call's one record, so no failover finds half a hand-over. The shard of the
+// leg's Call-ID only passes its messages to the call's shard; see transaction.Joiner.
 
 // maxJoins bounds the dialogs that try to join the calls of one Call-ID.
 const maxJoins = 64
@@ -27,7 +29,7 @@ type join struct {
 	used time.Time
 }
 
-// joinTable finds the calls of joined dialogs. The zero value is ready.
+// joinTable finds the calls of dialogs that began with Replaces. The zero value is ready.
 type joinTable struct {
 	inUse  atomic.Bool
 	mu     sync.Mutex
@@ -81,15 +83,17 @@ func (t *joinTable) sweep(calls *callTable) {
 
 // Joined implements transaction.Joiner.
 func (b *IBCF) Joined(m *sipmsg.Message, from transaction.Peer) func(func(*transaction.Layer)) {
-	if m.Method() != "INVITE" && !b.joins.inUse.Load() || m.IsRequest() && b.cfg.Site == nil && !b.Claims(m, from) {
+	callID := m.CallID()
+	plain := m.Method() != "INVITE" && !b.joins.inUse.Load() && sipmsg.FirstCallID(callID) == callID
+	if plain || m.IsRequest() && b.cfg.Site == nil && !b.Claims(m, from) {
 		return nil
 	}
-	tag := m.ToTag()
+	local, remote := m.FromTag(), m.ToTag()
 	if m.IsRequest() && from.Group != b.env.Group.ID {
 		b.expectJoin(m)
-		tag = m.FromTag()
+		local, remote = remote, local
 	}
-	home, joined := b.joins.home(m.CallID(), tag)
+	home, joined := b.homeOf(callID, local, remote)
 	if !joined || !m.IsRequest() && (from.Group == 0 || len(slices.Collect(m.Elements(sipmsg.ViaHeader))) > 1) { // that is the P-CSCF's
 		return nil
 	}
@@ -113,15 +117,52 @@ func (b *IBCF) expectJoin(m *sipmsg.Message) {
 			return // that leg would get no more messages
 		}
 	}
-	if home, known := b.homeOf(replaces); known {
+	if home, _ := b.homeOf(replaces.CallID, replaces.ToTag, replaces.FromTag); b.calls.hasAnswered(home) {
 		b.joins.add(m.CallID(), m.FromTag(), strings.Clone(home))
 	}
 }
 
-// homeOf returns the Call-ID of the answered call that Replaces may mean; false if there is none.
-func (b *IBCF) homeOf(r ua.Replaces) (string, bool) {
-	home, _ := b.joins.home(r.CallID, r.FromTag)
-	return home, b.calls.hasAnswered(home)
+// homeOf returns the Call-ID of the call of a dialog in the core, and whether the dialog is a joined one.
+func (b *IBCF) homeOf(callID, localTag, remoteTag string) (string, bool) {
+	if home, ok := sipmsg.TransferredCall(callID, localTag); ok {
+		return home, true
+	}
+	return b.joins.home(callID, remoteTag)
+}
+
+// ofTransfer reports whether a leg has a Call-ID of ours.
+func (g *leg) ofTransfer() bool {
+	_, ok := sipmsg.TransferredCall(g.Joined, g.LocalTag)
+	return ok
+}
+
+func (c *call) hasJoined() bool {
+	return slices.ContainsFunc(c.Legs, func(g *leg) bool { return g.Joined != "" })
+}
+
+// followCoreLeg lets orders and the relay's reports go by the Call-ID that the S-CSCFs know.
+func (b *IBCF) followCoreLeg(l *transaction.Layer, c *call) {
+	if !c.hasJoined() {
+		return
+	}
+	b.calls.noteCoreLegs(c)
+	if g := c.connectedLeg(false); g != nil {
+		b.alg.SetCoreLeg(l, c.CallID, b.channelEdge(c), alg.CoreLeg{CallID: g.Joined, Replaces: g.Joined != "" && !g.ofTransfer()})
+	}
+}
+
+// noteCoreLegs notes the Call-IDs under which a call is listed: of the party in the core, and of a target that rings.
+func (t *callTable) noteCoreLegs(c *call) {
+	var listed []string
+	if g := c.connectedLeg(false); g != nil {
+		listed = append(listed, release.Listed(g.CallID))
+	}
+	if c.Transfer != nil {
+		listed = append(listed, release.Listed(c.Legs[c.Transfer.Target].CallID))
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c.listed = listed
 }
 
 // hold is Layer.Hold for all Call-IDs of a call.

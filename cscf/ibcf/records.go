@@ -43,7 +43,7 @@ func (b *IBCF) addRecordData(c *call, m *sipmsg.Message) {
 		private.SetLeg(m, c.Leg)
 	}
 	if c.Numbers.AddTo(m, transfer); transfer {
-		b.alg.AddQuality(m, b.channelEdge(c))
+		b.alg.AddQuality(m, c.CallID, b.channelEdge(c))
 	}
 }
 
@@ -51,7 +51,7 @@ func (b *IBCF) addRecordData(c *call, m *sipmsg.Message) {
 func (b *IBCF) withQuality(c *call, in *leg) func(*sipmsg.Message) {
 	return func(resp *sipmsg.Message) {
 		if in.Trunk == "" {
-			b.alg.AddQuality(resp, b.channelEdge(c))
+			b.alg.AddQuality(resp, c.CallID, b.channelEdge(c))
 		}
 	}
 }

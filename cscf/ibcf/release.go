@@ -1,6 +1,8 @@
 package ibcf
 
 import (
+	"slices"
+
 	"bellwether/cscf/role"
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
@@ -12,12 +14,19 @@ func (b *IBCF) Release(q release.Query) (r release.Result, err error) {
 	var calls []*call
 	o := q.Order
 	b.calls.eachActive(func(c *call) {
-		switch id := release.Listed(c.CallID); {
+		id := release.Listed(c.CallID)
+		listed := c.listed
+		if len(listed) == 0 {
+			listed = []string{id}
+		} else if slices.Contains(listed, o.CallID) {
+			id = o.CallID
+		}
+		switch {
 		case !o.Selects(id, []string{c.User}, []string{c.Channel.Trunk}):
 		case c.Emergency && !o.Emergency:
-			r.Emergency = append(r.Emergency, id)
+			r.Emergency = append(r.Emergency, listed...)
 		default:
-			r.Ended, calls = append(r.Ended, id), append(calls, c)
+			r.Ended, calls = append(r.Ended, listed...), append(calls, c)
 		}
 	})
 	if o.DryRun {

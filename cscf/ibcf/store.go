@@ -48,6 +48,7 @@ func (b *IBCF) save(l *transaction.Layer, c *call) {
 	}
 	b.trunkOf(c, c.Channel.Trunk)
 	b.setRingback(l, c)
+	b.followCoreLeg(l, c)
 	c.Shown = b.alg.Shown(c.CallID, b.channelEdge(c))
 	b.expireAfter(c, time.Until(c.Expires))
 	value, _ := cbor.Marshal(c) // no field of a call can fail
@@ -95,11 +96,12 @@ func (b *IBCF) load() map[string]string {
 		}
 		c.rebase(r)
 		for _, g := range c.Legs {
-			if g.CallID = cmp.Or(g.Joined, c.CallID); g.Joined != "" {
+			if g.CallID = cmp.Or(g.Joined, c.CallID); g.Joined != "" && !g.ofTransfer() {
 				b.joins.add(g.Joined, g.RemoteTag, c.CallID)
 			}
 		}
 		if b.calls.add(c) {
+			b.calls.noteCoreLegs(c)
 			if b.trunkOf(c, c.Channel.Trunk); !c.ended() {
 				b.calls.charge(c, 0)
 				b.alg.SetShown(c.CallID, b.channelEdge(c), c.Shown)

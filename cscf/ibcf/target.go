@@ -58,11 +58,15 @@ func (b *IBCF) targetOf(c *call, in *leg, refer *sipmsg.Message, r ua.Referral) 
 
 // callTarget sends the INVITE of a transfer on a new leg. The call is stored with that request.
 func (b *IBCF) callTarget(l *transaction.Layer, c *call, t *transfer, tag string) {
-	out, outside, to := c.add(b.coreLeg(c, t.To.URI)), c.Legs[t.Transferee], t.To
+	next := b.coreLeg(c, t.To.URI)
+	if next.LocalTag = tag; b.env.State().Schema() >= transferCallIDSchema {
+		next.Joined = sipmsg.TransferCallID(c.CallID, tag)
+	}
+	out, outside, to := c.add(next), c.Legs[t.Transferee], t.To
 	if to.Transit != "" {
 		out.Routes = append(out.Routes, to.Transit)
 	}
-	out.LocalTag, t.Target, c.Transfer = tag, len(c.Legs)-1, t
+	t.Target, c.Transfer = len(c.Legs)-1, t
 	b.originate(l, out, "INVITE", func(m *sipmsg.Message) {
 		ua.Referral{Replaces: to.Replaces, ReferredBy: to.ReferredBy}.AddTo(m)
 		if to.Served != "" {

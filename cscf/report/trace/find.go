@@ -62,7 +62,8 @@ func (q *Query) wants(raw []byte) bool {
 	if pageMessageOf(raw, q.CallID) {
 		return true
 	}
-	if q.CallID != "" && !bytes.Contains(raw, []byte(q.CallID)) {
+	first := sipmsg.FirstCallID(q.CallID)
+	if first != "" && !bytes.Contains(raw, []byte(first)) {
 		return false
 	}
 	m, err := sipmsg.Parse(raw)
@@ -70,7 +71,7 @@ func (q *Query) wants(raw []byte) bool {
 	case err != nil:
 		return false
 	case q.CallID != "":
-		return m.CallID() == q.CallID
+		return sipmsg.FirstCallID(m.CallID()) == first
 	}
 	return q.names(m)
 }

@@ -3,6 +3,8 @@ package trace
 import (
 	"strings"
 	"testing"
+
+	"bellwether/cscf/sipmsg"
 )
 
 func TestAPagesMessageIsFoundByEachCallIDOfItsCall(t *testing.T) {
@@ -12,6 +14,19 @@ func TestAPagesMessageIsFoundByEachCallIDOfItsCall(t *testing.T) {
 		found, _ := l.Find(Query{CallID: callID, Limit: 10, Bytes: 1000})
 		if len(found) != want || want > 0 && strings.Contains(string(found[0].Raw), "hunter2") {
 			t.Errorf("%q: found %v, want %d messages without the password", callID, found, want)
+		}
+	}
+}
+
+func TestACallIsFoundWithItsTransfers(t *testing.T) {
+	l := New(1)
+	ids := []string{"first", sipmsg.TransferCallID("first", "0123456789"), sipmsg.TransferCallID("first", "abcdefghij")}
+	for _, id := range append(ids, "at-first") {
+		l.Add(&Message{Raw: requestOfAlice("INVITE", id)})
+	}
+	for _, id := range ids {
+		if found, _ := l.Find(Query{CallID: id, Limit: 10, Bytes: 10000}); len(found) != len(ids) {
+			t.Errorf("%s: found %d messages, want %d", id, len(found), len(ids))
 		}
 	}
 }

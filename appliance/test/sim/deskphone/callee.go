@@ -58,6 +58,9 @@ func (a *Agent) serveInvite(s *server) {
 	p, status := a.callee(m)
 	replaces := header(m, "Replaces")
 	old := a.replaced(replaces)
+	if a.reusesCallID(m) {
+		a.complain("is called with the Call-ID of one of its calls")
+	}
 	switch {
 	case p == nil:
 	case a.merged(s):
@@ -75,6 +78,14 @@ func (a *Agent) serveInvite(s *server) {
 		return
 	}
 	a.reply(s, status)
+}
+
+// reusesCallID reports whether an INVITE to a phone breaks RFC 3261 §8.1.1.4. Some phones then
+// take the requests of one dialog for those of the other.
+func (a *Agent) reusesCallID(m *sipmsg.Message) bool {
+	return !a.isProvider() && slices.ContainsFunc(a.lines, func(l *line) bool {
+		return l.state == confirmed && l.callID == m.CallID() && tagOf(l.to) != m.FromTag()
+	})
 }
 
 // occupies reports whether a line makes its phone busy.
