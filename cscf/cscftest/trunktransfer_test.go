@@ -332,3 +332,30 @@ func TestBorderGivesATransferItsOwnCallID(t *testing.T) {
 		b.alice.Silent()
 	})
 }
+
+func TestBorderRepeatsATransferAfterGlare(t *testing.T) {
+	glare := func(b *border) {
+		k, consult := b.customerCalls(), answers(b.alice, b.bob, offers(b.alice, b.bob.AOR))
+		refers(b.alice, k, b.bob.AOR+"?Replaces="+url.QueryEscape(consult.replaces()))
+		rejects(b.bob, 491)
+	}
+	runBorder(t, "the target takes the second INVITE, which a successor sends", state.Trunk{}, func(t *testing.T, b *border) {
+		glare(b)
+		b.Settle()
+		b.at(1).Die()
+		b.lives(successor, true, 1)
+		b.Sleep(600 * time.Millisecond)
+		wantText(t, picksUp(b.bob), "Replaces: ")
+		picksUp(b.provider)
+		wantText(t, b.alice.Expect(0, "NOTIFY"), "SIP/2.0 200")
+	})
+	runBorder(t, "the call stays if the target never does", state.Trunk{}, func(t *testing.T, b *border) {
+		glare(b)
+		for range 10 {
+			b.Sleep(600 * time.Millisecond)
+			rejects(b.bob, 491)
+		}
+		wantText(t, b.alice.Expect(0, "NOTIFY"), "SIP/2.0 491")
+		b.provider.Silent()
+	})
+}

@@ -7,8 +7,8 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// transferCallIDSchema is the first whose IBCFs can go on with a transfer's leg of another Call-ID.
-const transferCallIDSchema = 5
+// transferSchema is the first whose IBCFs can go on with a transfer that has its own Call-ID, or waits.
+const transferSchema = 5
 
 // widenForOldEdge is widen for an incoming call. A P-CSCF or PN of version 0.2.0 leaves the second
 // INVITE to the IBCF, and does not mark the refusal.

@@ -110,6 +110,9 @@ func (b *IBCF) load() map[string]string {
 			if c.Refresh != 0 {
 				b.refreshLater(c)
 			}
+			if t := c.Transfer; t != nil && t.Waits {
+				b.callLater(c, t)
+			}
 			for _, g := range c.Legs {
 				if g.Offer != nil || g.ByeDue { // the request may not have left
 					b.repeatLater(c, g)

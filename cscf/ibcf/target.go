@@ -15,6 +15,10 @@ import (
 // a phone which does not wait for the result.
 const recallWindow = 2 * time.Second
 
+// maxGlares bounds the repeats of an INVITE with Replaces. They outlast the 4 s for which the
+// target's own re-INVITE may wait (RFC 3261 §14.1).
+const maxGlares = 10
+
 // target is whom a transfer calls, and how.
 type target struct {
 	URI        string `cbor:",omitempty"`
@@ -59,7 +63,7 @@ func (b *IBCF) targetOf(c *call, in *leg, refer *sipmsg.Message, r ua.Referral) 
 // callTarget sends the INVITE of a transfer on a new leg. The call is stored with that request.
 func (b *IBCF) callTarget(l *transaction.Layer, c *call, t *transfer, tag string) {
 	next := b.coreLeg(c, t.To.URI)
-	if next.LocalTag = tag; b.env.State().Schema() >= transferCallIDSchema {
+	if next.LocalTag = tag; b.env.State().Schema() >= transferSchema {
 		next.Joined = sipmsg.TransferCallID(c.CallID, tag)
 	}
 	out, outside, to := c.add(next), c.Legs[t.Transferee], t.To
@@ -78,11 +82,16 @@ func (b *IBCF) callTarget(l *transaction.Layer, c *call, t *transfer, tag string
 	})
 }
 
-// callAgain reports whether a refusal has led to another INVITE to the same target.
+// callAgain reports whether a refusal leads to another INVITE to the same target.
 func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int) bool {
 	switch outside := c.Legs[t.Transferee]; {
 	case t.To.URI == "" || !c.mayCall(outside):
 		return false
+	case status == 491 && t.To.Replaces != "" && t.Glares < maxGlares && b.env.State().Schema() >= transferSchema:
+		t.Glares, t.Waits = t.Glares+1, true
+		b.save(l, c)
+		b.callLater(c, t)
+		return true
 	case status == 481 && t.To.Replaces != "": // the call to the target has just ended
 		t.To.Replaces, t.To.Transit = "", ""
 		if u, err := sipmsg.ParseURI(t.To.URI); err == nil && u.User != "anonymous" {
@@ -96,6 +105,25 @@ func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int)
 	}
 	b.callTarget(l, c, t, hash(c.Legs[t.Target].LocalTag))
 	return true
+}
+
+// callLater ends the wait of a transfer whose target was busy with a re-INVITE.
+func (b *IBCF) callLater(c *call, t *transfer) {
+	b.env.After(ua.GlareDelay(false), func() {
+		b.env.Do(c.CallID, func(l *transaction.Layer, err error) {
+			switch {
+			case b.ctx.Err() != nil:
+			case err != nil:
+				b.callLater(c, t)
+			case c.mayCall(c.Legs[t.Transferee]):
+				t.Waits = false
+				b.callTarget(l, c, t, hash(c.Legs[t.Target].LocalTag))
+			default:
+				t.Waits = false
+				b.failTransfer(l, c, t, 491)
+			}
+		})
+	})
 }
 
 func (c *call) mayCall(outside *leg) bool {

@@ -23,6 +23,9 @@ type transfer struct {
 
 	To    target `cbor:",omitzero"`
 	Ended int64  `cbor:",omitempty"` // when it failed, in Unix milliseconds
+
+	Glares int  `cbor:",omitempty"` // how often the target has answered 491
+	Waits  bool `cbor:",omitempty"` // after the last of them
 }
 
 // refer takes a REFER of a phone or an attendant.
@@ -164,21 +167,25 @@ func (b *IBCF) ownInviteFailed(l *transaction.Layer, c *call, out *leg, refusal 
 		b.repeatLater(c, out)
 	case out.Trunk != "" && (out.Offer != nil || c.Reinviting != nil): // else a predecessor has taken the refusal
 		b.reinviteRefused(l, c, out, refusal.Status())
-	case t != nil && c.Legs[t.Target] == out:
-		if b.callAgain(l, c, t, refusal.Status()) {
-			return
+	case t != nil && c.Legs[t.Target] == out && !t.Waits:
+		if !b.callAgain(l, c, t, refusal.Status()) {
+			b.failTransfer(l, c, t, refusal.Status())
 		}
-		c.Transfer = nil
-		left := c.Legs[t.Transferor].State == terminated
-		recalled := left && b.recall(l, c, t) // before the NOTIFY, which stores the call
-		switch b.notify(l, c, t, refusal.Status()); {
-		case recalled:
-			return
-		case left:
-			b.hangUp(l, c, c.Legs[t.Transferee])
-		default:
-			c.Failed, t.Ended = t, time.Now().UnixMilli()
-		}
-		b.save(l, c)
 	}
+}
+
+// failTransfer leaves the call with the transferor, or rings one who has left.
+func (b *IBCF) failTransfer(l *transaction.Layer, c *call, t *transfer, status int) {
+	c.Transfer = nil
+	left := c.Legs[t.Transferor].State == terminated
+	recalled := left && b.recall(l, c, t) // before the NOTIFY, which stores the call
+	switch b.notify(l, c, t, status); {
+	case recalled:
+		return
+	case left:
+		b.hangUp(l, c, c.Legs[t.Transferee])
+	default:
+		c.Failed, t.Ended = t, time.Now().UnixMilli()
+	}
+	b.save(l, c)
 }
