@@ -10,6 +10,8 @@ import (
 // transferSchema is the first whose IBCFs can go on with a transfer that has its own Call-ID, or waits.
 const transferSchema = 5
 
+func (b *IBCF) mayHaveOldSuccessor() bool { return b.env.State().Schema() < transferSchema }
+
 // widenForOldEdge is widen for an incoming call. A P-CSCF or PN of version 0.2.0 leaves the second
 // INVITE to the IBCF, and does not mark the refusal.
 func (h *hunt) widenForOldEdge(refusal *sipmsg.Message) bool {

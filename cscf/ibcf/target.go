@@ -63,7 +63,7 @@ func (b *IBCF) targetOf(c *call, in *leg, refer *sipmsg.Message, r ua.Referral) 
 // callTarget sends the INVITE of a transfer on a new leg. The call is stored with that request.
 func (b *IBCF) callTarget(l *transaction.Layer, c *call, t *transfer, tag string) {
 	next := b.coreLeg(c, t.To.URI)
-	if next.LocalTag = tag; b.env.State().Schema() >= transferSchema {
+	if next.LocalTag = tag; !b.mayHaveOldSuccessor() {
 		next.Joined = sipmsg.TransferCallID(c.CallID, tag)
 	}
 	out, outside, to := c.add(next), c.Legs[t.Transferee], t.To
@@ -87,7 +87,7 @@ func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int)
 	switch outside := c.Legs[t.Transferee]; {
 	case t.To.URI == "" || !c.mayCall(outside):
 		return false
-	case status == 491 && t.To.Replaces != "" && t.Glares < maxGlares && b.env.State().Schema() >= transferSchema:
+	case status == 491 && t.To.Replaces != "" && t.Glares < maxGlares && !b.mayHaveOldSuccessor():
 		t.Glares, t.Waits = t.Glares+1, true
 		b.save(l, c)
 		b.callLater(c, t)
