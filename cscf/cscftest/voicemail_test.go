@@ -1,6 +1,7 @@
 package cscftest_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -164,6 +165,21 @@ func TestCallsGoToTheMailbox(t *testing.T) {
 		refuse(bob, 486)
 		want(t, server.Expect(0, "INVITE"), sipmsg.PAssertedIdentity)
 	})
+}
+
+func TestACallerMayRepeatItsOfferWithoutSRTP(t *testing.T) {
+	for name, services := range map[string]state.MMTel{"before the mailbox": {}, "before a forwarding": {ForwardNoAnswer: "mailbox:bob"}} {
+		inEachSchema(t, name, func(_ *testing.T, c *ims, alice, bob, server *Phone) {
+			services.IMPI = "bob"
+			c.Apply(services.Put())
+			secure := withAudio(alice.Request("INVITE", bobsNumber), alice, "")
+			secure.SetBody("application/sdp", bytes.Replace(secure.Body(), []byte("RTP/AVP"), []byte("RTP/SAVP"), 1))
+			alice.Send(secure)
+			decline(alice, bob, secure, bob.Expect(0, "INVITE"), 488)
+			server.Silent()
+			answers(alice, bob, offers(alice, bobsNumber))
+		})
+	}
 }
 
 func TestTheCallerGetsTheRefusalOfTheCallee(t *testing.T) {

@@ -71,7 +71,7 @@ func (c *Call) Response(r *transaction.Request, t *transaction.Target, m *sipmsg
 	if t != nil && slices.Contains(c.MediaGroups, t.To.Group) {
 		return c.targetResponse(r, t, m)
 	}
-	if m.Status() >= 300 && c.fork(EventOf(m.Status())) {
+	if m.Status() >= 300 && !CallerMayCure(c.Invite, m.Status()) && c.fork(EventOf(m.Status())) {
 		c.refusal, c.onlyMedia = m, true
 		c.after(mediaTimeout, c.giveUp)
 		return transaction.Drop

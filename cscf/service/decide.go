@@ -18,6 +18,8 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
+	"bellwether/cscf/sipmsg/sdp"
 )
 
 // User is the served user: the caller for Dialled, else the callee.
@@ -56,6 +58,20 @@ func EventOf(status int) Event {
 		return Unreachable
 	}
 	return 0
+}
+
+// CallerMayCure reports whether a refusal is of an offer that a phone may repeat with plain RTP/AVP.
+// Only the caller gives SRTP up, so it gets that refusal, and no service follows.
+func CallerMayCure(invite *sipmsg.Message, status int) bool {
+	if status != 488 && status != 606 || invite == nil || private.TrunkOf(invite).Name != "" {
+		return false
+	}
+	for line := range sdp.Lines(string(sdp.Body(invite))) {
+		if f := strings.Fields(line); len(f) > 2 && f[0] == "m=audio" {
+			return f[2] != "RTP/AVP"
+		}
+	}
+	return false
 }
 
 // Decision says how a call goes on. The zero value is as without services.

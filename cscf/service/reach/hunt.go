@@ -264,7 +264,7 @@ func (h *Hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg
 		return transaction.Drop
 	}
 	e := service.EventOf(status)
-	aboutRequest := e == 0 && status < 500 || (status == 488 || status == 606) && !h.hasFallback() // the caller may have another offer
+	aboutRequest := e == 0 && status < 500 || (status == 488 || status == 606) && !h.hasFallback() || service.CallerMayCure(h.Invite, status)
 	switch {
 	case status == 487 || h.until != 0 && time.Now().UnixMilli() >= h.until:
 		e = service.NoAnswer
