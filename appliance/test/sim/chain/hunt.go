@@ -64,6 +64,8 @@ type hunt struct {
 	hunts   []*hunt
 	timers  []*timer
 	over    bool
+
+	refusedSRTP bool // a phone has refused the caller's
 }
 
 // dial begins a call of a leg.
@@ -203,7 +205,10 @@ func (w *world) offer(h *hunt, p *party) {
 		h.timers = append(h.timers, w.after(0, w.patience(h), func() { w.refused(h, unreachable) }))
 	case p.habits.Has("single") && len(p.legs) > 0, p.habits.Has("one-each") && p.hasCallWith(c.caller.party):
 		w.refused(h, busy)
-	case !w.compatible(c.caller.party, p), p.ringsFor(c) && !p.habits.Has("takes-merged"):
+	case !w.compatible(c.caller.party, p):
+		h.refusedSRTP = c.caller.party.habits.Has("srtp")
+		w.refused(h, unreachable)
+	case p.ringsFor(c) && !p.habits.Has("takes-merged"):
 		w.refused(h, unreachable)
 	default:
 		l := p.addLeg()
@@ -277,6 +282,9 @@ func (w *world) try(h *hunt, target string) {
 func (w *world) refused(h *hunt, why cause) {
 	h.refusal, h.pending = max(h.refusal, why), h.pending-1
 	if h.pending == 0 && !h.over {
+		if h.refusedSRTP && h.refusal == unreachable && h.step.phones && cmp.Or(h.step.targets...) == "" {
+			h.steps = nil // the caller gets that refusal, and decides whether to call without SRTP
+		}
 		w.next(h, h.refusal)
 	}
 }
