@@ -12,3 +12,8 @@ func (c *CSCF) fit(m *sipmsg.Message) func([]string) []string {
 	}
 	return c.packRoutes
 }
+
+// fromSchema is the first whose P-CSCFs know the note of home.RecordFrom.
+const fromSchema = 5
+
+func (c *CSCF) correctsFrom() bool { return c.core.State().Schema() >= fromSchema }

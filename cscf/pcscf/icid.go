@@ -41,6 +41,11 @@ func (c *CSCF) legOf(m *sipmsg.Message, b *binding, flow sipmsg.Flow) private.Le
 	return web
 }
 
+// followsRefer reports whether m calls the target of a REFER that a binding's user has just got.
+func (c *CSCF) followsRefer(m *sipmsg.Message, b *binding) bool {
+	return m.Method() == "INVITE" && c.referrals.Leg(b.AOR, m, time.Now()).Reason == private.Transfer
+}
+
 // noteReferral stores the leg of a REFER before that leaves for a binding's phone.
 func (c *CSCF) noteReferral(r *transaction.Request, b *binding) {
 	record, ok := c.referrals.Note(b.AOR, r.Message, time.Now())

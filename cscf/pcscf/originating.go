@@ -30,7 +30,9 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 	b, as := c.table.sender(flow, claim.Identities, time.Now())
 	switch {
 	case b != nil && (r.Recovered() || c.owns(b, claim)):
-		c.originate(r, b, as, true)
+		c.originate(r, b, as, true, false)
+	case b != nil && c.followsRefer(r.Message, b) && c.correctsFrom():
+		c.originate(r, b, as, true, true)
 	case r.Recovered():
 		c.refuse(r, 403)
 	default:
@@ -86,12 +88,13 @@ func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim, a hss.Mul
 			as = id
 		}
 	}
-	c.originate(r, b, as, matches)
+	c.originate(r, b, as, matches, false)
 }
 
 // originate sends an initial request on as that of a binding's user. registered tells
-// that the sender is the binding's phone; a dialog then stays on the registered flow.
-func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, registered bool) {
+// that the sender is the binding's phone; a dialog then stays on the registered flow. wrongFrom
+// has From replaced by that identity.
+func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, registered, wrongFrom bool) {
 	m, flow := r.Message.Clone(), r.From.Flow
 	c.cleanRequestOf(b, m)
 	m.Add(sipmsg.PAssertedIdentity, "<"+as.URI+">")
@@ -108,6 +111,10 @@ func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, regist
 		}
 		m.Push(sipmsg.RecordRoute, c.recordRoute(b, sips))
 		c.table.talks(b.ID)
+	}
+	if wrongFrom {
+		home.CorrectFrom(m, as.URI)
+		home.RecordFrom(m)
 	}
 	c.follow(r, b)
 	c.forwardFromPhone(r, m, b, path)
@@ -241,6 +248,7 @@ func (c *CSCF) enforceRoute(m *sipmsg.Message, b *binding) {
 // may be nil, is true for it; b is the binding that the token names, if any.
 func (c *CSCF) dialogFromPhone(m *sipmsg.Message, from transaction.Peer, accept func(*binding, sipmsg.Flow) bool) (b *binding, refused int) {
 	top, _ := m.TopRoute()
+	home.CorrectFromByRoute(m)
 	own, ok := c.popOwn(m)
 	if !ok || sipmsg.IsSIPS(top.URI) && !from.Flow.Transport.Secure() {
 		return nil, 403

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -35,11 +37,37 @@ func (p *PN) sender(m *sipmsg.Message) string {
 	if !anonymous(from.URI) {
 		return p.identity(from.URI)
 	}
-	name := "anonymous"
-	if c, ok := p.credentials(m, sipmsg.ProxyAuthorization); ok {
-		name, _, _ = strings.Cut(c.Username, "@")
+	if user, answers := p.digestUser(m); answers {
+		return user
 	}
-	return p.identity("sip:" + name + "@" + p.cfg.Home.Domain)
+	return p.identity("sip:anonymous@" + p.cfg.Home.Domain)
+}
+
+// digestUser returns the user of a request's credentials, and whether it has any.
+func (p *PN) digestUser(m *sipmsg.Message) (string, bool) {
+	c, ok := p.credentials(m, sipmsg.ProxyAuthorization)
+	if !ok {
+		return "", false
+	}
+	name, _, _ := strings.Cut(c.Username, "@")
+	return p.identity("sip:" + name + "@" + p.cfg.Home.Domain), true
+}
+
+// correctFrom makes a phone's INVITE that follows a REFER that of the user whose credentials it has,
+// and then reports true. It does the same for the later requests of that dialog.
+func (p *PN) correctFrom(m *sipmsg.Message, from transaction.Peer) bool {
+	if m.ToTag() != "" {
+		home.CorrectFromByRoute(m)
+	}
+	if !isInitial(m) || !p.referrals.Expected(time.Now()) {
+		return false
+	}
+	user, _ := p.digestUser(m)
+	if user == "" || user == p.sender(m) || p.referrals.Leg(from.Flow.Remote.String(), m, time.Now()).Reason != private.Transfer {
+		return false
+	}
+	home.CorrectFrom(m, user)
+	return true
 }
 
 // source returns the address of the phone that has sent a request, to this PN or another one.

@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/report/charging"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
@@ -54,6 +55,10 @@ func canonical(user string) bool {
 type user struct{ *PN }
 
 func (u user) Request(r *transaction.Request) {
+	corrected := false
+	if r.From.Group == 0 {
+		corrected = u.correctFrom(r.Message, r.From)
+	}
 	m := r.Message.Clone()
 	if r.From.Group == 0 {
 		if status, edit := u.refusal(m); status != 0 {
@@ -64,6 +69,9 @@ func (u user) Request(r *transaction.Request) {
 			r.ReplyStateless(403, "", nil)
 			return
 		}
+	}
+	if corrected {
+		home.RecordFrom(m)
 	}
 	now := time.Now()
 	j := &job{r: r, start: now}
@@ -88,6 +96,9 @@ func (u user) Request(r *transaction.Request) {
 }
 
 func (u user) Ack(_ *transaction.Layer, m *sipmsg.Message, from transaction.Peer) {
+	if from.Group == 0 {
+		home.CorrectFromByRoute(m)
+	}
 	if m.ToTag() != "" && (from.Group != 0 || u.admit(m, from.Flow)) && u.mediaFrom(&job{}, m, from) {
 		u.route(&job{}, m)
 	}

@@ -3,6 +3,8 @@ package pn
 import (
 	"slices"
 	"strings"
+
+	"bellwether/cscf/routing/home"
 )
 
 // A request of a dialog needs only the token of the other party's flow. So where an INVITE would
@@ -25,7 +27,9 @@ func mergeEntries(own, caller string) string {
 	_, near := splitEntry(own)
 	token, far := splitEntry(caller)
 	near = slices.DeleteFunc(near, func(param string) bool { return strings.HasPrefix(param, signatureParam[1:]) })
-	far = slices.DeleteFunc(far[1:], func(param string) bool { return slices.Contains(near, param) || strings.HasPrefix(param, "transport=") })
+	far = slices.DeleteFunc(far[1:], func(param string) bool {
+		return slices.Contains(near, param) || strings.HasPrefix(param, "transport=") || strings.HasPrefix(param, home.FromParam[1:])
+	})
 	return scheme + ":" + token + "@" + strings.Join(slices.Concat(near[:1], far, []string{farParam}, near[1:]), ";") + ">"
 }
 

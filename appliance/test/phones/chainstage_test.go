@@ -25,11 +25,11 @@ import (
 var equipment = chain.Site{
 	"site":     {"office", "nodes=3"},
 	"provider": {"codecs=pcma", "waits"},
-	"21":       {"nat=inner", "codecs=pcmu,pcma", "rings=120s", "leaves-failed", "lacks=answer-two,redirect,join,replaces,own-from,unplug"},
+	"21":       {"nat=inner", "codecs=pcmu,pcma", "rings=120s", "leaves-failed", "keeps-from", "lacks=answer-two,redirect,join,replaces,unplug"},
 	"22":       {"nat=outer", "ports=changed", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "one-each", "lacks=dial-ringing,refresh,unplug"},
 	"23":       {"nat=inner", "codecs=pcma,pcmu", "rings=120s", "pbx", "takes-merged", "lacks=answer-two,redirect,transfer,join,refresh,unplug"},
 	"24":       {"tcp", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "one-each", "lacks=dial-ringing,refresh,unplug"},
-	"25":       {"tcp", "codecs=pcmu,pcma", "rings=120s", "leaves-failed", "lacks=answer-two,redirect,join,replaces,own-from,unplug"},
+	"25":       {"tcp", "codecs=pcmu,pcma", "rings=120s", "leaves-failed", "keeps-from", "lacks=answer-two,redirect,join,replaces,unplug"},
 	"x1":       {"rings=120s", "lacks=answer-two,refresh"},
 	"x2":       {"rings=120s", "lacks=answer-two,refresh"},
 	"x3":       {"rings=120s", "lacks=answer-two,refresh"},

@@ -83,10 +83,13 @@ func (rs *Referrals) Load(r ha.Record, now time.Time) bool {
 	return true
 }
 
+// Expected reports whether any phone may still follow a REFER.
+func (rs *Referrals) Expected(now time.Time) bool { return now.UnixNano() <= rs.until.Load() }
+
 // Leg returns the leg of a phone's initial INVITE: that of the REFER which it follows, or else the
 // first one of a new call. Without Referred-By and Replaces, only the first call to the target follows it.
 func (rs *Referrals) Leg(phone string, m *sipmsg.Message, now time.Time) private.Leg {
-	if now.UnixNano() <= rs.until.Load() {
+	if rs.Expected(now) {
 		_, referred := m.Value(sipmsg.ReferredBy)
 		_, replaces := ua.ReplacesOf(m)
 		key := referralKey(phone, m.RequestURI())

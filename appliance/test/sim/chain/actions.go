@@ -76,7 +76,6 @@ func (w *world) apply(a Action) {
 //	replaces      take part in another's join
 //	dial-ringing  begin a call while one rings
 //	answer-two    answer one of two that ring
-//	own-from      be transferred as itself in a call that was dialled to another number
 func (p *party) lacks(what string) bool {
 	return p != nil && slices.Contains(p.habits.List("lacks"), what)
 }
@@ -177,8 +176,7 @@ func (l *leg) movable() bool { return l.established() && !l.peer.held }
 
 func (w *world) canTransfer(p *party, target string) bool {
 	l := p.toHangUp()
-	return !p.outside() && l.movable() && l.peer.party != nil && (!l.peer.diverted || !l.peer.party.lacks("own-from")) &&
-		target != UserOf(p.name) && target != UserOf(l.peer.party.name)
+	return !p.outside() && l.movable() && l.peer.party != nil && target != UserOf(p.name) && target != UserOf(l.peer.party.name)
 }
 
 func (w *world) transfer(p *party, a Action) { w.transferTo(p.toHangUp(), a.Target) }

@@ -328,7 +328,7 @@ func (w *world) answer(c *call, by *leg) {
 	if by.party == nil {
 		w.noteMiss(c)
 	}
-	by.remote, by.diverted = c.caller.user(), by.user() != c.target
+	by.remote = c.caller.user()
 	w.finish(c)
 	if transferor := c.caller.peer; transferor != nil {
 		w.remove(transferor)

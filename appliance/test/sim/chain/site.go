@@ -136,6 +136,7 @@ var (
 		"lacks",         // =verbs
 		"rings",         // =a time, after which it refuses the call
 		"leaves-failed", // hangs up when its transfer has failed
+		"keeps-from",    // follows a REFER with its address in the old call, which may be a group's or a colleague's
 		"one-each",      // refuses a second call with the same party
 		"takes-merged",  // rings for each branch of a call that reaches it
 		"own-music",     // plays its tone to a party whom it holds

@@ -42,7 +42,6 @@ type leg struct {
 
 	remote   string // whom its party's phone takes for the far end
 	answered bool
-	diverted bool // to its party, from another number
 	hasHeld  bool // while its peer has held too
 
 	ringing *hunt // that rings it

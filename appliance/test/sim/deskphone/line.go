@@ -71,11 +71,19 @@ func (a *Agent) findLine(callID, localTag, remoteTag string) *line {
 
 // call sends the first INVITE of a new line.
 func (p *Party) call(target string, headers ...string) *line {
+	return p.callFrom("", target, headers...)
+}
+
+// callFrom is call with another URI in From, unless that is "".
+func (p *Party) callFrom(from, target string, headers ...string) *line {
 	user := chain.UserOf(p.name)
 	if p.isProvider() {
 		user = chain.Public(p.name)
 	}
 	d := p.newDialog(user, target)
+	if from != "" {
+		d.from = "<" + from + ">;tag=" + newID()
+	}
 	if p.cfg.Site[p.name].Has("anonymous") {
 		d.from, headers = `"Anonymous" <sip:anonymous@anonymous.invalid>;tag=`+newID(), append(headers, "Privacy", "id")
 		if p.isProvider() {

@@ -104,7 +104,11 @@ func (l *line) serveRefer(s *server) {
 	if by := header(m, "Referred-By"); by != "" {
 		headers = append(headers, "Referred-By", by)
 	}
-	l.referred = l.call(target, headers...)
+	from := ""
+	if l.habits.Has("keeps-from") {
+		from = uriOf(l.from)
+	}
+	l.referred = l.callFrom(from, target, headers...)
 	l.referred.referrer = l
 	l.replace(l, l.referred)
 }
