@@ -218,8 +218,11 @@ func (h *half) judge(o replace.Order, replaced side, now time.Time) replace.Find
 	f := replace.Finding{Verdict: o.Decide(replace.Dialog{Replaced: names[replaced], Peer: names[replaced.other()], Referral: h.Referral}, now)}
 	if f.Verdict == replace.Allowed {
 		f.Identity, f.Kind, f.Flow, f.Contact = d.RemoteURI(), stays.kind(), stays.append(nil), d.Target
-		if h.Side == replaced {
+		switch {
+		case h.Side == replaced:
 			f.Identity = h.farParty()
+		case h.Side == calleeSide: // To may name a group
+			f.Identity = cmp.Or(h.User, f.Identity)
 		}
 	}
 	return f
