@@ -246,6 +246,9 @@ func (r *Request) decide() {
 		return
 	}
 	best := slices.MinFunc(finals, func(a, b final) int { return a.rank() - b.rank() })
+	if i := slices.IndexFunc(finals, func(f final) bool { return f.status == 487 }); i >= 0 && r.cancelled {
+		best = finals[i] // whatever the other targets had said
+	}
 	r.outcome.chose(best)
 	m := best.m
 	switch {
@@ -264,8 +267,8 @@ func (r *Request) decide() {
 }
 
 // rank orders final responses, the best first: 6xx, then the lowest class,
-// and within a class first those that help the client to try again. Then come
-// 487 and 486, which tell of a phone that could take the call. A 408, a
+// and within a class first those that help the client to try again. Then comes
+// 486, which tells of a phone that could take the call. A 408, a
 // flow that failed, and the 503 that another hop must not take for ours, come
 // last in theirs. Ties go to the first that came.
 func rank(status int) int {
@@ -277,14 +280,12 @@ func rank(status int) int {
 		return class
 	case status == 415 || status == 420 || status == 484:
 		return class + 1
-	case status == 487:
-		return class + 2
 	case status == 486:
-		return class + 3
+		return class + 2
 	case status == 408 || status == 430 || status == 503:
-		return class + 6
+		return class + 5
 	}
-	return class + 5
+	return class + 4
 }
 
 // rank puts a 480 with Warning 380 last in its class: that target was never

@@ -19,7 +19,6 @@ func TestBestResponse(t *testing.T) {
 		{"3xx is better than 4xx", 404, 302, 302},
 		{"within a class the first that came", 404, 480, 404},
 		{"a busy phone is better than one that cannot take the call", 488, 486, 486},
-		{"a cancelled call is better than a busy phone", 486, 487, 487},
 		{"a challenge is better than other 4xx", 404, 407, 407},
 		{"415 is better than 404", 404, 415, 415},
 		{"anything of its class is better than 408", 408, 404, 404},

@@ -321,7 +321,9 @@ func (h *Hunt) refuse() {
 	}
 }
 
-func (p Plan) deflects() bool { return len(p.Steps) > 0 && p.Steps[0].Reason == Deflection }
+func (p Plan) deflects() bool {
+	return slices.ContainsFunc(p.Steps, Step.rings) && p.Steps[0].Reason == Deflection
+}
 
 // refusal tells the caller nothing about the targets.
 func (p Plan) refusal(e service.Event) int {

@@ -143,7 +143,7 @@ func (c Call) Redirection(network home.Network, identity string, resp *sipmsg.Me
 // the others stop ringing.
 func (c Call) Deflects(network home.Network, identity string, resp *sipmsg.Message) bool {
 	p, redirected := c.Redirection(network, identity, resp)
-	return redirected && p.deflects() && slices.ContainsFunc(p.Steps, Step.rings)
+	return redirected && p.deflects()
 }
 
 // Transfer returns the plan for an outside party whom an identity transfers to a Request-URI; false

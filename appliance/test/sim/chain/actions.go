@@ -123,13 +123,13 @@ func (w *world) answerCall(p *party, _ Action) {
 	w.answer(h.call, l)
 }
 
-func (w *world) reject(p *party, _ Action) { w.refuse(p.incoming()) }
+func (w *world) reject(p *party, _ Action) { w.refuse(p.incoming(), busy) }
 
-func (w *world) refuse(l *leg) {
+func (w *world) refuse(l *leg, why cause) {
 	h := l.ringing
 	h.legs = without(h.legs, l)
 	w.remove(l)
-	w.refused(h, busy)
+	w.refused(h, why)
 }
 
 func (w *world) canRedirect(p *party, target string) bool {

@@ -213,7 +213,7 @@ func (w *world) offer(h *hunt, p *party) {
 	default:
 		l := p.addLeg()
 		l.ringing, h.legs, c.rung = h, append(h.legs, l), append(c.rung, p)
-		l.remote = c.caller.user()
+		l.remote, l.since = c.caller.user(), w.event.from
 		w.limitRinging(l)
 	}
 }
@@ -223,7 +223,7 @@ func (w *world) limitRinging(l *leg) {
 	if d, err := time.ParseDuration(l.party.habits.Value("rings")); err == nil {
 		l.ringing.timers = append(l.ringing.timers, w.after(d, w.pace.Slack/2, func() {
 			if slices.Contains(l.party.legs, l) {
-				w.refuse(l)
+				w.refuse(l, busy)
 			}
 		}))
 	}
@@ -326,6 +326,9 @@ func (w *world) abandon(c *call) {
 
 func (w *world) answer(c *call, by *leg) {
 	if by.party == nil {
+		c.rung = slices.DeleteFunc(c.rung, func(p *party) bool { // the answer may come before their first ring
+			return first(p.legs, func(l *leg) bool { return l.ringing != nil && l.since == w.event.from }) != nil
+		})
 		w.noteMiss(c)
 	}
 	by.remote = c.caller.user()
@@ -353,10 +356,15 @@ func (w *world) fail(c *call) {
 	}
 }
 
-// deflect is a phone's own forwarding.
+// deflect is a phone's own forwarding. One that leads nowhere counts as unreachable.
 func (w *world) deflect(l *leg, target string) {
 	h := l.ringing
 	h.call.rung = without(h.call.rung, l.party)
+	loops := slices.Contains(h.diverters, target) || len(h.diverters) >= maxDiversions
+	if (loops || target == OwnMailbox) && (h.member || !w.hasMailbox(h.number)) {
+		w.refuse(l, unreachable)
+		return
+	}
 	w.cancel(h)
 	if target == OwnMailbox {
 		target = MailboxPrefix + h.number

@@ -44,8 +44,9 @@ type leg struct {
 	answered bool
 	hasHeld  bool // while its peer has held too
 
-	ringing *hunt // that rings it
-	call    *call // that it waits for, as the caller or in a transfer
+	ringing *hunt         // that rings it
+	since   time.Duration // when it began to ring
+	call    *call         // that it waits for, as the caller or in a transfer
 	record  *record
 
 	service string // Menu, Room, or a mailbox
