@@ -75,7 +75,8 @@ interop: build ## test trunks and web calls with Asterisk, Rx with a PCRF, IPsec
 	@packaging/deps.sh baresip:baresip ip:iproute2 nft:nftables linphonec:linphone-cli chromium:chromium firefox-esr:firefox-esr nginx:nginx-light openssl:openssl
 	@packaging/amr.sh deps
 	root=$$(packaging/asterisk.sh) && ASTERISK_ROOT=$$root E2E_BINARY="$(CURDIR)/bin/bellwether" \
-		$(GO) test -tags integration,interop -count=1 -p 1 -v -timeout $(if $(CHAINS),0,25m) -run 'TestAsterisk|TestAMR' $(TESTFLAGS) ./appliance/test/phones ./appliance/test/webcall
+		$(GO) test -tags integration,interop -count=1 -p 1 -v -timeout $(if $(CHAINS),0,25m) -run 'TestAsterisk|TestAMR' $(TESTFLAGS) ./appliance/test/phones $(if $(CHAINS),,./appliance/test/webcall)
+ifndef CHAINS
 	@packaging/deps.sh tcpdump:tcpdump tshark:tshark python3:python3
 	root=$$(packaging/pcrf.sh) && PCRF_ROOT=$$root E2E_BINARY="$(CURDIR)/bin/bellwether" \
 		$(GO) test -tags integration,interop -count=1 -v -run TestPCRF $(TESTFLAGS) ./appliance/test/diameter
@@ -83,6 +84,7 @@ interop: build ## test trunks and web calls with Asterisk, Rx with a PCRF, IPsec
 	E2E_BINARY="$(CURDIR)/bin/bellwether" $(GO) test -tags integration,interop -count=1 -v -timeout 20m -run TestHandsets $(TESTFLAGS) ./appliance/test/volte
 	$(GO) test -tags integration,interop -count=1 -v -run TestDebianKernel $(TESTFLAGS) ./appliance/sys/rtpbpf
 	E2E_BINARY="$(CURDIR)/bin/bellwether" $(GO) test -tags integration,interop -count=1 -v -run TestTonesThroughTheKernel $(TESTFLAGS) ./appliance/test/media
+endif
 
 chaos: have-go ## break a cluster for CHAOS (10m), or FAULTS times; needs root
 	CGO_ENABLED=1 $(if $(FAULTS),CHAOS_FAULTS=$(FAULTS),CHAOS=$(or $(CHAOS),10m)) $(GO) test -tags soak -race -count=1 -v -timeout 0 $(if $(FAULTS),-run 'TestRandomFaults$$') ./appliance/test/chaos
