@@ -4,16 +4,24 @@ import (
 	"bytes"
 
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
 // An IBCF has to know who transfers a call, since that user's class applies.
 
-// assertCaller names the user whom this PN has authenticated, unless that one withholds the identity.
+// assertCaller names the user whom this PN has authenticated. Only the services learn of one who withholds the identity.
 func (p *PN) assertCaller(j *job, m *sipmsg.Message) {
-	if from, _ := m.From(); j.caller != "" && !anonymous(from.URI) && !m.WithholdsIdentity() {
+	switch from, _ := m.From(); {
+	case j.caller == "":
+	case !anonymous(from.URI) && !m.WithholdsIdentity():
 		m.Add(sipmsg.PAssertedIdentity, "<"+j.caller+">")
+	case p.peersHideLeg():
+		leg := private.LegOf(m)
+		leg.Withheld = dialplan.UserOf(j.caller)
+		private.SetLeg(m, leg)
 	}
 }
 

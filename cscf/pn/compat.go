@@ -58,3 +58,6 @@ func (p *PN) anyLacksReplace(silent []chord.Peer) bool {
 
 // peersTakeOneToken is false beside a PN of 0.2.0, to which a phone may turn in the middle of a call.
 func (p *PN) peersTakeOneToken() bool { return !p.ring.HasEarlierPeer() }
+
+// peersHideLeg is false beside a PN of 0.2.0, which passes P-Charging-Vector to its phones.
+func (p *PN) peersHideLeg() bool { return !p.ring.HasEarlierPeer() }

@@ -22,8 +22,12 @@ func CallOf(st *state.State, domain string, m *sipmsg.Message, now time.Time) Ca
 	for element := range m.Elements(sipmsg.PAssertedIdentity) {
 		c.Caller = cmp.Or(c.Caller, identityIn(element))
 	}
-	if by := private.LegOf(m).Transferor; by != "" {
-		c.Transferor = dialplan.Identity(st, domain, by)
+	leg := private.LegOf(m)
+	if leg.Transferor != "" {
+		c.Transferor = dialplan.Identity(st, domain, leg.Transferor)
+	}
+	if leg.Withheld != "" {
+		c.Caller = dialplan.Identity(st, domain, leg.Withheld)
 	}
 	for a := range service.Diversions(m) {
 		if !isOwn(st, domain, a) {

@@ -17,6 +17,8 @@ type Leg struct {
 	CalleeICID string `cbor:"4,keyasint,omitempty"`
 	// Transferor is the user part of the user whose REFER the caller follows. Unlike Referred-By, no phone writes it.
 	Transferor string `cbor:"5,keyasint,omitempty"`
+	// Withheld is the user part of a caller for whom a PN asserts no identity. No further leg has it.
+	Withheld string `cbor:"-"`
 }
 
 // The reasons for a further leg.
@@ -33,6 +35,7 @@ const (
 	reasonParam = ownParams + "reason="
 	calleeParam = ownParams + "callee="
 	byParam     = ownParams + "transferor="
+	fromParam   = ownParams + "withheld="
 
 	maxID = 64 // bytes
 )
@@ -44,7 +47,7 @@ func LegOf(m *sipmsg.Message) Leg {
 	if i := strings.Index(value, ownParams); i >= 0 && l.ICID != "" {
 		own := value[i:]
 		l.Parent, l.Reason, l.CalleeICID = idAfter(own, parentParam), idAfter(own, reasonParam), idAfter(own, calleeParam)
-		l.Transferor = idAfter(own, byParam)
+		l.Transferor, l.Withheld = idAfter(own, byParam), idAfter(own, fromParam)
 	}
 	return l
 }
@@ -75,7 +78,7 @@ func SetLeg(m *sipmsg.Message, l Leg) {
 	} else {
 		value = icidParam + l.ICID
 	}
-	for _, p := range [...][2]string{{parentParam, l.Parent}, {reasonParam, l.Reason}, {calleeParam, l.CalleeICID}, {byParam, l.Transferor}} {
+	for _, p := range [...][2]string{{parentParam, l.Parent}, {reasonParam, l.Reason}, {calleeParam, l.CalleeICID}, {byParam, l.Transferor}, {fromParam, l.Withheld}} {
 		if p[1] != "" {
 			value += p[0] + p[1]
 		}
