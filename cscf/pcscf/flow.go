@@ -121,13 +121,16 @@ func (t *table) retarget(b, other *binding, m *sipmsg.Message, now time.Time) {
 	}
 }
 
-// succeed ends a binding unless it is gone, and leads its dialogs to a flow, with mu held.
+// succeed ends a binding unless it is gone, and leads its dialogs to a flow, with mu held. So it does
+// with those of the bindings that this one has succeeded.
 func (t *table) succeed(b *binding, flow sipmsg.Flow, now time.Time) {
 	if !b.Gone {
 		t.end(b, now)
 	}
-	if gone := t.at(b.ID); gone != nil && !downgrades(gone.Flow, flow) {
-		t.move(gone, flow)
+	for _, gone := range slices.Collect(t.owned(b.AOR)) {
+		if gone.Gone && gone.Flow == b.Flow && !downgrades(gone.Flow, flow) {
+			t.move(gone, flow)
+		}
 	}
 }
 
