@@ -16,8 +16,10 @@ import (
 // A party holds by no longer receiving (RFC 3264 §8.4), and the other one hears music
 // (TS 24.610). If two sessions of a call play it, the later one yields as to a PBX.
 
-// mediaServerHost ends the Contact of the media server.
-const mediaServerHost = "@media.invalid"
+func fromMediaServer(m *sipmsg.Message) bool {
+	contact, _ := m.Value(sipmsg.Contact)
+	return strings.Contains(contact, "@media.invalid")
+}
 
 // voice returns the index of the first audio stream that is in use, or -1.
 func voice(all []media) int {
@@ -39,7 +41,7 @@ func (m media) direction() codecs.Direction { return codecs.SendRecv &^ m.Stoppe
 
 // noteParties takes a message before its SDP takes effect.
 func (g *leg) noteParties(d *dialog, m *sipmsg.Message, from Direction) {
-	if contact, _ := m.Value(sipmsg.Contact); from == core && strings.Contains(contact, mediaServerHost) {
+	if from == core && fromMediaServer(m) {
 		d.MediaServer = true
 	}
 	if sides, i, _ := d.voice(); i >= 0 && d.Confirmed && !sides[access].Held && !sides[core].Held {

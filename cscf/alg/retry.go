@@ -27,14 +27,15 @@ func RefusesMedia(status int) bool { return status == 488 || status == 606 || st
 
 // Offer is what Pass and the proxy take out of an initial INVITE on its way to a phone.
 type Offer struct {
-	body           []byte
-	source         netip.Addr
-	relayed, trunk bool // the caller
+	body    []byte
+	source  netip.Addr
+	relayed bool // the caller
+	network bool // the caller is no phone, but a trunk or the media server
 }
 
 // OfferOf reads an INVITE as it comes from the core.
 func OfferOf(m *sipmsg.Message) Offer {
-	return Offer{body: m.Body(), source: sdp.Source(m), relayed: Relayed(m), trunk: private.TrunkOf(m) != private.Trunk{}}
+	return Offer{body: m.Body(), source: sdp.Source(m), relayed: Relayed(m), network: private.TrunkOf(m) != private.Trunk{} || fromMediaServer(m)}
 }
 
 // Retry is transaction.Forward.Again for an initial INVITE that was sent to a phone. If the relay
@@ -112,7 +113,7 @@ func (a *ALG) offerMoreCodecs(g *leg, t attempt) bool {
 		t.refusal.Add(sipmsg.Warning, `399 bellwether "No common codec, and `+obstacle+`"`)
 		return false
 	}
-	if audio.hasOnlySDES() && !g.Terminates && !t.trunk {
+	if audio.hasOnlySDES() && !g.Terminates && !t.network {
 		a.cfg.Log.Info("offer more codecs to a phone; if it answers, the relay decrypts and encrypts the audio", "call", g.CallID)
 	}
 	return true
@@ -123,7 +124,7 @@ func (a *ALG) offerMoreCodecs(g *leg, t attempt) bool {
 func (g *leg) changeProfile(t attempt) bool {
 	offered, refused := voiceOf(t.received), voiceOf(t.sent)
 	switch {
-	case g.OtherProfile, !t.trunk && !g.Terminates, !offered.Mode.relayed():
+	case g.OtherProfile, !t.network && !g.Terminates, !offered.Mode.relayed():
 		return false
 	case !g.canTerminate(offered, core), offered.ZRTP, offered.Fingerprint != "":
 		return false
