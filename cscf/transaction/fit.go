@@ -90,7 +90,7 @@ func squeeze(m *sipmsg.Message, room int) []byte {
 	if len(whole) <= room {
 		return whole
 	}
-	for _, step := range [...]func(*sipmsg.Message){dropIdleHeaders, (*sipmsg.Message).Compact, dropStaticMaps} {
+	for _, step := range [...]func(*sipmsg.Message){dropIdleHeaders, (*sipmsg.Message).Compact, dropStaticMaps, dropRepeatedCaller} {
 		step(m)
 		if raw := m.Freeze(); len(raw) <= room {
 			return raw
@@ -111,6 +111,18 @@ func dropIdleHeaders(m *sipmsg.Message) {
 func dropStaticMaps(m *sipmsg.Message) {
 	sdp.DropStaticMaps(m)
 	m.Compact() // Content-Length is new
+}
+
+// dropRepeatedCaller removes a P-Asserted-Identity that says no more than From.
+func dropRepeatedCaller(m *sipmsg.Message) {
+	from, _ := m.From()
+	asserted := slices.Collect(m.Elements(sipmsg.PAssertedIdentity))
+	if len(asserted) != 1 {
+		return
+	}
+	if a, _ := sipmsg.ParseNameAddr(asserted[0]); a.Display == from.Display && userIn(a.URI) == userIn(from.URI) {
+		m.Remove(sipmsg.PAssertedIdentity)
+	}
 }
 
 // restore puts back what was hidden, into the request or a response to it. Entries of
