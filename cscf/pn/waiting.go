@@ -28,7 +28,7 @@ type busyQuery struct {
 // refusesSecondCall reports whether a request is a call that a user takes only while in no other.
 func (p *PN) refusesSecondCall(j *job, m *sipmsg.Message, user string) bool {
 	u, _ := p.state().MMTelOf(user)
-	return u.NoCallWaiting && j.opensCall() && !p.callOf(m).AlwaysWaits()
+	return u.NoCallWaiting && j.opensCall() && !p.callOf(m).AlwaysWaits(u)
 }
 
 // offerUnlessBusy is offered, or 486 if the user is in a call at the PN of any phone.

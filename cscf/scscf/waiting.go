@@ -5,7 +5,7 @@ import "bellwether/cscf/sipmsg"
 // isBusy reports whether a request is a second call for a subscriber whose call waiting is off.
 func (c *CSCF) isBusy(m *sipmsg.Message, impi string) bool {
 	u, _ := c.core.State().MMTel(impi)
-	return u.NoCallWaiting && m.Method() == "INVITE" && !c.callOf(m).AlwaysWaits() && c.dialogs.inOtherCall(impi, m.CallID())
+	return u.NoCallWaiting && m.Method() == "INVITE" && !c.callOf(m).AlwaysWaits(u) && c.dialogs.inOtherCall(impi, m.CallID())
 }
 
 // inOtherCall reports whether a subscriber has dialled a call, or answered one with another Call-ID:
