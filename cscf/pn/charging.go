@@ -46,6 +46,7 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 		resp.AddNamed(servedUser, "<"+j.caller+">")
 	}
 	p.recordMember(j, resp)
+	p.endReplaced(j, resp)
 	by, target := j.lastDiversion(resp)
 	if !j.opensCall() || p.trackCaller(j) == nil {
 		return

@@ -80,6 +80,7 @@ func (p *PN) replaces(j *job, m *sipmsg.Message, user string, byURI func()) bool
 func (p *PN) toReplaced(j *job, m *sipmsg.Message, user string, f replace.Finding, flow flowToken) {
 	p.assertCaller(j, m)
 	m.Remove(sipmsg.PServedUser)
+	j.replacesAtPhone = f.Kind == replace.Phone
 	switch identity := p.identity(f.Identity); {
 	case f.Kind == replace.Trunk && user != "":
 		m.Set(sipmsg.PServedUser, "<"+user+">")
@@ -104,6 +105,14 @@ func (p *PN) toReplaced(j *job, m *sipmsg.Message, user string, f replace.Findin
 	}
 	p.spiral(m, flow)
 	p.route(j, m)
+}
+
+// endReplaced takes a response, and sees to the end of the dialog that a phone has replaced.
+func (p *PN) endReplaced(j *job, resp *sipmsg.Message) {
+	if j.replacesAtPhone && resp.Status()/100 == 2 && !j.r.Finished() {
+		o := replace.Answered(j.r.Message)
+		p.after(replace.ByeTimeout, func() { go p.askReplace(o) })
+	}
 }
 
 // nameCallee gives an INVITE with Replaces the user of the phone that it is for. Only that phone's PN
@@ -155,11 +164,13 @@ func (p *PN) answerReplace(o replace.Order) (replace.Finding, error) {
 	p.sipMu.Lock()
 	defer p.sipMu.Unlock()
 	f, h := p.findReplaced(o)
-	if f.Verdict != replace.Ringing || !o.Cancel {
+	if !o.Ends(f.Verdict) {
 		return f, nil
 	}
 	invite := h.invite
-	p.release(h, release.Transferred)
+	if p.release(h, release.Transferred); invite == nil {
+		return f, nil
+	}
 	for end := time.Now().Add(replace.CancelTimeout); !invite.Finished() && time.Now().Before(end); {
 		p.sipMu.Unlock()
 		time.Sleep(cancelPoll)

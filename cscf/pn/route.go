@@ -55,6 +55,8 @@ type job struct {
 	diversion private.Diverted
 	leg       private.Leg // of an INVITE that has entered the ring here
 	recordID  string      // of its record
+
+	replacesAtPhone bool
 }
 
 func (p *PN) refuse(j *job, status int) {

@@ -100,9 +100,20 @@ func (c *CSCF) toReplaced(r *transaction.Request, m *sipmsg.Message, user, half,
 		r.Forward(transaction.Forward{Groups: [][]transaction.Target{{{Message: m, To: transaction.Peer{Group: g}}}}, Response: follow})
 		done(483)
 	default:
-		c.send(r, m, state.ICSCF, follow, done)
+		c.send(r, m, state.ICSCF, c.endingReplaced(follow), done)
 	}
 	return true
+}
+
+// endingReplaced sees to the end of the dialog that a phone replaces.
+func (c *CSCF) endingReplaced(next responseFunc) responseFunc {
+	return func(r *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
+		if resp.Status()/100 == 2 && !r.Finished() {
+			o := replace.Answered(r.Message)
+			r.Layer().Env().After(replace.ByeTimeout, func() { go c.askReplace(o) })
+		}
+		return next(r, t, resp)
+	}
 }
 
 // gateway returns a group that leads to the ring beside the cluster.
@@ -216,7 +227,7 @@ func (l *dialogs) replace(o replace.Order, now time.Time, stored func(error)) (f
 				d.Referral = o.Referral(d.Referral, now)
 				l.settle(k, e, now, keeping{safe: stored})
 				return found, true
-			case found.Verdict == replace.Ringing && o.Cancel:
+			case o.Ends(found.Verdict):
 				e.Open = now.Add(lingerLife) // a successor may get the REFER again
 				l.release(k, e, release.Transferred, now, stored)
 				return found, true

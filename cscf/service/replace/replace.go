@@ -31,6 +31,9 @@ const (
 	// CancelTimeout is how long a REFER waits for the end of the call that rings its target. A phone
 	// with one line would refuse the new call until then.
 	CancelTimeout = time.Second
+	// ByeTimeout is how long a phone has to end a dialog that it has replaced. One that ignores
+	// Replaces never does, and would later take that call off hold.
+	ByeTimeout = 2 * time.Second
 )
 
 // Names are what a proxy knows a party by. Two parties are the same if they share a name.
@@ -53,6 +56,7 @@ type Order struct {
 	Refer      bool        `cbor:"3,keyasint,omitempty"`
 	Transferee Names       `cbor:"4,keyasint,omitempty"` // of a REFER
 	Cancel     bool        `cbor:"5,keyasint,omitempty"` // a call that is Ringing is to end
+	Replaced   bool        `cbor:"6,keyasint,omitempty"` // the INVITE has been answered, so the dialog is to end
 }
 
 // Verdict is what may become of an Order. Of two, the greater one counts.
@@ -147,6 +151,15 @@ func (o Order) Decide(d Dialog, now time.Time) Verdict {
 
 func (r Referral) admits(sender Names, now time.Time) bool {
 	return now.Unix() <= r.Until && (slices.Contains(r.Transferee, Anybody) || sender.match(r.Transferee))
+}
+
+// Ends reports whether the order ends a dialog with that verdict.
+func (o Order) Ends(v Verdict) bool { return v == Ringing && o.Cancel || v == Allowed && o.Replaced }
+
+// Answered returns the order that follows the answer to an INVITE with Replaces.
+func Answered(invite *sipmsg.Message) Order {
+	dialog, _ := ua.ReplacesOf(invite)
+	return Order{Dialog: dialog, Replaced: true}
 }
 
 // Referral returns what a dialog keeps after a REFER that is Allowed. An application server that

@@ -217,6 +217,11 @@ func (w *world) join(p *party, _ Action) {
 		return
 	}
 	a, b := held.peer, second.peer
+	if b.party != nil && b.party.habits.Has("ignores-replaces") {
+		w.noteTransfer(held)
+		w.dial(&call{caller: a, target: b.user(), transferor: p, replaces: second})
+		return
+	}
 	w.noteJoin(held, second)
 	w.remove(held)
 	w.remove(second)

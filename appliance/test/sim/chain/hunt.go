@@ -11,10 +11,11 @@ const (
 	forwardTime   = time.Minute // until the mailbox of a user who forwards
 	maxDiversions = 5
 	// A phone that does not respond holds up the next step for silentTime, and a caller for whom there is none for timerB.
-	silentTime = 6 * time.Second
-	mergedTime = 6 * time.Second // until a phone that refuses merged requests takes the same call again
-	timerB     = 32 * time.Second
-	timerC     = 3 * time.Minute
+	silentTime   = 6 * time.Second
+	mergedTime   = 6 * time.Second // until a phone that refuses merged requests takes the same call again
+	replacedTime = 3 * time.Second // until a call ends that a phone has failed to replace
+	timerB       = 32 * time.Second
+	timerC       = 3 * time.Minute
 )
 
 // call is a caller's wait for an answer.
@@ -23,6 +24,7 @@ type call struct {
 	target     string
 	transferor *party // nil: none, or the menu
 	recall     bool   // it returns to the transferor
+	replaces   *leg   // of the transferor, with a phone that ignores Replaces
 	root       *hunt
 	rung       []*party
 	offered    []*party // also those that have refused or redirected it
@@ -82,17 +84,19 @@ func (w *world) hasMailbox(user string) bool { return w.site[user].Has("mailbox"
 // isCaller reports whether a target is the caller, as far as the office knows.
 func (c *call) isCaller(target string) bool { return UserOf(c.caller.party.name) == target }
 
+func (c *call) isTransferor(user string) bool { return c.transferor != nil && UserOf(c.transferor.name) == user }
+
 // plan returns the steps for a number, as the manual has them.
 func (w *world) plan(h *hunt) []step {
 	switch h.number {
 	case Group, Route:
 		return w.groupPlan(h)
 	}
-	if IsOutside(h.number) {
+	if IsOutside(h.number) || h.call.replaces != nil {
 		return []step{{phones: true}}
 	}
 	s, c := w.services[h.number], h.call
-	putThrough := c.isCaller(s["forward"]) || c.transferor != nil && UserOf(c.transferor.name) == s["forward"]
+	putThrough := c.isCaller(s["forward"]) || c.isTransferor(s["forward"])
 	switch {
 	case s["forward"] != "" && !putThrough:
 		return w.thenMailbox(h, step{targets: []string{s["forward"]}})
@@ -199,7 +203,7 @@ func (l *leg) user() string {
 
 func (w *world) offer(h *hunt, p *party) {
 	switch c := h.call; {
-	case w.isBusy(UserOf(p.name)):
+	case w.isBusy(UserOf(p.name)) && !c.isTransferor(UserOf(p.name)):
 		w.refused(h, busy)
 	case p.unplugged:
 		h.timers = append(h.timers, w.after(0, w.patience(h), func() { w.refused(h, unreachable) }))
@@ -336,6 +340,10 @@ func (w *world) answer(c *call, by *leg) {
 	if transferor := c.caller.peer; transferor != nil {
 		w.remove(transferor)
 	}
+	if c.replaces != nil {
+		w.event.to += replacedTime
+		w.end(c.replaces)
+	}
 	w.connect(c.caller, by)
 }
 
@@ -359,7 +367,7 @@ func (w *world) fail(c *call) {
 // deflect is a phone's own forwarding. One that leads nowhere counts as unreachable.
 func (w *world) deflect(l *leg, target string) {
 	h := l.ringing
-	h.call.rung = without(h.call.rung, l.party)
+	h.call.rung = slices.DeleteFunc(h.call.rung, func(p *party) bool { return UserOf(p.name) == l.user() })
 	loops := slices.Contains(h.diverters, target) || len(h.diverters) >= maxDiversions
 	if (loops || target == OwnMailbox) && (h.member || !w.hasMailbox(h.number)) {
 		w.refuse(l, unreachable)

@@ -99,13 +99,16 @@ func (w *world) interrupt() {
 	for _, p := range w.parties {
 		for _, l := range p.legs {
 			s, again := l.peer, GreetingTime
-			if s == nil || s.timer == nil || l.held {
+			if s == nil || s.timer == nil {
 				continue
 			}
 			if s.service == Menu {
 				again = PromptTime + MenuTimeout
 			}
-			s.timer.to = max(s.timer.to, w.event.to+again+announcement)
+			if !l.held { // else its timer has the time that is left
+				again += w.event.to
+			}
+			s.timer.to = max(s.timer.to, again+announcement)
 		}
 	}
 }

@@ -133,14 +133,15 @@ var (
 	}, partyHabits...)
 	// programHabits are those of real programs, which are never drawn.
 	programHabits = []string{
-		"lacks",         // =verbs
-		"rings",         // =a time, after which it refuses the call
-		"leaves-failed", // hangs up when its transfer has failed
-		"keeps-from",    // follows a REFER with its address in the old call, which may be a group's or a colleague's
-		"one-each",      // refuses a second call with the same party
-		"takes-merged",  // rings for each branch of a call that reaches it
-		"own-music",     // plays its tone to a party whom it holds
-		"pbx",           // the handset behind it does not know of a transfer
+		"lacks",            // =verbs
+		"rings",            // =a time, after which it refuses the call
+		"leaves-failed",    // hangs up when its transfer has failed
+		"keeps-from",       // follows a REFER with its address in the old call, which may be a group's or a colleague's
+		"one-each",         // refuses a second call with the same party
+		"takes-merged",     // rings for each branch of a call that reaches it
+		"ignores-replaces", // rings for a party whom a colleague hands over in the held call
+		"own-music",        // plays its tone to a party whom it holds
+		"pbx",              // the handset behind it does not know of a transfer
 	}
 	providerHabits = append([]habit{
 		{"codecs=pcma", 40}, {"codecs=g722,pcma", 20},

@@ -57,6 +57,9 @@ func (a *Agent) serveInvite(s *server) {
 	m := s.request
 	p, status := a.callee(m)
 	replaces := header(m, "Replaces")
+	if a.habits.Has("ignores-replaces") {
+		replaces = ""
+	}
 	old := a.replaced(replaces)
 	if a.reusesCallID(m) {
 		a.complain("is called with the Call-ID of one of its calls")
