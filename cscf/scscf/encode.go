@@ -31,7 +31,7 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = b.Text(40, e.TrunkIn).Text(41, e.TrunkOut).Bool(54, e.OwnerExternal).Bool(56, e.CalleeExternal)
 	b = b.Text(43, string(e.NumbersIn)).Text(44, string(e.NumbersOut)).Text(45, e.AnsweredBy).Text(46, e.Dialled).Text(75, e.RingGroup).Text(76, e.MemberBill)
 	if l := e.Leg; l != (private.Leg{}) {
-		b = b.Number(77).Map().Text(1, l.ICID).Text(2, l.Parent).Text(3, l.Reason).Text(4, l.CalleeICID).Text(5, l.Transferor).End()
+		b = b.Number(77).Map().Text(1, l.ICID).Text(2, l.Parent).Text(3, l.Reason).Text(4, l.CalleeICID).Text(5, l.Transferor).Text(6, l.Withheld).End()
 	}
 	b = b.Bool(78, e.AfterRinging).Time(90, e.RecordExpiry)
 	return cborenc.Array(b, 30, e.RemoteTargets, func(host *uint64, b cborenc.Buffer) cborenc.Buffer { return b.Number(*host) }).End().End()

@@ -18,7 +18,7 @@ type Leg struct {
 	// Transferor is the user part of the user whose REFER the caller follows. Unlike Referred-By, no phone writes it.
 	Transferor string `cbor:"5,keyasint,omitempty"`
 	// Withheld is the user part of a caller for whom a PN asserts no identity. No further leg has it.
-	Withheld string `cbor:"-"`
+	Withheld string `cbor:"6,keyasint,omitempty"`
 }
 
 // The reasons for a further leg.
