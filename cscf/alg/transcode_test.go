@@ -83,7 +83,8 @@ func TestASessionTranscodesOnlyWithoutACommonCodec(t *testing.T) {
 		const onlyAMR = "m=audio 4000 RTP/AVP 96\r\na=rtpmap:96 AMR/8000"
 		w.alg.own.codecs = &codec.Budget{Limit: codec.Cost("opus")}
 		w.equal(w.transcodes("first", onlyOpus), true)
-		w.alg.gatewayHasAMR.Store(true)
+		w.locked(func() { w.hasAMR = true })
+		w.Sleep(6 * time.Second) // for the next poll
 		w.callID, w.edge.Emergency = "emergency", true
 		w.has(w.pass(core, 0, "1 INVITE", far(onlyAMR)), "AVP 96 8 0 ")
 		w.has(w.pass(access, 200, "1 INVITE", near(onlyPCMA)), "AVP 96\r", "!PCMA")

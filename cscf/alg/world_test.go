@@ -47,6 +47,7 @@ type world struct {
 	lose      int // so many replies
 	stopFront func()
 	totals    session.Totals
+	hasAMR    bool
 }
 
 func newWorld(t testing.TB) *world {
@@ -154,7 +155,10 @@ func (w *world) Report(id string) (r session.Report, ok bool) {
 
 func (*world) KeepAlive(string) {}
 
-func (w *world) HasAMR() bool { return false }
+func (w *world) HasAMR() (has bool) {
+	w.locked(func() { has = w.hasAMR })
+	return has
+}
 
 func (w *world) CodecsDown() (down bool) {
 	w.locked(func() { down = w.totals.CodecsDown })
