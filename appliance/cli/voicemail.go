@@ -114,8 +114,12 @@ func (a *app) printMailbox(b api.Mailbox) error {
 	if !b.SetAsideUntil.IsZero() {
 		name += ", set aside until " + stamp(b.SetAsideUntil)
 	}
+	pin := yes(b.HasPIN)
+	if b.TrivialPIN {
+		pin += ", but too simple to hear the messages from outside"
+	}
 	err := a.printLine("Mailbox    %s\nRing       %s\nPIN        %s\nGreeting   %s\nKeep days  %d\nMessages   %d of %d",
-		name, flagTime(b.RingSeconds), yes(b.HasPIN), greetingKind(b.OwnGreeting), b.RetentionDays, len(b.Messages), b.MaxMessages)
+		name, flagTime(b.RingSeconds), pin, greetingKind(b.OwnGreeting), b.RetentionDays, len(b.Messages), b.MaxMessages)
 	if err = cmp.Or(err, a.printRecipients(b)); err != nil || len(b.Messages) == 0 {
 		return err
 	}

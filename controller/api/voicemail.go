@@ -41,6 +41,7 @@ type Mailbox struct {
 	// SetAsideUntil is when the mailbox of a former subscriber expires.
 	SetAsideUntil time.Time     `json:"set_aside_until,omitzero"`
 	AddedWorkers  []AddedWorker `json:"added_workers,omitempty"` // by this change
+	TrivialPIN    bool          `json:"trivial_pin,omitempty"`   // this change has set a PIN that is refused from outside
 }
 
 // MailboxChange leaves a setting as it is, or at its default, where its field is zero.

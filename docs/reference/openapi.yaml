@@ -4792,6 +4792,8 @@ components:
         set_aside_until:
           format: date-time
           type: string
+        trivial_pin:
+          type: boolean
         user:
           type: string
       required:

@@ -128,7 +128,9 @@ func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxCh
 	if err != nil {
 		return api.Mailbox{}, coded(api.Unavailable, err)
 	}
-	return a.Mailbox(ctx, user)
+	view, err := a.Mailbox(ctx, user)
+	view.TrivialPIN = c.PIN != "" && voicemail.IsTrivialPIN(c.PIN, b.User)
+	return view, err
 }
 
 // RemoveMailbox implements api.VoicemailSource.

@@ -42,7 +42,11 @@ func TestServicesFollowTheAdminAndOtherRecordsStay(t *testing.T) {
 		}
 	}
 	expect(state.UserServices{})
-	must(a.SetMailbox(ctx, "1001", api.MailboxChange{PIN: "1234", Greeting: greeting, MaxMessages: 5}))
+	for _, pin := range []string{"5821", "1234"} {
+		if b := must(a.SetMailbox(ctx, "1001", api.MailboxChange{PIN: pin, Greeting: greeting, MaxMessages: 5})); b.TrivialPIN != (pin == "1234") {
+			t.Errorf("the PIN %s is trivial: %t", pin, b.TrivialPIN)
+		}
+	}
 	expect(state.UserServices{RingSeconds: 20})
 	b := must(a.SetMailbox(ctx, "1001@EXAMPLE.org", api.MailboxChange{RingSeconds: 7}))
 	if b.User != owner || !b.HasPIN || !b.OwnGreeting || b.MaxMessages != 5 || b.RetentionDays != 30 {

@@ -39,7 +39,10 @@ func settings(source api.VoicemailSource, box api.Mailbox) view.Open {
 		Send: func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
 			change, _ := parseChange(v)
 			saved, err := source.SetMailbox(ctx, box.User, withRecipients(change, box, v))
-			if added := api.DescribeAdded(saved.AddedWorkers); added != "" {
+			switch added := api.DescribeAdded(saved.AddedWorkers); {
+			case saved.TrivialPIN:
+				return strings.TrimSuffix("the mailbox is saved, but its PIN is refused from outside; "+added, "; "), err
+			case added != "":
 				return "the mailbox is saved; " + added, err
 			}
 			return "the mailbox of " + box.User + " is saved", err

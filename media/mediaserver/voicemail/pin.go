@@ -44,7 +44,8 @@ var lockouts = [origins]struct {
 var (
 	errPIN        = errors.New("a PIN must have 4 to 12 digits")
 	errWrongPIN   = errors.New("wrong PIN")
-	errTrivialPIN = fmt.Errorf("%w: a trivial one is refused from outside", errWrongPIN)
+	errTrivialPIN = fmt.Errorf("%w: the caller has entered a trivial one, which is refused from outside", errWrongPIN)
+	errNoPIN      = fmt.Errorf("%w: the mailbox has none", errWrongPIN)
 	errLocked     = errors.New("the mailbox is locked after too many wrong PINs")
 )
 
@@ -80,6 +81,9 @@ func (h *pinHash) matches(pin string) bool {
 	return len(h.Key) > 0 && subtle.ConstantTimeCompare(deriveKey(pin, h.Salt), h.Key) == 1
 }
 
+// IsTrivialPIN reports whether a PIN of a user's mailbox is refused from outside.
+func IsTrivialPIN(pin, user string) bool { return trivialPIN(pin, dialplan.UserOf(user)) }
+
 // HasPIN reports whether a PIN is set.
 func (b *Mailbox) HasPIN() bool { return b.pin != nil }
 
@@ -109,10 +113,10 @@ func (b *Mailbox) unlock(from origin) (records []kv.Record) {
 func (b *Mailbox) authenticate(ctx context.Context, from origin, pin string) error {
 	switch {
 	case !b.Enabled || !b.HasPIN():
-		return errWrongPIN
+		return errNoPIN
 	case len(b.attempts[from]) >= maxAttempts:
 		return errLocked
-	case from == outside && trivialPIN(pin, dialplan.UserOf(b.User)):
+	case from == outside && IsTrivialPIN(pin, b.User):
 		return errTrivialPIN
 	}
 	if err := b.put(ctx, record(lockouts[from].prefix+rand.Text()[:10], true, lockouts[from].window)); err != nil {
