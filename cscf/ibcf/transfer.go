@@ -113,8 +113,15 @@ func (b *IBCF) ownInviteAnswered(l *transaction.Layer, c *call, out *leg, first 
 func (b *IBCF) finishTransfer(l *transaction.Layer, c *call, outside *leg, status int) {
 	if t := c.Reinviting; t != nil {
 		b.notify(l, c, t, status)
+		b.repeatLater(c, c.Legs[t.Transferor])
 	}
 	c.Reinviting, outside.Offer = nil, nil
+}
+
+// isLeftBehind reports whether a leg is that of a transferor who has not hung up after the
+// transfer. A failover may have lost its NOTIFY.
+func (c *call) isLeftBehind(g *leg) bool {
+	return g.Trunk == "" && g.State == confirmed && g.Peer == noLeg && !c.changing()
 }
 
 // reinviteRefused returns a call to the transferor, with whom the trunk's session goes on
@@ -136,7 +143,8 @@ func (b *IBCF) reinvite(l *transaction.Layer, g *leg) {
 	b.originate(l, g, "INVITE", func(m *sipmsg.Message) { setOffer(m, slices.Clone(g.Offer), g.OfferSource) })
 }
 
-// repeatLater repeats our own BYE or the offer of a transfer, unless it is answered by then.
+// repeatLater repeats our own BYE or the offer of a transfer, unless it is answered by then, or
+// ends a leg that is left behind.
 // It waits as a caller does on either leg, so that after glare the trunk's own offer comes first.
 func (b *IBCF) repeatLater(c *call, g *leg) {
 	b.env.After(ua.GlareDelay(true), func() {
@@ -145,6 +153,8 @@ func (b *IBCF) repeatLater(c *call, g *leg) {
 			case b.ctx.Err() != nil:
 			case err != nil:
 				b.repeatLater(c, g)
+			case c.isLeftBehind(g):
+				b.hangUp(l, c, g)
 			case g.ByeDue:
 				b.originate(l, g, "BYE", nil)
 			case g.Offer != nil && g.State == confirmed:
