@@ -151,14 +151,21 @@ func (p *Process) tellMoved(before, now *state.State) {
 	if len(moved) == 0 {
 		return
 	}
+	p.onceSettled(func(l *transaction.Layer) {
+		for _, g := range moved {
+			l.Moved(g)
+		}
+	})
+}
+
+// onceSettled calls fn after settleIn for each layer, in its shard.
+func (p *Process) onceSettled(fn func(*transaction.Layer)) {
 	time.AfterFunc(settleIn, func() {
 		for shard := range eventrouter.Shards {
 			p.router.Post(shard, event{fn: func() {
 				for _, e := range *p.engines.Load() {
 					if l := e.layers[shard]; l != nil {
-						for _, g := range moved {
-							l.Moved(g)
-						}
+						fn(l)
 					}
 				}
 			}})
