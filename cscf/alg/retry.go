@@ -25,6 +25,11 @@ const MaxRetries = 2
 // RefusesMedia reports whether a status may mean that an offer has no acceptable codec.
 func RefusesMedia(status int) bool { return status == 488 || status == 606 || status == 415 }
 
+// statusMerged is what a phone says to a call that has rung it a moment ago. Another CSeq cures that too.
+const statusMerged = 482
+
+func curable(status int) bool { return RefusesMedia(status) || status == statusMerged }
+
 // Offer is what Pass and the proxy take out of an initial INVITE on its way to a phone.
 type Offer struct {
 	body    []byte
@@ -46,7 +51,7 @@ func (a *ALG) Retry(r *transaction.Request, sent, refusal *sipmsg.Message, o Off
 	switch {
 	case a.ExplainRefusal(sent, refusal):
 		return nil
-	case !RefusesMedia(refusal.Status()), number == 0, received-number >= MaxRetries, len(o.body) == 0, e.webRTC():
+	case !curable(refusal.Status()), number == 0, received-number >= MaxRetries, len(o.body) == 0, e.webRTC():
 		return nil
 	}
 	m := r.Unsent(sent)
@@ -86,7 +91,7 @@ func (a *ALG) admitRetry(l *transaction.Layer, t attempt, e Edge) bool {
 	case g.Retried == received && g.phonesCSeq() < sent: // a predecessor has taken this refusal
 		return true
 	}
-	changed := a.offerMoreCodecs(g, t)
+	changed := t.refusal.Status() == statusMerged || a.offerMoreCodecs(g, t)
 	if !changed {
 		changed = g.changeProfile(t)
 	}
@@ -148,7 +153,7 @@ func (g *leg) phonesCSeq() uint32 {
 // Superseded reports whether a phone's response is to an INVITE that Retry has replaced.
 func (a *ALG) Superseded(m *sipmsg.Message, e Edge) bool {
 	number, method := m.CSeq()
-	if method != "INVITE" || !RefusesMedia(m.Status()) {
+	if method != "INVITE" || !curable(m.Status()) {
 		return false
 	}
 	a.mu.Lock()

@@ -61,11 +61,12 @@ func (b *branch) tryAgain() bool {
 		cseq, _ := r.Message.Value(sipmsg.CSeq)
 		b.final.Set(sipmsg.CSeq, cseq)
 	}
-	if repeated && objectsToRepetition(b.final.Status()) && !b.repeatsEarlierStep() {
+	merged := b.repeatsEarlierStep()
+	if repeated && objectsToRepetition(b.final.Status()) && !merged {
 		b.final = b.final.Response(488, "", "")
 		return false
 	}
-	if b.cancelled || b.abandoned {
+	if b.cancelled || b.abandoned || b.final.Status() == 482 && (!merged || b.ringsAlready()) {
 		return false
 	}
 	m := f.Again(t, b.final)
