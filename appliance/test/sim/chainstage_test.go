@@ -197,7 +197,7 @@ func (s *chainStage) Do(a chain.Action) (chain.Damage, error) {
 	}
 	s.note("%s", a.Fault.Name)
 	struck, damage := time.Now(), strike()
-	if damage.Calls {
+	if damage.Ringing = a.Fault.Name == "packets lost"; damage.Calls {
 		s.outage.from, s.outage.to = struck, time.Now().Add(chain.Retransmission)
 	}
 	return damage, err

@@ -202,8 +202,7 @@ func (w *world) canJoin(p *party, _ string) bool {
 		return false
 	}
 	if c := second.call; c != nil {
-		return a != nil && !second.answered && c.target != UserOf(a.name) &&
-			first(a.legs, func(l *leg) bool { return l.ringing != nil && l.ringing.call == c }) == nil
+		return a != nil && !second.answered && c.target != UserOf(a.name) && a.ringingFor(c) == nil
 	}
 	return second.movable() && a != second.peer.party && w.compatible(a, second.peer.party)
 }

@@ -11,11 +11,11 @@ const (
 	forwardTime   = time.Minute // until the mailbox of a user who forwards
 	maxDiversions = 5
 	// A phone that does not respond holds up the next step for silentTime, and a caller for whom there is none for timerB.
-	silentTime   = 6 * time.Second
-	mergedTime   = 6 * time.Second // until a phone that refuses merged requests takes the same call again
-	replacedTime = 3 * time.Second // until a call ends that a phone has failed to replace
-	timerB       = 32 * time.Second
-	timerC       = 3 * time.Minute
+	silentTime    = 6 * time.Second
+	reconnectTime = 13 * time.Second // in place of silentTime, where a fault may have broken the connection
+	replacedTime  = 3 * time.Second  // until a call ends that a phone has failed to replace
+	timerB        = 32 * time.Second
+	timerC        = 3 * time.Minute
 )
 
 // call is a caller's wait for an answer.
@@ -25,9 +25,9 @@ type call struct {
 	transferor *party // nil: none, or the menu
 	recall     bool   // it returns to the transferor
 	replaces   *leg   // of the transferor, with a phone that ignores Replaces
+	mayMiss180 bool   // the network has lost packets, and no RFC has a 180 repeated
 	root       *hunt
 	rung       []*party
-	offered    []*party // also those that have refused or redirected it
 	began      time.Duration
 	timer      *timer
 }
@@ -84,7 +84,9 @@ func (w *world) hasMailbox(user string) bool { return w.site[user].Has("mailbox"
 // isCaller reports whether a target is the caller, as far as the office knows.
 func (c *call) isCaller(target string) bool { return UserOf(c.caller.party.name) == target }
 
-func (c *call) isTransferor(user string) bool { return c.transferor != nil && UserOf(c.transferor.name) == user }
+func (c *call) isTransferor(user string) bool {
+	return c.transferor != nil && UserOf(c.transferor.name) == user
+}
 
 // plan returns the steps for a number, as the manual has them.
 func (w *world) plan(h *hunt) []step {
@@ -161,7 +163,8 @@ func (w *world) advance(h *hunt) {
 	}
 	for _, p := range w.parties {
 		if h.step.phones && UserOf(p.name) == h.number {
-			w.ring(h, p)
+			h.pending++
+			w.offer(h, p)
 		}
 	}
 	for _, outside := range []bool{true, false} { // a member rings on when the also-ring of another ends
@@ -174,19 +177,19 @@ func (w *world) advance(h *hunt) {
 	w.refused(h, unreachable) // the one that was pending while the others began
 }
 
-func (w *world) ring(h *hunt, p *party) {
-	c := h.call
-	h.pending++
-	if slices.Contains(c.offered, p) && p.habits.Has("refuses-merged") && !p.outside() && !p.unplugged && !p.ringsFor(c) {
-		h.timers = append(h.timers, w.after(0, mergedTime, func() { w.offer(h, p) }))
-		return
-	}
-	c.offered = append(c.offered, p)
-	w.offer(h, p)
+// ringingFor returns the leg that a call rings, or nil.
+func (p *party) ringingFor(c *call) *leg {
+	return first(p.legs, func(l *leg) bool { return l.ringing != nil && l.ringing.call == c })
 }
 
-func (p *party) ringsFor(c *call) bool {
-	return first(p.legs, func(l *leg) bool { return l.ringing != nil && l.ringing.call == c }) != nil
+// goesOnWithout reports whether a refusal leads to a step that the other branch of the call has not.
+func (h *hunt) goesOnWithout(other *hunt) bool {
+	for shared := other; shared != nil; shared = shared.parent {
+		if shared == h {
+			return false
+		}
+	}
+	return len(h.steps) > 0 || h.parent.goesOnWithout(other)
 }
 
 func (p *party) hasCallWith(other *party) bool {
@@ -206,13 +209,16 @@ func (w *world) offer(h *hunt, p *party) {
 	case w.isBusy(UserOf(p.name)) && !c.isTransferor(UserOf(p.name)):
 		w.refused(h, busy)
 	case p.unplugged:
-		h.timers = append(h.timers, w.after(0, w.patience(h), func() { w.refused(h, unreachable) }))
+		h.timers = append(h.timers, w.after(0, w.patience(h, p), func() { w.refused(h, unreachable) }))
 	case p.habits.Has("single") && len(p.legs) > 0, p.habits.Has("one-each") && p.hasCallWith(c.caller.party):
 		w.refused(h, busy)
 	case !w.compatible(c.caller.party, p):
 		h.refusedSRTP = c.caller.party.habits.Has("srtp")
 		w.refused(h, unreachable)
-	case p.ringsFor(c) && !p.habits.Has("takes-merged"):
+	case p.ringingFor(c) != nil && !p.habits.Has("takes-merged"):
+		if l := p.ringingFor(c); l.since == w.event.from && (h.goesOnWithout(l.ringing) || l.ringing.goesOnWithout(h)) {
+			w.raced = true
+		}
 		w.refused(h, unreachable)
 	default:
 		l := p.addLeg()
@@ -239,11 +245,15 @@ func (w *world) isBusy(user string) bool {
 }
 
 // patience is how long a call waits for a phone that does not respond.
-func (w *world) patience(h *hunt) time.Duration {
+func (w *world) patience(h *hunt, p *party) time.Duration {
+	wait := silentTime
+	if w.hadFault && p.habits.Has("tcp") {
+		wait = reconnectTime
+	}
 	for ; h != nil; h = h.parent {
 		for _, s := range h.steps {
 			if s.on <= unreachable && slices.ContainsFunc(s.targets, func(t string) bool { return t != "" && !slices.Contains(h.diverters, t) }) {
-				return silentTime
+				return wait
 			}
 		}
 	}

@@ -28,6 +28,7 @@ type Stage interface {
 type Damage struct {
 	Calls   bool     // those that are being set up or changed, or are at a mailbox, room or menu
 	Parties []string // all their calls
+	Ringing bool     // the ringing tone of calls that are being set up
 }
 
 // Pace says how quick a Stage is.
@@ -115,10 +116,20 @@ func (p *player) step(a Action) error {
 	}
 	exposed := p.exposed(damage, a)
 	p.begin(a, span{from, p.now()})
+	for _, q := range p.parties {
+		if l := q.current(); damage.Ringing && l != nil && l.call != nil {
+			l.call.mayMiss180 = true
+		}
+	}
 	if damage.Calls {
 		p.giveUp(append(exposed, p.exposed(damage, a)...))
 	}
 	time.Sleep(p.settle(0) - p.now())
+	if p.raced {
+		p.raced = false
+		p.giveUp(p.exposed(Damage{}, a))
+		time.Sleep(p.settle(0) - p.now())
+	}
 	until := p.now() + p.pace.Patience
 	if t := p.nextTimer(); t != nil {
 		until = min(until, t.from-2*p.pace.Listen-p.pace.Slack)
@@ -140,7 +151,7 @@ func (p *player) retry(until time.Duration, check func() error) error {
 func (w *world) begin(a Action, took span) {
 	w.event = span{took.from, took.to + w.pace.Slack}
 	if a.Fault != nil {
-		w.event.to += Retransmission
+		w.event.to, w.hadFault = w.event.to+Retransmission, true
 		for _, t := range w.timers {
 			t.to = max(t.to, w.event.to)
 		}

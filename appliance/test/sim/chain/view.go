@@ -48,9 +48,13 @@ func (v View) String() string {
 type expectation struct {
 	View
 	leastTones int
+	mayMiss180 bool
 }
 
 func (e expectation) allows(v View) bool {
+	if e.mayMiss180 && v.State == Calling {
+		v.State = Alerting
+	}
 	unexpected := slices.ContainsFunc(v.Tones, func(tone string) bool { return !slices.Contains(e.Tones, tone) })
 	return slices.Equal(v.Ringing, e.Ringing) && v.Held == e.Held && v.State == e.State && !unexpected && len(v.Tones) >= e.leastTones && (v.Sound || !e.Sound)
 }
@@ -66,7 +70,7 @@ func (w *world) expect(p *party) (e expectation) {
 		case l.call != nil && (p.outside() || p.habits.Has("pbx")) && l.answered:
 			e.State = Talking // its ringing tone has pauses
 		case l.call != nil:
-			e.State = Alerting
+			e.State, e.mayMiss180 = Alerting, l.call.mayMiss180
 		default:
 			e.State = Talking
 			w.hear(&e, l)

@@ -18,6 +18,8 @@ type world struct {
 	misses   []miss
 	messages map[string]*count // by user
 
+	hadFault bool
+	raced    bool          // two branches of a call have reached a party at once, and who else rings depends on their order
 	event    span          // in which what is happening reaches the parties
 	settling time.Duration // that it needs beyond event
 }
