@@ -359,3 +359,27 @@ func TestBorderRepeatsATransferAfterGlare(t *testing.T) {
 		b.provider.Silent()
 	})
 }
+
+func TestBorderEndsOnlyWhatATransferLeavesBehind(t *testing.T) {
+	runBorder(t, "the trunk repeats the 200 to a hold whose transferor has left", state.Trunk{}, func(_ *testing.T, b *border) {
+		k := b.customerCalls()
+		b.alice.Send(withAudio(b.alice.InDialog("INVITE", k.got, k.answer), b.alice, ""))
+		ok := withAudio(b.provider.Response(b.provider.Expect(0, "INVITE"), 200), b.provider, "")
+		b.provider.Send(ok)
+		b.alice.Expect(200, "INVITE")
+		refers(b.alice, k, b.bob.AOR)
+		k.calleeLeaves(b.alice)
+		b.provider.Send(ok)
+		b.provider.Expect(0, "ACK")
+		picksUp(b.bob)
+		picksUp(b.provider)
+	})
+	runBorder(t, "a transferor that stays gets a BYE", state.Trunk{}, func(_ *testing.T, b *border) {
+		refers(b.alice, b.customerCalls(), b.bob.AOR)
+		picksUp(b.bob)
+		picksUp(b.provider)
+		b.alice.Answer(b.alice.Expect(0, "NOTIFY"), 200)
+		b.Sleep(4 * time.Second)
+		b.alice.Expect(0, "BYE")
+	})
+}

@@ -41,7 +41,7 @@ func (b *IBCF) inviteResponse(l *transaction.Layer, m *sipmsg.Message, from tran
 			b.prack(l, out, m)
 		}
 		return nil, nil
-	case c.refusedReplacement(out):
+	case c.refusedReplacement(out), in == nil && !first: // the party that has sent the INVITE is gone, but the call may go on
 		if success {
 			b.ack(l, c, out, nil, number)
 		}
