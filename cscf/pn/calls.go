@@ -202,7 +202,7 @@ func (c *Calls) end(dialog string, e ending) {
 	if e.By != cdr.Network || e.Reason != "" {
 		r.Outcome, r.End = cdr.Answered, e.At
 	}
-	r.Duration = max(0, r.End.Sub(r.Answer).Round(time.Millisecond).Seconds())
+	r.Duration = cdr.Seconds(r.End.Sub(r.Answer))
 	r.LossPercent, r.JitterMS, r.MOS, r.NoSoundFrom = e.audio.LossPercent, e.audio.JitterMS, e.audio.MOS, e.audio.NoSoundFrom
 	delete(c.open, dialog)
 	c.finish(r)

@@ -251,7 +251,7 @@ func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 	r.SetNumbers(e.NumbersIn, e.NumbersOut)
 	if !invite.Answered.IsZero() {
 		r.AnsweredBy, r.AfterRinging = e.AnsweredBy, e.AfterRinging
-		r.Duration = max(0, f.at.Sub(invite.Answered).Round(time.Millisecond).Seconds())
+		r.Duration = cdr.Seconds(f.at.Sub(invite.Answered))
 	}
 	invite.Bill = ""
 	l.recordWithQuality(e, r, f.quality)

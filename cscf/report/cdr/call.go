@@ -131,7 +131,7 @@ func (c Call) Summary() Record {
 		}
 	}
 	if !s.Answer.IsZero() {
-		s.Duration = max(0, s.End.Sub(s.Answer).Round(time.Millisecond).Seconds())
+		s.Duration = Seconds(s.End.Sub(s.Answer))
 	}
 	return s
 }
@@ -146,4 +146,9 @@ func otherParty(party string) string {
 		return Caller
 	}
 	return party
+}
+
+// Seconds returns the Duration of a record. Unlike time.Duration.Seconds, it prints with three decimals at most.
+func Seconds(d time.Duration) float64 {
+	return float64(max(0, d.Round(time.Millisecond).Milliseconds())) / 1000
 }
