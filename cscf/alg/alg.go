@@ -184,8 +184,8 @@ func (a *ALG) pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Ed
 			a.end(g)
 			a.forget(g)
 		}
-		if wanted {
-			refusal = a.begin(l, m, from, e)
+		if wanted || g.retriedBefore(m) {
+			refusal = a.begin(l, m, from, e, g)
 		}
 		if refusal != 0 && e.Emergency {
 			a.cfg.Log.Warn("pass an emergency call without the media relay", "call", m.CallID(), "status", refusal)
@@ -262,10 +262,12 @@ func tagsOf(m *sipmsg.Message, from Direction) (tags [2]string) {
 }
 
 // begin makes the session of an initial INVITE.
-func (a *ALG) begin(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
+func (a *ALG) begin(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge, earlier *leg) (refusal int) {
 	g := a.newLeg(m, from, e)
 	a.place(g, m, e)
-	g.Transcodes = a.widensFirstOffer(g, m, e)
+	if g.Transcodes = a.widensFirstOffer(g, m, e); earlier.retriedBefore(m) {
+		g.resume(earlier)
+	}
 	refusal = 503
 	if a.allocate(g, 0) { // also without SDP, since an offer in the response cannot be refused
 		refusal = a.negotiate(g, "", m, from)

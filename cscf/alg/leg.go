@@ -50,8 +50,8 @@ type leg struct {
 	Retried    uint32         `json:",omitempty"` // the caller's CSeq of the INVITE that the phone got again
 	AMR        bool           `json:",omitempty"` // see amr.go
 
-	RetriedAgain bool `json:",omitempty"` // the phone got that INVITE three times
-	OtherProfile bool `json:",omitempty"` // it has refused the first one; see changeProfile
+	RetriedAgain uint32 `json:",omitempty"` // how often after the second time
+	OtherProfile bool   `json:",omitempty"` // it has refused the first one; see changeProfile
 
 	Host   state.GroupID `json:",omitempty"` // see control.Poll
 	Ports  session.PortRange

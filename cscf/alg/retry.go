@@ -20,7 +20,7 @@ import (
 // that the caller's later requests need no new numbers.
 
 // MaxRetries is the number of INVITEs that a phone can get after the first.
-const MaxRetries = 2
+const MaxRetries = 3
 
 // RefusesMedia reports whether a status may mean that an offer has no acceptable codec.
 func RefusesMedia(status int) bool { return status == 488 || status == 606 || status == 415 }
@@ -80,7 +80,7 @@ func (a *ALG) admitRetry(l *transaction.Layer, t attempt, e Edge) bool {
 	policy, _ := st.Setting(state.MediaRelaySetting)
 	g, _ := a.find(t.received, core, e)
 	if g == nil && (policy != state.RelayNever || t.relayed || st.IsServiceAddr(firstAddress(t.received))) {
-		a.begin(l, t.received.Clone(), core, e)
+		a.begin(l, t.received.Clone(), core, e, nil)
 		g, _ = a.find(t.received, core, e)
 	}
 	received, _ := t.received.CSeq()
@@ -96,7 +96,7 @@ func (a *ALG) admitRetry(l *transaction.Layer, t attempt, e Edge) bool {
 		changed = g.changeProfile(t)
 	}
 	if changed {
-		g.Retried, g.RetriedAgain = received, sent != received
+		g.Retried, g.RetriedAgain = received, received-sent
 		g.forgetForks()
 	}
 	return changed
@@ -143,11 +143,20 @@ func (g *leg) changeProfile(t attempt) bool {
 }
 
 // phonesCSeq returns the number of the last INVITE that Retry has made.
-func (g *leg) phonesCSeq() uint32 {
-	if g.RetriedAgain {
-		return g.Retried - 2
+func (g *leg) phonesCSeq() uint32 { return g.Retried - 1 - g.RetriedAgain }
+
+// retriedBefore reports whether a session, which may be nil, is that of an earlier step of a hunt, in
+// which the phone has got the same INVITE more than once.
+func (g *leg) retriedBefore(invite *sipmsg.Message) bool {
+	number, _ := invite.CSeq()
+	return g != nil && g.Retried != 0 && g.Retried == number
+}
+
+// resume begins with the offer that an earlier step has come to.
+func (g *leg) resume(earlier *leg) {
+	if g.Transcodes = g.Transcodes || earlier.Transcodes; earlier.OtherProfile {
+		g.Profile, g.Terminates, g.OtherProfile = earlier.Profile, true, true
 	}
-	return g.Retried - 1
 }
 
 // Superseded reports whether a phone's response is to an INVITE that Retry has replaced.
