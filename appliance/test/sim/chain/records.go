@@ -77,8 +77,12 @@ func (w *world) noteTransfer(l *leg) {
 	}
 }
 
-// noteJoin takes the transferor's legs in an attended one. Of two calls that it has made, the first goes on.
+// noteJoin takes the transferor's legs in an attended one. Of two calls that it has made, the one goes on
+// whose other party has answered first.
 func (w *world) noteJoin(held, second *leg) {
+	if held.peer.record == nil && second.peer.record == nil && second.since < held.since {
+		held, second = second, held
+	}
 	for _, l := range []*leg{held, second} {
 		if l.record != nil {
 			l.record.heir = nil

@@ -47,7 +47,7 @@ type leg struct {
 	hasHeld  bool // while its peer has held too
 
 	ringing *hunt         // that rings it
-	since   time.Duration // when it began to ring
+	since   time.Duration // when it began to ring, or was connected to its peer
 	call    *call         // that it waits for, as the caller or in a transfer
 	record  *record
 
@@ -169,6 +169,7 @@ func (w *world) settle(earliest time.Duration) time.Duration {
 // connect has two legs talk.
 func (w *world) connect(a, b *leg) {
 	a.peer, b.peer, a.answered, b.answered = b, a, true, true
+	a.since, b.since = w.event.from, w.event.from
 	w.noteAnswer(a)
 	for _, l := range []*leg{a, b} {
 		if l.service == Room {
