@@ -44,7 +44,7 @@ func TestARefusedOfferIsRepeatedWithMoreCodecs(t *testing.T) {
 				if callee.Send(withG722(callee.Response(again, status), callee)); status != 200 {
 					callee.Expect(0, "ACK")
 					if callee == b.alice {
-						wantText(t, rejects(callee, 488), "RTP/SAVP 0 8 9 111\r", "a=crypto:1 ", "CSeq: 1 ")
+						wantText(t, rejects(callee, 488), "RTP/SAVP 0 8 9 111\r", "a=crypto:1 ", "CSeq: 2 ")
 					}
 					isRefused(caller, invite, status)
 					return

@@ -108,7 +108,7 @@ func TestBorderMeetsAProvidersDemands(t *testing.T) {
 		p.Expect(200, "PRACK")
 		b.alice.Answer(got, 183, "Require: 100rel", "RSeq: 70")
 		prack(p.Expect(183, "INVITE"), 3)
-		b.alice.Answer(wantText(t, b.alice.Expect(0, "PRACK"), "RAck: 70 3 INVITE"), 200)
+		b.alice.Answer(wantText(t, b.alice.Expect(0, "PRACK"), "RAck: 70 4 INVITE"), 200)
 		p.Expect(200, "PRACK")
 		b.Sleep(5 * time.Second)
 		b.alice.Answer(got, 200)
