@@ -21,7 +21,7 @@ func (g generator) chance(percent int) bool { return g.IntN(100) < percent }
 func pick[T any](g generator, from []T) T { return from[g.IntN(len(from))] }
 
 // maxDraws ends the search for a chain with a pair of actions.
-const maxDraws = 2000
+const maxDraws = 20_000
 
 // Draw returns the chain of a seed: on a ring if its lowest bit is set, and with a fault if the next is.
 // The seeds take turns at AllPairs, so that rare ones occur too.
