@@ -122,10 +122,14 @@ func (a *ALG) passDirect(l *transaction.Layer, g *leg, m *sipmsg.Message, from D
 	}
 }
 
-// isOutdated recognises a late message of one of the holder's earlier transactions.
+// isOutdated recognises a late message of one of the holder's earlier transactions, and the repeated
+// 2xx to a request that the held phone has sent before the hold.
 func (d *dialog) isOutdated(m *sipmsg.Message, from Direction, ended bool) bool {
 	cseq, method := m.CSeq()
 	last, ofHolder := d.Offers[core], m.IsRequest() == (from == core)
+	if own := d.Offers[access]; !ofHolder && m.Status()/100 == 2 && method != "BYE" {
+		return (own == nil || own.InResponse || own.CSeq != cseq) && d.Solicited[access] != int64(cseq)+1
+	}
 	if !ofHolder || last == nil || last.InResponse || method == "BYE" || m.Status() >= 300 {
 		return false
 	}
