@@ -25,6 +25,7 @@ type call struct {
 	transferor *party // nil: none, or the menu
 	recall     bool   // it returns to the transferor
 	replaces   *leg   // of the transferor, with a phone that ignores Replaces
+	merged     bool   // two of its branches have reached a party at once
 	mayMiss180 bool   // the network has lost packets, and no RFC has a 180 repeated
 	root       *hunt
 	rung       []*party
@@ -216,8 +217,8 @@ func (w *world) offer(h *hunt, p *party) {
 		h.refusedSRTP = c.caller.party.habits.Has("srtp")
 		w.refused(h, unreachable)
 	case p.ringingFor(c) != nil && !p.habits.Has("takes-merged"):
-		if l := p.ringingFor(c); l.since == w.event.from && (h.goesOnWithout(l.ringing) || l.ringing.goesOnWithout(h)) {
-			w.raced = true
+		if l := p.ringingFor(c); l.since == w.event.from {
+			c.merged, w.raced = true, w.raced || h.goesOnWithout(l.ringing) || l.ringing.goesOnWithout(h)
 		}
 		w.refused(h, unreachable)
 	default:
@@ -383,6 +384,7 @@ func (w *world) deflect(l *leg, target string) {
 		w.refuse(l, unreachable)
 		return
 	}
+	w.raced = w.raced || h.call.merged && len(h.hunts) > 0 // its also-ring ends
 	w.cancel(h)
 	if target == OwnMailbox {
 		target = MailboxPrefix + h.number
