@@ -16,6 +16,9 @@ type verb struct {
 	apply    func(w *world, p *party, a Action)
 }
 
+// pbxLinger is how long Asterisk keeps the dialog in which it has got a REFER.
+const pbxLinger = time.Minute
+
 // longestWait is for the next timer, beyond which nobody waits.
 const longestWait = 70 * time.Second
 
@@ -185,6 +188,9 @@ func (w *world) transferTo(l *leg, target string) {
 	c := &call{caller: l.peer, target: target, transferor: l.party}
 	w.noteTransfer(l)
 	l.held = l.party != nil
+	if l.held && l.peer.party.habits.Has("pbx") {
+		l.timer = w.after(pbxLinger, 0, func() { w.remove(l) })
+	}
 	if l.party != nil && l.party.habits.Has("leaves") {
 		w.remove(l)
 	}

@@ -365,6 +365,14 @@ func (w *world) fail(c *call) {
 		w.remove(old)
 	}
 	switch l := c.caller; {
+	case l.party.habits.Has("pbx"): // it has no way back, and leaves a transferor alone on the line
+		if old := l.peer; old != nil {
+			old.record = cmp.Or(old.record, l.record)
+			if old.service == Menu {
+				w.repeatMenu(old)
+			}
+		}
+		w.remove(l)
 	case l.peer != nil && l.peer.service == Menu:
 		w.repeatMenu(l.peer)
 	case l.peer != nil:

@@ -61,7 +61,7 @@ func (w *world) newMailbox(user string) *leg {
 
 // pause stops the clock of a service whose caller holds the call. Its timer keeps the time that is left.
 func (w *world) pause(l *leg) {
-	if t := l.timer; t != nil {
+	if t := l.timer; t != nil && w.signalsHold(l.peer.party) {
 		w.stop(t)
 		t.span = span{max(t.from-w.event.to, 0), t.to - w.event.from}
 		if !t.harmless && l.message == nil { // the wait for a key goes on
@@ -70,8 +70,13 @@ func (w *world) pause(l *leg) {
 	}
 }
 
+// signalsHold reports whether the office learns of a party's hold.
+func (w *world) signalsHold(p *party) bool {
+	return !p.outside() || !w.site["provider"].Has("hides-hold")
+}
+
 func (w *world) proceed(l *leg) {
-	if t := l.timer; t != nil {
+	if t := l.timer; t != nil && w.signalsHold(l.peer.party) {
 		l.timer = w.after(t.from, t.to-t.from, t.fire)
 		l.timer.harmless = t.harmless
 	}

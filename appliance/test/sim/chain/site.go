@@ -137,11 +137,12 @@ var (
 		"rings",            // =a time, after which it refuses the call
 		"leaves-failed",    // hangs up when its transfer has failed
 		"keeps-from",       // follows a REFER with its address in the old call, which may be a group's or a colleague's
+		"hides-hold",       // a provider that does not pass on the hold of an outside party
 		"one-each",         // refuses a second call with the same party
 		"takes-merged",     // rings for each branch of a call that reaches it
 		"ignores-replaces", // rings for a party whom a colleague hands over in the held call
 		"own-music",        // plays its tone to a party whom it holds
-		"pbx",              // the handset behind it does not know of a transfer
+		"pbx",              // the handset behind it does not know of a transfer, and is hung up if that fails
 	}
 	providerHabits = append([]habit{
 		{"codecs=pcma", 40}, {"codecs=g722,pcma", 20},
