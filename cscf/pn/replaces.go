@@ -229,10 +229,10 @@ func (h *half) judge(o replace.Order, replaced side, now time.Time) replace.Find
 	f := replace.Finding{Verdict: o.Decide(replace.Dialog{Replaced: names[replaced], Peer: names[replaced.other()], Referral: h.Referral}, now)}
 	if f.Verdict == replace.Allowed {
 		f.Identity, f.Kind, f.Flow, f.Contact = d.RemoteURI(), stays.kind(), stays.append(nil), d.Target
-		switch {
-		case h.Side == replaced:
+		switch h.Side {
+		case replaced:
 			f.Identity = h.farParty()
-		case h.Side == calleeSide: // To may name a group
+		case calleeSide: // To may name a group
 			f.Identity = cmp.Or(h.User, f.Identity)
 		}
 	}
