@@ -402,7 +402,7 @@ func TestTransferOfATrunkCall(t *testing.T) {
 	scenario("the target has its answer in a reliable 183", func(t *testing.T, _ *ims, provider, _, bob *Phone, _ trunkCall, ringing *sipmsg.Message) {
 		early := withAudio(bob.Response(ringing, 183, "Require: 100rel", "RSeq: 7"), bob, "")
 		bob.Send(early)
-		bob.Answer(wantText(t, bob.Expect(0, "PRACK"), "RAck: 7 3 INVITE"), 200)
+		bob.Answer(wantText(t, bob.Expect(0, "PRACK"), "RAck: 7 4 INVITE"), 200)
 		bob.Send(early)
 		bob.Silent()
 		bob.Answer(ringing, 200)
