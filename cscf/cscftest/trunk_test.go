@@ -406,7 +406,7 @@ func TestTransferOfATrunkCall(t *testing.T) {
 		bob.Send(early)
 		bob.Silent()
 		bob.Answer(ringing, 200)
-		wantText(t, bob.Expect(0, "ACK"), "CSeq: 3 ACK")
+		wantText(t, bob.Expect(0, "ACK"), "CSeq: 4 ACK")
 		wantText(t, provider.Expect(0, "INVITE"), "c=IN IP4 192.0.2.2")
 	})
 	scenario("the provider refuses the target's offer", func(t *testing.T, _ *ims, provider, alice, bob *Phone, k trunkCall, ringing *sipmsg.Message) {
