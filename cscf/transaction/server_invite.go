@@ -35,23 +35,6 @@ func (s *server) provisional(m *sipmsg.Message) {
 	s.pass(m)
 }
 
-// RepeatProvisionals sends the last 1xx of each pending INVITE again, after a time in which messages
-// may have been lost. No peer repeats a 180 within a minute, and its caller would hear no ringing tone.
-func (l *Layer) RepeatProvisionals() {
-	defer l.leave(l.enter())
-	var pending []*server
-	for _, s := range l.servers {
-		if s.invite() && s.state == proceeding && s.last != nil {
-			pending = append(pending, s)
-		}
-	}
-	for _, s := range pending {
-		if s.state == proceeding {
-			s.send(s.last)
-		}
-	}
-}
-
 // success sends a 2xx to an INVITE, the first, another branch's or a repeat.
 // The INVITE's repeats are absorbed from now on (RFC 6026 §7.1). After
 // another final response, or when all is over, the 2xx still goes upstream

@@ -142,12 +142,6 @@ const settleIn = 150 * time.Millisecond
 // tellMoved lets all layers send again, to groups that have another server or
 // another epoch than before, what may have been lost on the way to the last one.
 func (p *Process) tellMoved(before, now *state.State) {
-	for n := range now.Nodes() {
-		if before.Holder(n.Name) != now.Holder(n.Name) {
-			p.repeatProvisionals()
-			break
-		}
-	}
 	var moved []uint32
 	for g := range now.Groups() {
 		if old, ok := before.Group(g.ID); ok && old.Epoch != g.Epoch && g.Serving != "" {
@@ -157,31 +151,14 @@ func (p *Process) tellMoved(before, now *state.State) {
 	if len(moved) == 0 {
 		return
 	}
-	p.afterInLayers(settleIn, func(l *transaction.Layer) {
-		for _, g := range moved {
-			l.Moved(g)
-		}
-	})
-}
-
-// thawsWithin is how long after the move of its address a front that was frozen may still lose messages.
-const thawsWithin = 3 * time.Second
-
-// repeatProvisionals follows a fault of a front or of a link to it.
-func (p *Process) repeatProvisionals() {
-	for _, d := range [...]time.Duration{settleIn, thawsWithin} {
-		p.afterInLayers(d, (*transaction.Layer).RepeatProvisionals)
-	}
-}
-
-// afterInLayers calls fn later for each layer, in its shard.
-func (p *Process) afterInLayers(d time.Duration, fn func(*transaction.Layer)) {
-	time.AfterFunc(d, func() {
+	time.AfterFunc(settleIn, func() {
 		for shard := range eventrouter.Shards {
 			p.router.Post(shard, event{fn: func() {
 				for _, e := range *p.engines.Load() {
 					if l := e.layers[shard]; l != nil {
-						fn(l)
+						for _, g := range moved {
+							l.Moved(g)
+						}
 					}
 				}
 			}})

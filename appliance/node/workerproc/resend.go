@@ -155,7 +155,6 @@ func (p *Process) overLink(f *front, node string, s *link.SIP) bool {
 // again sends what the last link to a node's front may have lost, now that there is
 // another one.
 func (p *Process) again(node string) {
-	p.repeatProvisionals()
 	for _, g := range p.doubts.take(node, time.Now()) {
 		e := p.engine(g.From)
 		m, err := sipmsg.Parse(g.Raw)
