@@ -24,6 +24,9 @@ func (c *CSCF) legOf(m *sipmsg.Message, b *binding, flow sipmsg.Flow) private.Le
 		return private.Leg{ICID: cdr.NewICID()}
 	}
 	leg := c.referrals.Leg(b.AOR, m, time.Now())
+	if leg.Reason == private.Transfer {
+		c.noteFollowed(m, b)
+	}
 	if agent, _ := m.Value(sipmsg.UserAgent); agent != "Bellwether" {
 		return leg
 	}
@@ -57,4 +60,11 @@ func (c *CSCF) noteReferral(r *transaction.Request, b *binding) {
 	c.store.Put(c.cfg.Group, record.Key, record.Value, record.Expires, func(error) { // memory has it in any case
 		layer.Env().Post(func() { resume(nil) })
 	})
+}
+
+// noteFollowed keeps a successor from taking the phone's next call to the same target for the transfer.
+func (c *CSCF) noteFollowed(m *sipmsg.Message, b *binding) {
+	if record, ok := c.referrals.Followed(b.AOR, m); ok {
+		c.store.Put(c.cfg.Group, record.Key, record.Value, record.Expires, nil)
+	}
 }

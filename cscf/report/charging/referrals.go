@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"maps"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,10 +35,16 @@ type Referrals struct {
 	byKey map[string]referral
 }
 
+// referral is stored as CBOR.
 type referral struct {
-	leg     private.Leg
+	Leg     private.Leg `cbor:"1,keyasint"`
+	CallID  []byte      `cbor:"2,keyasint,omitempty"` // of the INVITE that has followed it
 	expires time.Time
-	callID  string // of the INVITE that has followed it
+}
+
+func (r referral) record(key string) ha.Record {
+	value, _ := cbor.Marshal(r) // strings always encode
+	return ha.Record{Key: key, Value: value, Expires: r.expires}
 }
 
 // referralKey has only the user part of the target, since phones change the rest.
@@ -58,15 +63,14 @@ func (rs *Referrals) Note(phone string, m *sipmsg.Message, now time.Time) (r ha.
 	if asked.Leg.ICID == "" || refusal != 0 {
 		return r, false
 	}
-	value, _ := cbor.Marshal(asked.Leg) // strings always encode
-	r = ha.Record{Key: referralKey(phone, asked.Target), Value: value, Expires: now.Add(referralLife)}
+	r = referral{Leg: asked.Leg, expires: now.Add(referralLife)}.record(referralKey(phone, asked.Target))
 	return r, rs.Load(r, now)
 }
 
 // Load takes a record of Note, and reports whether it is kept.
 func (rs *Referrals) Load(r ha.Record, now time.Time) bool {
 	entry := referral{expires: r.Expires}
-	if cbor.Unmarshal(r.Value, &entry.leg) != nil {
+	if cbor.Unmarshal(r.Value, &entry) != nil {
 		return false
 	}
 	rs.mu.Lock()
@@ -95,11 +99,20 @@ func (rs *Referrals) Leg(phone string, m *sipmsg.Message, now time.Time) private
 		key := referralKey(phone, m.RequestURI())
 		rs.mu.Lock()
 		defer rs.mu.Unlock()
-		if r := rs.byKey[key]; !now.After(r.expires) && (referred || replaces || r.callID == "" || r.callID == m.CallID()) {
-			r.callID = strings.Clone(m.CallID())
+		if r := rs.byKey[key]; !now.After(r.expires) && (referred || replaces || r.CallID == nil || string(r.CallID) == m.CallID()) {
+			r.CallID = []byte(m.CallID())
 			rs.byKey[key] = r
-			return r.leg
+			return r.Leg
 		}
 	}
 	return private.Leg{ICID: cdr.NewICID()}
+}
+
+// Followed returns the record of the REFER that Leg has found for an INVITE, in place of that of Note.
+func (rs *Referrals) Followed(phone string, m *sipmsg.Message) (_ ha.Record, ok bool) {
+	key := referralKey(phone, m.RequestURI())
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	r, ok := rs.byKey[key]
+	return r.record(key), ok
 }
