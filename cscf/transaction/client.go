@@ -15,6 +15,7 @@ type client struct {
 	to       Peer
 	invite   bool
 	again    bool // a predecessor, of ours or of the peer, may have had it
+	alerted  bool // a provisional response other than 100 has come
 	state    state
 	raw      []byte // the request while it may have to be repeated, then the ACK
 	interval time.Duration
@@ -108,6 +109,9 @@ func (c *client) expire(t *timer) {
 		c.branch.endPause()
 	case c.missed():
 		c.branch.probe()
+	case c.invite && c.state == proceeding && c.mayMissAlerting():
+		c.interval = double(c.interval, c.layer.cfg.T2)
+		c.repeat()
 	case c.invite:
 		c.interval *= 2
 		// A phone that has answered a predecessor long ago shall not take the

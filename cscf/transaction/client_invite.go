@@ -17,8 +17,11 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 		// Nothing but repeats is expected after a final response.
 	case status < 200:
 		c.state = proceeding
-		c.raw = nil // Layer.Moved makes it again
-		c.retry.clear()
+		c.alerted = c.alerted || status > 100
+		if !c.mayMissAlerting() {
+			c.raw = nil // Layer.Moved makes it again
+			c.retry.clear()
+		}
 		b.heard(status)
 		b.req.provisional(b, m)
 	case status < 300:

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 )
@@ -142,6 +143,11 @@ const settleIn = 150 * time.Millisecond
 // tellMoved lets all layers send again, to groups that have another server or
 // another epoch than before, what may have been lost on the way to the last one.
 func (p *Process) tellMoved(before, now *state.State) {
+	for n := range now.Nodes() {
+		if holder := now.Holder(n.Name); holder != before.Holder(n.Name) {
+			p.reconnected(holder)
+		}
+	}
 	var moved []uint32
 	for g := range now.Groups() {
 		if old, ok := before.Group(g.ID); ok && old.Epoch != g.Epoch && g.Serving != "" {
@@ -151,14 +157,31 @@ func (p *Process) tellMoved(before, now *state.State) {
 	if len(moved) == 0 {
 		return
 	}
-	time.AfterFunc(settleIn, func() {
+	p.afterInLayers(settleIn, func(l *transaction.Layer) {
+		for _, g := range moved {
+			l.Moved(g)
+		}
+	})
+}
+
+// servesWithin is what a front that is back needs to serve its addresses, with an election.
+const servesWithin = 2 * time.Second
+
+// reconnected tells all layers that the flows at a node's front may have lost messages.
+func (p *Process) reconnected(node string) {
+	p.afterInLayers(servesWithin, func(l *transaction.Layer) {
+		l.Reconnected(func(f sipmsg.Flow) bool { return p.owner(f) == node })
+	})
+}
+
+// afterInLayers calls fn later for each layer, in its shard.
+func (p *Process) afterInLayers(d time.Duration, fn func(*transaction.Layer)) {
+	time.AfterFunc(d, func() {
 		for shard := range eventrouter.Shards {
 			p.router.Post(shard, event{fn: func() {
 				for _, e := range *p.engines.Load() {
 					if l := e.layers[shard]; l != nil {
-						for _, g := range moved {
-							l.Moved(g)
-						}
+						fn(l)
 					}
 				}
 			}})

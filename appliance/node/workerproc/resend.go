@@ -105,11 +105,12 @@ func (d *doubts) ended(node string, now time.Time) {
 }
 
 // take empties the list of a node whose link is there again.
-func (d *doubts) take(node string, now time.Time) (again []givenFrame) {
+func (d *doubts) take(node string, now time.Time) (again []givenFrame, wasLost bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	n := d.of(node)
-	if !n.lost.IsZero() {
+	wasLost = !n.lost.IsZero()
+	if wasLost {
 		for _, g := range n.given {
 			if g.held || n.lost.Sub(g.at) <= arrivesWithin && now.Sub(n.lost) < relinkWithin {
 				again = append(again, g)
@@ -117,7 +118,7 @@ func (d *doubts) take(node string, now time.Time) (again []givenFrame) {
 		}
 	}
 	*n = doubt{}
-	return again
+	return again, wasLost
 }
 
 // expire empties the list of a node whose link did not come back in time, and
@@ -155,7 +156,11 @@ func (p *Process) overLink(f *front, node string, s *link.SIP) bool {
 // again sends what the last link to a node's front may have lost, now that there is
 // another one.
 func (p *Process) again(node string) {
-	for _, g := range p.doubts.take(node, time.Now()) {
+	again, wasLost := p.doubts.take(node, time.Now())
+	if wasLost {
+		p.reconnected(node)
+	}
+	for _, g := range again {
 		e := p.engine(g.From)
 		m, err := sipmsg.Parse(g.Raw)
 		if e == nil || err != nil {
