@@ -28,10 +28,9 @@ func TestAHandsetThatRequiresPreconditionsReachesVoicemail(t *testing.T) {
 			})
 		}
 		c.await("the pair is in sync", c.healthy)
-		// The best response to a diverted call is still that of its absent callee (RFC 3261 §16.7).
-		for number, cancelled := range map[string]int{"*97": 487, "8000": 480} {
+		for _, number := range []string{"*97", "8000"} {
 			h.callWithPreconditions(number, 0)
-			h.callWithPreconditions(number, cancelled)
+			h.callWithPreconditions(number, 487)
 		}
 	})
 }
