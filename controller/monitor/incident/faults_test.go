@@ -117,3 +117,20 @@ func TestTheLeasesThatASlowElectionCostsBelongToTheLeadersFailure(t *testing.T) 
 		t.Errorf("got %+v, want one incident of n3 with both addresses", got)
 	}
 }
+
+// The link to the old leader times out after the election.
+func TestALeaseThatEndsBeforeTheLeaderIsSeenDownBelongsToItsFailure(t *testing.T) {
+	at := func(s int) time.Time { return time.Date(2026, 5, 4, 12, 0, s, 0, time.UTC) }
+	st, _ := state.New().Apply(1, []state.Command{
+		{PutNode: &state.Node{Name: "n1", Service: netip.MustParseAddr("192.0.2.1")}},
+		{PutNode: &state.Node{Name: "n2", Service: netip.MustParseAddr("192.0.2.2")}},
+	})
+	held := Spans{{1, "n1", "n1", at(0), at(3)}, {2, "n1", "n1", at(4), at(10)}}
+	got := new(Tracker).Step(View{
+		Past: Past{Held: held}, Now: at(10), State: st, Lead: &Lead{Previous: "n2", Vacant: at(3), Elected: at(4)},
+		Nodes: map[string]Node{"n1": {Up: true}, "n2": {Seen: at(5)}},
+	})
+	if len(got) != 1 || describe(got[0]).Title() != "n2 went down" || len(got[0].Outages) != 1 {
+		t.Errorf("got %+v, want one incident of n2 with the address of n1", got)
+	}
+}

@@ -292,7 +292,8 @@ func (l *ledger) incidentOf(p interruption) *state.Incident {
 	default:
 		why = LeaseExpired
 		began := func(in *state.Incident) bool { return explains(in) && beganNear(in, p.start, missedReports) }
-		if in := during(l.Lead.Previous, began); in != nil { // a slow election costs every node its lease
+		// A slow election costs every node its lease, also before the old leader's link times out.
+		if in := l.find(l.Lead.Previous, p.start, p.end.Add(linkTimeout), began); in != nil {
 			return in
 		}
 	}
