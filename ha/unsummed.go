@@ -1,10 +1,10 @@
 package ha
 
 // summedLate reports whether a record is hashed only once a digest needs it, or the next such
-// record enters its bucket. Records of this size are mostly pending requests, which are often
+// record enters its bucket. Records of this size are mostly of calls, and often
 // replaced or deleted before that. The upper bound limits the work under the table's lock.
 func summedLate(r Record) bool {
-	return r.Key != "" && len(r.Value) >= 1<<10 && len(r.Value) <= 8<<10
+	return r.Key != "" && len(r.Value) >= 1<<8 && len(r.Value) <= 8<<10
 }
 
 func (k *kept) summand(key string) uint64 {
