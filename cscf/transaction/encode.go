@@ -39,7 +39,7 @@ func (h *hidden) encode(b cborenc.Buffer, field uint64) cborenc.Buffer {
 	if h == nil {
 		return b
 	}
-	return b.Number(field).Map().Bytes(1, h.Vias).Bytes(2, h.Routes).Bytes(3, h.Shown).End()
+	return b.Number(field).Map().Bytes(1, []byte(h.Vias)).Bytes(2, []byte(h.Routes)).Bytes(3, []byte(h.Shown)).End()
 }
 
 func (h *hidden) size() int {

@@ -1,9 +1,10 @@
 package transaction
 
 import (
-	"bytes"
 	"slices"
 	"strings"
+
+	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
@@ -21,9 +22,9 @@ const (
 
 // hidden is what a target is not shown of an INVITE. Its CBOR keys are stored.
 type hidden struct {
-	Vias   []byte `cbor:"1,keyasint"`           // below ours, each ended by a line feed
-	Routes []byte `cbor:"2,keyasint,omitempty"` // the whole Record-Route, likewise; empty: it is shown
-	Shown  []byte `cbor:"3,keyasint,omitempty"` // the user part of the first entry that stands for Routes
+	Vias   cbor.ByteString `cbor:"1,keyasint"`           // below ours, each ended by a line feed
+	Routes cbor.ByteString `cbor:"2,keyasint,omitempty"` // the whole Record-Route, likewise; empty: it is shown
+	Shown  cbor.ByteString `cbor:"3,keyasint,omitempty"` // the user part of the first entry that stands for Routes
 
 	sent []byte // the request as fit has shortened it
 }
@@ -77,7 +78,7 @@ func hide(m *sipmsg.Message, shorten func([]string) []string) *hidden {
 	m.Set(sipmsg.ViaHeader, vias[0])
 	routes := slices.AppendSeq(make([]string, 0, 16), m.Elements(sipmsg.RecordRoute))
 	if shown := shorten(routes); len(shown) < len(routes) {
-		h.Routes, h.Shown = joinLines(routes), []byte(userIn(shown[0]))
+		h.Routes, h.Shown = joinLines(routes), cbor.ByteString(strings.Clone(userIn(shown[0])))
 		m.Set(sipmsg.RecordRoute, strings.Join(shown, ","))
 	}
 	return h
@@ -138,7 +139,7 @@ func (h *hidden) restore(m *sipmsg.Message, ours sipmsg.Via) {
 		return
 	}
 	routes := slices.AppendSeq(make([]string, 0, 4), m.Elements(sipmsg.RecordRoute))
-	i := slices.IndexFunc(routes, func(entry string) bool { return bytes.EqualFold([]byte(userIn(entry)), h.Shown) })
+	i := slices.IndexFunc(routes, func(entry string) bool { return strings.EqualFold(userIn(entry), string(h.Shown)) })
 	if i < 0 {
 		return
 	}
@@ -151,16 +152,9 @@ func (h *hidden) restore(m *sipmsg.Message, ours sipmsg.Via) {
 	}
 }
 
-func joinLines(values []string) []byte {
-	size := len(values)
-	for _, v := range values {
-		size += len(v)
-	}
-	text := make([]byte, 0, size)
-	for _, v := range values {
-		text = append(append(text, v...), '\n')
-	}
-	return text
+// joinLines ends each value with a line feed. Responses share the result.
+func joinLines(values []string) cbor.ByteString {
+	return cbor.ByteString(strings.Join(append(values, ""), "\n"))
 }
 
 // userIn returns the user part of a SIP URI, which may be in brackets.
