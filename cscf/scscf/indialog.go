@@ -7,6 +7,7 @@ import (
 
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
 )
 
 // inside takes a request inside a dialog, which it may end; sender is the
@@ -118,12 +119,7 @@ func (l *dialogs) use(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 	case "REFER":
 		d.Until = later(d.Until, now.Add(referSub))
 	case "NOTIFY":
-		v := ""
-		for v = range m.Named("Subscription-State") {
-			break
-		}
-		name, params, _ := strings.Cut(v, ";")
-		if strings.EqualFold(strings.TrimSpace(name), "terminated") {
+		if terminated, params := subscriptionState(m); terminated {
 			d.Until = now.Add(lingerLife)
 		} else if left, ok := sipmsg.Params(";" + params).Value("expires"); ok {
 			if n, err := strconv.ParseUint(left, 10, 32); err == nil {
@@ -136,6 +132,25 @@ func (l *dialogs) use(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 		return true
 	}
 	return !until.Equal(d.Until)
+}
+
+func subscriptionState(notify *sipmsg.Message) (terminated bool, params string) {
+	for v := range notify.Named("Subscription-State") {
+		name, params, _ := strings.Cut(v, ";")
+		return strings.EqualFold(strings.TrimSpace(name), "terminated"), params
+	}
+	return false, ""
+}
+
+// holdFinalNotify stores the end of a subscription before its NOTIFY goes on. A successor may see
+// only the response, which does not tell of it.
+func (c *CSCF) holdFinalNotify(l *transaction.Layer, k hash, m *sipmsg.Message) {
+	if m.Method() != "NOTIFY" {
+		return
+	}
+	if terminated, _ := subscriptionState(m); terminated {
+		c.hold(l, m, func(safe func(error)) bool { return c.dialogs.shard(m.CallID()).stored(k, time.Now(), safe) })
+	}
 }
 
 // bye ends the session of a dialog; m is the BYE, or its answer. It is false if

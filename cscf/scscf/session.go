@@ -470,6 +470,7 @@ func (c *CSCF) inDialog(r *transaction.Request, from state.Kind) {
 		}
 		charging.CompleteRefer(m, author, c.dialogs.transferorsDialog)
 	}
+	c.holdFinalNotify(r.Layer(), k, m)
 	var timer refresh
 	if method := m.Method(); (method == "INVITE" || method == "UPDATE") && !shard.inEmergency(k) {
 		var ok bool
