@@ -91,7 +91,11 @@ func (w *world) noteJoin(held, second *leg) {
 	if second.peer.record == nil {
 		w.noteTransfer(held)
 	}
-	if r := cmp.Or(held.peer.record, second.peer.record, held.record); held.peer.party == nil || second.peer.party == nil {
+	r := cmp.Or(held.peer.record, second.peer.record, held.record)
+	if held.peer.party == nil && second.peer.party != nil { // the person's call comes before one that the service has inherited
+		r = cmp.Or(second.peer.record, r)
+	}
+	if held.peer.party == nil || second.peer.party == nil {
 		r.inVain = true
 	}
 }
