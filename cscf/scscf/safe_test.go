@@ -151,6 +151,20 @@ func TestWhatIsPromisedIsStored(t *testing.T) {
 		s.release()
 		expectAll(t, "then", statuses(b.i), 200)
 	})
+	run(t, "the last NOTIFY goes on when the end of its subscription is stored", func(t *testing.T, b *bench) {
+		s := slowly(b)
+		s.slow = false
+		sent, got := initial(b, "SUBSCRIBE")
+		b.p.Send(b.e, got.Response(200, "", "b"))
+		b.i.Next() // 200
+		s.slow = true
+		m := b.request(b.p, token.Dialog, "NOTIFY", "sip:y@192.0.2.9", "From: "+callee, "To: "+caller, "Call-ID: "+sent.CallID(), "Subscription-State: terminated")
+		m.Add(sipmsg.Route, b.path(9))
+		b.p.Send(b.e, m)
+		expectAll(t, "before", statuses(b.p))
+		s.release()
+		expectAll(t, "then", statuses(b.p), 0)
+	})
 	run(t, "a BYE is known as part of a call by the successor, answered or not, and the next one", func(t *testing.T, b *bench) {
 		s := slowly(b)
 		s.slow = false
