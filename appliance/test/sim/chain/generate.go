@@ -20,8 +20,11 @@ func (g generator) chance(percent int) bool { return g.IntN(100) < percent }
 
 func pick[T any](g generator, from []T) T { return from[g.IntN(len(from))] }
 
-// maxDraws ends the search for a chain with a pair of actions.
-const maxDraws = 20_000
+// The search for a chain with a pair of actions ends after so many draws. Real equipment cannot play every pair.
+const (
+	maxDraws          = 20_000
+	maxEquipmentDraws = 100
+)
 
 // Draw returns the chain of a seed: on a ring if its lowest bit is set, and with a fault if the next is.
 // The seeds take turns at AllPairs, so that rare ones occur too.
@@ -37,7 +40,11 @@ func DrawFor(seed uint64, equipment Site, pace Pace) Script {
 }
 
 func (g generator) chainWith(pair Pair, ring, faulty bool, faults Faults, pace Pace) (s Script) {
-	for range maxDraws {
+	draws := maxDraws
+	if g.equipment != nil {
+		draws = maxEquipmentDraws
+	}
+	for range draws {
 		s = g.chain(ring, faulty, pair, faults, pace)
 		if slices.Contains(Pairs(s.Actions), pair) {
 			break
