@@ -37,6 +37,9 @@ func (s *Session) receiveOffer(r dialog.Request, d *dialog.Dialog) {
 		s.restartTimer()
 	}
 	identified := s.identify(r.Message, d)
+	if invite && s.state.Phase == Established { // after a 100 the peer only waits
+		s.state.Success = ok.Bytes()
+	}
 	if s.save(); invite {
 		s.respondUntilACK(r.Respond, ok, offer.SDP == nil)
 	} else {
@@ -129,6 +132,8 @@ func (s *Session) acknowledged() {
 	case s.state.Phase == Answered:
 		s.establish()
 	default:
+		s.state.Success = nil
+		s.save()
 		s.sendDue()
 	}
 }

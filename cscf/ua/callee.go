@@ -103,10 +103,10 @@ func (s *Session) isFirstInvite(m *sipmsg.Message) bool {
 // repeatSuccess answers a first INVITE whose transaction was a predecessor's.
 func (s *Session) repeatSuccess(r dialog.Request) {
 	switch ok, err := sipmsg.Parse(s.state.Success); {
-	case err == nil:
-		r.Respond(ok)
 	case s.state.Phase == Established: // only a proxy still waits
 		r.Respond(s.newResponse(r.Message, 200))
+	case err == nil:
+		r.Respond(ok)
 	default:
 		r.Reply(482)
 	}

@@ -58,7 +58,7 @@ func (s *Session) Restore(st State) {
 	case st.Phase == Answered && st.Caller:
 		s.state.Phase = Established
 		s.cfg.Transport.Send(s.cfg.Account.ACK(&st.Dialog, st.Dialog.CSeq), nil)
-	case st.Phase == Answered:
+	case st.Phase == Answered, st.Success != nil:
 		s.restoreSuccess()
 	}
 	if st.Referring {

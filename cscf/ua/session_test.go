@@ -213,6 +213,15 @@ func TestASuccessorContinuesTheSession(t *testing.T) {
 			w.want("200", "200", "200", "established", "INVITE")
 			w.wantRemote("phone")
 		},
+		"it repeats the 2xx to a re-INVITE until its ACK": func(w *world) {
+			w.accept()
+			w.request("INVITE", "hold")
+			w.failOver()
+			w.want("200", "200")
+			w.request("ACK", "")
+			w.failOver()
+			w.want("INVITE", "INVITE")
+		},
 		"it acknowledges the 2xx to its predecessor's re-INVITE": func(w *world) {
 			w.accept()
 			w.Reinvite()

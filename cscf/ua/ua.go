@@ -135,6 +135,6 @@ type State struct {
 
 	// Of a callee.
 	Branch    string `cbor:"6,keyasint,omitempty"` // of the first INVITE
-	Success   []byte `cbor:"7,keyasint,omitempty"` // its 2xx, until the ACK
+	Success   []byte `cbor:"7,keyasint,omitempty"` // its 2xx, or that to a re-INVITE, until the ACK
 	LateOffer bool   `cbor:"8,keyasint,omitempty"` // that ACK has the answer
 }
