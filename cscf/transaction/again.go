@@ -29,10 +29,13 @@ func objectsToRepetition(status int) bool {
 }
 
 // repeatsEarlierStep reports whether a 482 is for an INVITE with the same CSeq that the peer has had
-// in another transaction of the call; see awaitTimerI.
+// in another transaction of the call, which a predecessor may have sent; see awaitTimerI.
 func (b *branch) repeatsEarlierStep() bool {
 	if b.final.Status() != 482 {
 		return false
+	}
+	if b.again {
+		return true
 	}
 	number, _ := b.target.Message.CSeq()
 	for _, c := range b.layer.clients {
