@@ -64,7 +64,7 @@ func (c *CSCF) noteReferral(r *transaction.Request, b *binding) {
 
 // noteFollowed keeps a successor from taking the phone's next call to the same target for the transfer.
 func (c *CSCF) noteFollowed(m *sipmsg.Message, b *binding) {
-	if record, ok := c.referrals.Followed(b.AOR, m); ok {
+	if record, ok := c.referrals.Follow(b.AOR, m); ok {
 		c.store.Put(c.cfg.Group, record.Key, record.Value, record.Expires, nil)
 	}
 }

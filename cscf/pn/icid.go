@@ -16,7 +16,11 @@ func (p *PN) beginLeg(j *job, m *sipmsg.Message) {
 		return
 	}
 	if isPhone(from) {
-		j.leg = p.referrals.Leg(from.Flow.Remote.String(), m, j.start)
+		phone := from.Flow.Remote.String()
+		j.leg = p.referrals.Leg(phone, m, j.start)
+		if j.leg.Reason == private.Transfer {
+			p.referrals.Follow(phone, m) // a PN has no successor
+		}
 	} else {
 		j.leg = private.LegOf(m)
 	}

@@ -37,9 +37,10 @@ type Referrals struct {
 
 // referral is stored as CBOR.
 type referral struct {
-	Leg     private.Leg `cbor:"1,keyasint"`
-	CallID  []byte      `cbor:"2,keyasint,omitempty"` // of the INVITE that has followed it
-	expires time.Time
+	Leg      private.Leg `cbor:"1,keyasint"`
+	Attended bool        `cbor:"3,keyasint,omitempty"` // the REFER has a Replaces
+	CallID   []byte      `cbor:"2,keyasint,omitempty"` // of the INVITE that has followed it
+	expires  time.Time
 }
 
 func (r referral) record(key string) ha.Record {
@@ -63,7 +64,7 @@ func (rs *Referrals) Note(phone string, m *sipmsg.Message, now time.Time) (r ha.
 	if asked.Leg.ICID == "" || refusal != 0 {
 		return r, false
 	}
-	r = referral{Leg: asked.Leg, expires: now.Add(referralLife)}.record(referralKey(phone, asked.Target))
+	r = referral{Leg: asked.Leg, Attended: asked.Replaces != "", expires: now.Add(referralLife)}.record(referralKey(phone, asked.Target))
 	return r, rs.Load(r, now)
 }
 
@@ -99,7 +100,7 @@ func (rs *Referrals) Leg(phone string, m *sipmsg.Message, now time.Time) private
 		key := referralKey(phone, m.RequestURI())
 		rs.mu.Lock()
 		defer rs.mu.Unlock()
-		if r := rs.byKey[key]; !now.After(r.expires) && (referred || replaces || r.CallID == nil || string(r.CallID) == m.CallID()) {
+		if r := rs.byKey[key]; !now.After(r.expires) && (referred || replaces && r.Attended || r.CallID == nil || string(r.CallID) == m.CallID()) {
 			r.CallID = []byte(m.CallID())
 			rs.byKey[key] = r
 			return r.Leg
@@ -108,11 +109,15 @@ func (rs *Referrals) Leg(phone string, m *sipmsg.Message, now time.Time) private
 	return private.Leg{ICID: cdr.NewICID()}
 }
 
-// Followed returns the record of the REFER that Leg has found for an INVITE, in place of that of Note.
-func (rs *Referrals) Followed(phone string, m *sipmsg.Message) (_ ha.Record, ok bool) {
+// Follow takes an INVITE for which Leg has found a REFER, and returns the record that replaces that of Note.
+// It removes a Replaces that the REFER has not asked for: Linphone repeats the one that has begun the old call.
+func (rs *Referrals) Follow(phone string, m *sipmsg.Message) (_ ha.Record, ok bool) {
 	key := referralKey(phone, m.RequestURI())
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	r, ok := rs.byKey[key]
+	if ok && !r.Attended {
+		m.RemoveNamed("Replaces")
+	}
 	return r.record(key), ok
 }

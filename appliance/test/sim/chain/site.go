@@ -130,6 +130,7 @@ var (
 		{"holds-first", 50}, // before a REFER
 		{"single", 20},      // refuses a second call
 		{"anonymous", 5},
+		{"keeps-replaces", 30}, // follows a REFER without Replaces with the one that has begun the old call
 	}, partyHabits...)
 	// programHabits are those of real programs, which are never drawn.
 	programHabits = []string{

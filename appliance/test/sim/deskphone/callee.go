@@ -111,7 +111,7 @@ func (p *Party) ring(s *server, old *line) {
 		callID: m.CallID(), from: header(m, "To") + ";tag=" + newID(), to: header(m, "From"), target: uriOf(header(m, "Contact")),
 		routes: slices.Collect(m.Elements(sipmsg.RecordRoute)), cseq: 200, remoteCSeq: cseq, user: user,
 	})
-	l.state, l.incoming = ringing, s
+	l.state, l.incoming, l.replaces = ringing, s, header(m, "Replaces")
 	if len(m.Body()) > 0 && l.answerTo(m) == nil {
 		l.refuse(488)
 		return

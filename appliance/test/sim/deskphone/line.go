@@ -34,6 +34,7 @@ type line struct {
 	earlyTags   []string
 	acks        map[string]*sipmsg.Message // by the To and the CSeq of their 2xx
 	incoming    *server                    // the last INVITE that it has received
+	replaces    string                     // of the first one
 	offered     bool                       // in the 2xx to that
 	inviting    bool
 	lastInvited time.Time // by a re-INVITE

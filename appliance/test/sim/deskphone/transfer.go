@@ -3,6 +3,7 @@ package deskphone
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -103,6 +104,9 @@ func (l *line) serveRefer(s *server) {
 	}
 	if by := header(m, "Referred-By"); by != "" {
 		headers = append(headers, "Referred-By", by)
+	}
+	if l.habits.Has("keeps-replaces") && l.replaces != "" && !slices.Contains(headers, "Replaces") {
+		headers = append(headers, "Replaces", l.replaces)
 	}
 	from := ""
 	if l.habits.Has("keeps-from") {
