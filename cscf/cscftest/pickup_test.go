@@ -105,6 +105,19 @@ func TestPickup(t *testing.T) {
 			t.Errorf("calls are left: %v", k.calls())
 		}
 	})
+	whileBobRings(t, "the code waits for the colleague's S-CSCF", func(t *testing.T, k ringingCall) {
+		bobs, _ := k.State().Assignment(state.SCSCF, "bob")
+		picker := k.carol
+		if own, _ := k.State().Assignment(state.SCSCF, "carol"); own == bobs {
+			picker = k.dave
+		}
+		k.at(bobs).Die()
+		picker.Call("INVITE", "sip:*8@ims.test", "Supported: replaces")
+		k.Sleep(3 * time.Second)
+		k.failOver(bobs)
+		k.Sleep(time.Second)
+		picker.Expect(180, "INVITE")
+	})
 	whileBobRings(t, "a pickup that fails leaves the call as it was", func(t *testing.T, k ringingCall) {
 		own, call := k.replaces(t, "*8")
 		k.carol.Answer(call, 481)

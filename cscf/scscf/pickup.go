@@ -12,7 +12,8 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-const pickupTimeout = 2 * time.Second // longer than a failover
+// pickupTimeout is how long a call that was found waits for an older one: longer than a failover.
+const pickupTimeout = 2 * time.Second
 
 // pickUp serves a pickup code, and reports whether m has one.
 func (c *CSCF) pickUp(r *transaction.Request, m *sipmsg.Message, picker string) bool {
@@ -30,15 +31,21 @@ func (c *CSCF) servePickup(r *transaction.Request, m *sipmsg.Message, o pickup.O
 
 // askRinging gives an order to the S-CSCFs of its users. One that does not answer rings nobody.
 func (c *CSCF) askRinging(o pickup.Order) (all []pickup.Ringing) {
-	ctx, cancel := context.WithTimeout(context.Background(), pickupTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), replaceTimeout)
 	defer cancel()
+	enough := time.Now().Add(pickupTimeout)
 	replies := map[state.GroupID]*[]pickup.Ringing{}
 	var wg sync.WaitGroup
 	for _, impi := range o.Users {
 		if g, ok := c.core.State().Assignment(state.SCSCF, impi); ok && replies[g] == nil {
 			found := new([]pickup.Ringing)
 			replies[g] = found
-			wg.Go(func() { *found, _ = role.Ask(ctx, c.cfg.Query.To(g), pickup.Query, o) })
+			wg.Go(func() {
+				*found, _ = role.Ask(ctx, c.cfg.Query.To(g), pickup.Query, o)
+				if len(*found) > 0 {
+					time.AfterFunc(time.Until(enough), cancel)
+				}
+			})
 		}
 	}
 	wg.Wait()
