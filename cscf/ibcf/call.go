@@ -110,6 +110,8 @@ type leg struct {
 	Joined  string `cbor:",omitempty"` // the Call-ID of a leg that a transfer or Replaces began
 	Refusal int    `cbor:",omitempty"` // the status with which that INVITE was refused
 
+	NotifyDue *outcome `cbor:",omitempty"` // of a transferor, until its last NOTIFY has a final response
+
 	reliable    ua.Provisionals // to an INVITE whose PRACKs we send
 	Provisional provisional     `cbor:",omitzero"`
 

@@ -239,6 +239,9 @@ func (b *IBCF) ownRequest(r *transaction.Request) {
 				case method == "BYE":
 					out.ByeDue = false
 					b.save(r.Layer(), c)
+				case method == "NOTIFY" && out.NotifyDue.reports(m):
+					out.NotifyDue = nil
+					b.save(r.Layer(), c)
 				}
 				r.Reply(final.Status(), "", nil)
 			})

@@ -114,7 +114,7 @@ func (b *IBCF) load() map[string]string {
 				b.callLater(c, t)
 			}
 			for _, g := range c.Legs {
-				if g.Offer != nil || g.ByeDue || c.isLeftBehind(g) { // the request may not have left
+				if g.Offer != nil || g.ByeDue || g.NotifyDue != nil || c.isLeftBehind(g) { // the request may not have left
 					b.repeatLater(c, g)
 				}
 			}

@@ -1,7 +1,9 @@
 package ibcf
 
 import (
+	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -65,12 +67,30 @@ func (b *IBCF) completeOwn(c *call, request, own *sipmsg.Message) {
 	}
 }
 
+// outcome is what a NOTIFY says of a REFER.
+type outcome struct {
+	CSeq   uint32 // of the REFER
+	Status int
+	sent   bool // by this process
+}
+
 // notify tells the transferor the status of the INVITE (RFC 3515 §2.4.4).
 func (b *IBCF) notify(l *transaction.Layer, c *call, t *transfer, status int) {
-	if t.To.Recall {
-		return
+	if !t.To.Recall {
+		b.report(l, c.Legs[t.Transferor], outcome{CSeq: t.CSeq, Status: status})
 	}
-	b.originate(l, c.Legs[t.Transferor], "NOTIFY", func(m *sipmsg.Message) { ua.Referral{CSeq: t.CSeq}.Report(m, status) })
+}
+
+func (b *IBCF) report(l *transaction.Layer, g *leg, o outcome) {
+	if o.Status >= 200 {
+		o.sent, g.NotifyDue = true, &o
+	}
+	b.originate(l, g, "NOTIFY", func(m *sipmsg.Message) { ua.Referral{CSeq: o.CSeq}.Report(m, o.Status) })
+}
+
+// reports tells the NOTIFY with a final status from that with the 100.
+func (o *outcome) reports(own *sipmsg.Message) bool {
+	return o != nil && bytes.HasPrefix(own.Body(), fmt.Append(nil, "SIP/2.0 ", o.Status))
 }
 
 // prack acknowledges a target's reliable provisional response, and keeps its answer, which the
@@ -119,7 +139,7 @@ func (b *IBCF) finishTransfer(l *transaction.Layer, c *call, outside *leg, statu
 }
 
 // isLeftBehind reports whether a leg is that of a transferor who has not hung up after the
-// transfer. A failover may have lost its NOTIFY.
+// transfer.
 func (c *call) isLeftBehind(g *leg) bool {
 	return g.Trunk == "" && g.State == confirmed && g.Peer == noLeg && !c.changing()
 }
@@ -143,8 +163,8 @@ func (b *IBCF) reinvite(l *transaction.Layer, g *leg) {
 	b.originate(l, g, "INVITE", func(m *sipmsg.Message) { setOffer(m, slices.Clone(g.Offer), g.OfferSource) })
 }
 
-// repeatLater repeats our own BYE or the offer of a transfer, unless it is answered by then, or
-// ends a leg that is left behind.
+// repeatLater repeats our own BYE, the offer of a transfer or a predecessor's last NOTIFY, unless it
+// is answered by then, or ends a leg that is left behind.
 // It waits as a caller does on either leg, so that after glare the trunk's own offer comes first.
 func (b *IBCF) repeatLater(c *call, g *leg) {
 	b.env.After(ua.GlareDelay(true), func() {
@@ -152,6 +172,9 @@ func (b *IBCF) repeatLater(c *call, g *leg) {
 			switch {
 			case b.ctx.Err() != nil:
 			case err != nil:
+				b.repeatLater(c, g)
+			case g.NotifyDue != nil && !g.NotifyDue.sent:
+				b.report(l, g, *g.NotifyDue)
 				b.repeatLater(c, g)
 			case c.isLeftBehind(g):
 				b.hangUp(l, c, g)
