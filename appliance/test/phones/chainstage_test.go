@@ -26,9 +26,9 @@ var equipment = chain.Site{
 	"site":     {"office", "nodes=3"},
 	"provider": {"codecs=pcma", "waits", "hides-hold"},
 	"21":       {"nat=inner", "codecs=pcmu,pcma", "rings=120s", "leaves-failed", "keeps-from", "lacks=answer-two,redirect,join,replaces,unplug"},
-	"22":       {"nat=outer", "ports=changed", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "one-each", "lacks=dial-ringing,refresh,unplug"},
+	"22":       {"nat=outer", "ports=changed", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "one-each", "declines-again", "lacks=dial-ringing,refresh,unplug"},
 	"23":       {"nat=inner", "codecs=pcma,pcmu", "rings=120s", "pbx", "takes-merged", "lacks=answer-two,redirect,transfer,join,refresh,unplug"},
-	"24":       {"tcp", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "one-each", "lacks=dial-ringing,refresh,unplug"},
+	"24":       {"tcp", "codecs=opus,pcmu,pcma", "rings=30s", "own-music", "one-each", "declines-again", "lacks=dial-ringing,refresh,unplug"},
 	"25":       {"tcp", "codecs=pcmu,pcma", "rings=120s", "leaves-failed", "keeps-from", "lacks=answer-two,redirect,join,replaces,unplug"},
 	"x1":       {"rings=120s", "lacks=answer-two,refresh"},
 	"x2":       {"rings=120s", "lacks=answer-two,refresh"},
@@ -108,7 +108,8 @@ func newChainStage(t *testing.T) *chainStage {
 		Files:     process.Files{"features.conf": "[general]\npickupexten=*88\n"}, // *8 is for the office
 		Modules:   "res_pjsip_outbound_authenticator_digest res_pjsip_outbound_registration",
 		Endpoints: fmt.Sprintf(asteriskPhone, "23", server, e2e.Password) + asterisk.Account("handset", "direct_media=no"),
-		DialPlan:  "exten=23,1,Dial(PJSIP/handset)\nexten=_[*+0-9].,1,Dial(PJSIP/${EXTEN}@office)\nsame=n,Hangup()",
+		DialPlan: "exten=23,1,Dial(PJSIP/handset)\nexten=_[*+0-9].,1,Dial(PJSIP/${EXTEN}@office)\nsame=n,Hangup()\n" +
+			"exten=external_replaces,1,Dial(PJSIP/office/${SIPREFERTOHDR})\nsame=n,Hangup()", // as its manual has it for a remote attended transfer
 	}))
 	add("23", newBaresipUser, o.nats[0].NewHost(t, 33), account{"handset", e2e.Password, o.nats[0].Private.Addr(23).String(), "udp"})
 	o.checkFlow(t, account{user: "23", transport: "udp"})

@@ -126,7 +126,11 @@ func (w *world) answerCall(p *party, _ Action) {
 	w.answer(h.call, l)
 }
 
-func (w *world) reject(p *party, _ Action) { w.refuse(p.incoming(), busy) }
+func (w *world) reject(p *party, _ Action) {
+	l := p.incoming()
+	l.ringing.call.declined = append(l.ringing.call.declined, p)
+	w.refuse(l, busy)
+}
 
 func (w *world) refuse(l *leg, why cause) {
 	h := l.ringing

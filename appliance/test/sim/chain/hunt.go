@@ -29,6 +29,7 @@ type call struct {
 	mayMiss180 bool   // the network has lost packets, and no RFC has a 180 repeated
 	root       *hunt
 	rung       []*party
+	declined   []*party
 	began      time.Duration
 	timer      *timer
 }
@@ -212,6 +213,8 @@ func (w *world) offer(h *hunt, p *party) {
 	case p.unplugged:
 		h.timers = append(h.timers, w.after(0, w.patience(h, p), func() { w.refused(h, unreachable) }))
 	case p.habits.Has("single") && len(p.legs) > 0, p.habits.Has("one-each") && p.hasCallWith(c.caller.party):
+		w.refused(h, busy)
+	case p.habits.Has("declines-again") && slices.Contains(c.declined, p):
 		w.refused(h, busy)
 	case !w.compatible(c.caller.party, p):
 		h.refusedSRTP = c.caller.party.habits.Has("srtp")

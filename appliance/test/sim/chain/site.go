@@ -140,6 +140,7 @@ var (
 		"keeps-from",       // follows a REFER with its address in the old call, which may be a group's or a colleague's
 		"hides-hold",       // a provider that does not pass on the hold of an outside party
 		"one-each",         // refuses a second call with the same party
+		"declines-again",   // a call that its user has rejected, if that reaches it once more
 		"takes-merged",     // rings for each branch of a call that reaches it
 		"ignores-replaces", // rings for a party whom a colleague hands over in the held call
 		"own-music",        // plays its tone to a party whom it holds
