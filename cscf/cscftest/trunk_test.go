@@ -453,6 +453,18 @@ func TestTransferOfATrunkCall(t *testing.T) {
 		alice.Answer(wantText(t, alice.Expect(0, "NOTIFY"), "SIP/2.0 486"), 200)
 		k.end(provider, alice)
 	})
+	scenario("the target is busy, and a successor repeats that until it is answered", func(t *testing.T, c *ims, provider, alice, bob *Phone, k trunkCall, ringing *sipmsg.Message) {
+		bob.Answer(ringing, 486)
+		alice.Expect(0, "NOTIFY")
+		c.failOver(1, 3, 4, 6)
+		c.Sleep(4 * time.Second)
+		alice.Answer(wantText(t, alice.Expect(0, "NOTIFY"), "SIP/2.0 486", "terminated"), 200)
+		alice.Drain()
+		c.failOver(1)
+		c.Sleep(5 * time.Second)
+		alice.Silent()
+		k.end(provider, alice)
+	})
 	scenario("the target is busy, and the transferor has left", func(t *testing.T, c *ims, provider, alice, bob *Phone, k trunkCall, ringing *sipmsg.Message) {
 		leaves(alice, k)
 		provider.Silent()
