@@ -288,12 +288,14 @@ func (a *ALG) fail(g *leg, m *sipmsg.Message) {
 		return
 	}
 	via, _ := m.TopVia()
-	if i := slices.Index(g.Branches, via.Branch()); i >= 0 && len(g.Branches) > 1 {
+	switch i := slices.Index(g.Branches, via.Branch()); {
+	case i >= 0 && len(g.Branches) > 1:
 		g.Branches = slices.Delete(g.Branches, i, i+1)
 		a.save(nil, g)
-		return
+	case i < 0 && len(g.Branches) > 0 && g.Retried != 0: // it has passed before Retry began the session for another
+	default:
+		a.end(g)
 	}
-	a.end(g)
 }
 
 // bye takes a BYE or its response. The session ends with its last confirmed dialog.
