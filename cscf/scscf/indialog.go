@@ -58,8 +58,11 @@ func (l *dialogs) inside(m *sipmsg.Message, leg uint64, sender string, now time.
 	d.heardFrom(answerer, now)
 	moved := l.refreshContact(e, m, answerer)
 	moved = sender == "" && e.addRemoteTarget(e.routeOf(d, !answerer), m) || moved
-	moved = e.track(d, m, answerer) || moved
-	if l.use(e, d, m, answerer, now) || added || moved {
+	fresh := e.track(d, m, answerer)
+	// A successor may get a REFER again after the last NOTIFY.
+	repeatedRefer := m.Method() == "REFER" && !fresh && (d.Confirmed || d.Ended)
+	used := !repeatedRefer && l.use(e, d, m, answerer, now)
+	if used || added || moved || fresh {
 		l.settle(k, e, now, keeping{})
 	}
 	if e.Cause != "" && d.Confirmed && m.Method() == "ACK" { // the answer has crossed our CANCEL
