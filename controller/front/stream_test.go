@@ -158,7 +158,7 @@ func TestWorkersSendOverTheConnection(t *testing.T) {
 	c, flow := bound(t, f, w)
 	byAddr := flow
 	byAddr.Conn = 0           // there is a connection that leads there
-	const n, window = 100, 50 // what is not read yet stays below what a connection may have waiting
+	const n, window = 100, 25 // two fit the queue: one that was read counts until its writer runs again
 	read := 0
 	for i := range n {
 		via := flow
