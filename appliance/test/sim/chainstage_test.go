@@ -23,12 +23,12 @@ import (
 	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/stream"
 )
 
 const (
 	chainPassword = "simulated"
 	watcher       = "29" // has a busy lamp for each user
-	firstRTPPort  = 10000
 )
 
 // chainStage is a chain.Stage: a cluster or a ring, with the phones and the provider of a site.
@@ -243,7 +243,7 @@ func (s *chainStage) HangUp(party string, ringing bool) { s.party(party).HangUp(
 func (s *chainStage) Leftovers() error {
 	errs := []error{s.Operator.Leftovers()}
 	for _, h := range s.nodeHosts() {
-		if open := slices.DeleteFunc(h.BoundUDP(), func(a netip.AddrPort) bool { return a.Port() < firstRTPPort }); len(open) > 0 {
+		if open := slices.DeleteFunc(h.BoundUDP(), isNoMediaPort); len(open) > 0 {
 			errs = append(errs, fmt.Errorf("media ports are still open: %v", open))
 		}
 	}
@@ -254,6 +254,11 @@ func (s *chainStage) Leftovers() error {
 		errs = append(errs, a.Complaints(s.inOutage))
 	}
 	return errors.Join(errs...)
+}
+
+// isNoMediaPort is true of SIP, and of the ephemeral ports from which the nodes probe each other.
+func isNoMediaPort(a netip.AddrPort) bool {
+	return !stream.NodePorts.Contains(a.Port()) && !stream.IsRingRTP(a.Port())
 }
 
 func (s *chainStage) nodeHosts() (hosts []*virtual.Host) {
