@@ -170,12 +170,11 @@ func (w *world) exposed(d Damage, a Action) (all []*party) {
 			all = append(all, p)
 		}
 	}
-	return all
+	return withPeers(all)
 }
 
-// giveUp has some parties hang up, and those who are in a call with them, and waits for the last timer.
-func (p *player) giveUp(parties []*party) {
-	p.damaged = true
+// withPeers adds those who are in a call with some parties.
+func withPeers(parties []*party) []*party {
 	for i := 0; i < len(parties); i++ {
 		for _, l := range parties[i].legs {
 			if l.peer != nil && l.peer.party != nil && !slices.Contains(parties, l.peer.party) {
@@ -183,6 +182,12 @@ func (p *player) giveUp(parties []*party) {
 			}
 		}
 	}
+	return parties
+}
+
+// giveUp has some parties hang up, and those who are in a call with them, and waits for the last timer.
+func (p *player) giveUp(parties []*party) {
+	p.damaged, parties = true, withPeers(parties)
 	time.Sleep(Retransmission)
 	p.hangUpAll(parties)
 	time.Sleep(LastTimer)
