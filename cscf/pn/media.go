@@ -116,11 +116,15 @@ func (p *PN) mediaTarget(j *job, t transaction.Target) (refusal int) {
 	if m.Method() == "REFER" {
 		p.referrals.Note(t.To.Flow.Remote.String(), m, time.Now())
 	}
-	if j.r == nil || !isInitial(m) {
-		return p.alg.Pass(p.layer, m, alg.FromCore, p.dialogEdge(m, alg.FromCore, t.To.Flow))
-	}
 	f := t.To.Flow
 	token, _ := t.Any.(flowToken)
+	if j.r == nil || !isInitial(m) {
+		e := p.dialogEdge(m, alg.FromCore, f)
+		if token.PN != p.self { // no music: the end of the hold passes the phone's own PN, once that is back
+			e.Policy = state.RelayNever
+		}
+		return p.alg.Pass(p.layer, m, alg.FromCore, e)
+	}
 	// A token has no room to say that a phone at a public address has no NAT.
 	nat := namesOther(m.RequestURI(), f) || !state.IsPrivate(f.Remote.Addr()) || f.Transport == sipmsg.UDP && !token.Direct || p.alg.IsNAT(f.Remote)
 	e := alg.Edge{ID: edgeID(f), Flow: f, User: f.Remote.String(), NAT: nat, Emergency: isEmergency(m)}
