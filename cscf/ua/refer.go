@@ -93,9 +93,31 @@ func (s *Session) receiveRefer(r dialog.Request) {
 	s.Notify(referral, 100, nil)
 }
 
+// Outcome is what a NOTIFY says of a REFER. Its names are stored.
+type Outcome struct {
+	CSeq   uint32 // of the REFER
+	Status int
+}
+
 // Notify tells the transferor the status of the INVITE to the target. done may be nil.
 func (s *Session) Notify(r Referral, status int, done func(dialog.Response)) {
-	s.Send("NOTIFY", func(m *sipmsg.Message) { r.Report(m, status) }, done)
+	o := Outcome{r.CSeq, status}
+	if status >= 200 {
+		s.state.NotifyDue = o
+	}
+	s.Send("NOTIFY", func(m *sipmsg.Message) { r.Report(m, status) }, func(response dialog.Response) {
+		if s.state.NotifyDue == o {
+			s.state.NotifyDue = Outcome{}
+			s.save()
+		}
+		tell(done, response)
+	})
+}
+
+func (s *Session) repeatNotify() {
+	if o := s.state.NotifyDue; o.Status != 0 && s.state.Phase != Ended {
+		s.Notify(Referral{CSeq: o.CSeq}, o.Status, nil)
+	}
 }
 
 // Refer asks the peer to call a URI; see Config.Referred. referredBy may be "".

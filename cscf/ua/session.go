@@ -45,8 +45,8 @@ func (s *Session) State() State {
 	return st
 }
 
-// Restore continues a session that was answered, as after a failover. It repeats the 2xx, ACK
-// or BYE that may not have left. Reinvite then tells the peer the new media address.
+// Restore continues a session that was answered, as after a failover. It repeats the 2xx, ACK,
+// NOTIFY or BYE that may not have left. Reinvite then tells the peer the new media address.
 func (s *Session) Restore(st State) {
 	s.state = st
 	s.state.Dialog.CSeq += cseqJump
@@ -63,6 +63,9 @@ func (s *Session) Restore(st State) {
 	}
 	if st.Referring {
 		s.awaitReferral()
+	}
+	if st.NotifyDue.Status != 0 {
+		s.cfg.Transport.After(0, s.repeatNotify) // which saves, and the owner is not restored yet
 	}
 	s.restartTimer()
 }

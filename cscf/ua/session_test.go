@@ -230,6 +230,21 @@ func TestASuccessorContinuesTheSession(t *testing.T) {
 			w.deliver(ok, "phone")
 			w.last("ACK", "CSeq: 1 ")
 		},
+		"it repeats the last NOTIFY of a transfer until that is answered": func(w *world) {
+			w.accept()
+			w.request("REFER", "", "Refer-To: <sip:bob@ims.test>")
+			w.respond("NOTIFY", 200, "")
+			w.Notify(ua.Referral{CSeq: 2}, 486, nil)
+			w.want("202", "NOTIFY", "NOTIFY")
+			w.failOver()
+			w.wait(0)
+			w.want("INVITE", "NOTIFY")
+			w.last("NOTIFY", "refer;id=2", "terminated", "SIP/2.0 486")
+			w.respond("NOTIFY", 200, "")
+			w.failOver()
+			w.wait(0)
+			w.want("INVITE")
+		},
 		"it gets the result of a REFER": func(w *world) {
 			w.accept()
 			w.Refer("sip:bob@ims.test", "")

@@ -132,6 +132,7 @@ type State struct {
 	Timer     Timer         `cbor:"4,keyasint,omitzero"`
 	Referring bool          `cbor:"5,keyasint,omitempty"` // the peer carries out our REFER
 	Party     Party         `cbor:"9,keyasint,omitzero"`
+	NotifyDue Outcome       `cbor:"10,keyasint,omitzero"` // the last NOTIFY for the peer's REFER, until its response
 
 	// Of a callee.
 	Branch    string `cbor:"6,keyasint,omitempty"` // of the first INVITE

@@ -105,7 +105,6 @@ func (s *Session) report(status int) {
 	r := s.record.Referral
 	s.record.Referral = nil
 	if r != nil && s.sip != nil && s.sip.Phase() != ua.Ended {
-		s.save()
 		s.sip.Notify(r.Referral, status, nil)
 	}
 }

@@ -43,7 +43,7 @@ func TestAFailoverWhileTheTargetOfATransferRings(t *testing.T) {
 		w.respond("INVITE", bob, 180, "")
 		return w
 	}
-	t.Run("the transferor keeps the call, and is told once", func(t *testing.T) {
+	t.Run("the transferor keeps the call, and is told until it answers", func(t *testing.T) {
 		w := transferring(t).failOver()
 		w.want("CANCEL bob", "INVITE alice")
 		w.respond("INVITE", alice, 200, "alice")
@@ -54,6 +54,11 @@ func TestAFailoverWhileTheTargetOfATransferRings(t *testing.T) {
 			t.Errorf("the NOTIFY is\n%s", m.Bytes())
 		}
 		w = w.failOver()
+		w.wait(0)
+		w.want("INVITE alice", "NOTIFY alice")
+		w.respond("NOTIFY", alice, 200, "")
+		w = w.failOver()
+		w.wait(0)
 		w.respond("INVITE", alice, 200, "alice")
 		w.want("INVITE alice", "ACK alice")
 	})

@@ -59,6 +59,8 @@ type leg struct {
 	Doubted time.Time `cbor:"15,keyasint,omitzero"`  // Since of the last Doubt that the party was told
 	Bounced string    `cbor:"16,keyasint,omitempty"` // ID of the line that was refused for it
 
+	NotifyDue ua.Outcome `cbor:"17,keyasint,omitzero"` // set by save
+
 	session       *ua.Session
 	referral      *ua.Referral // nil unless an agent asked for this leg
 	left          bool         // it had the call, and has it no more
@@ -130,7 +132,7 @@ func (c *Call) save(saved func()) {
 	for _, l := range c.legs {
 		if l == c.Leg {
 			st := l.session.State()
-			l.Dialog, l.Timer = st.Dialog, st.Timer
+			l.Dialog, l.Timer, l.NotifyDue = st.Dialog, st.Timer, st.NotifyDue
 		} else if invite := l.session.Invite(); invite != nil {
 			r.Cancels = append(r.Cancels, dialog.Cancel(invite).Bytes())
 		}
@@ -161,7 +163,9 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 	if c.State = Calling; c.Leg != nil {
 		c.State = Established
 		c.addLeg(c.Leg)
-		c.Leg.session.Restore(ua.State{Dialog: c.Leg.Dialog, Phase: phase, Caller: !c.Leg.Incoming, Timer: c.Leg.Timer, Party: c.Leg.Party})
+		c.Leg.session.Restore(ua.State{
+			Dialog: c.Leg.Dialog, Phase: phase, Caller: !c.Leg.Incoming, Timer: c.Leg.Timer, Party: c.Leg.Party, NotifyDue: c.Leg.NotifyDue,
+		})
 		c.Leg.Since = cmp.Or(c.Leg.Since, c.Answer) // an old record has none
 		if c.Leg.restored = true; c.Leg.Incoming {
 			env.Route(c.Leg.Dialog.CallID)
