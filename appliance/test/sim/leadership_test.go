@@ -3,6 +3,8 @@
 package sim
 
 import (
+	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -20,6 +22,29 @@ func TestALeadershipTransferOutlastsAStalledSuccessor(t *testing.T) {
 		time.Sleep(time.Second)
 		if now := c.leader(); now != next {
 			c.t.Errorf("%v leads, want %v", now, next)
+		}
+	})
+}
+
+// Else the command would make the token from the node's files, and the audit log would lack it.
+func TestAJoinTokenWaitsForAnElection(t *testing.T) {
+	simulate(t, "front frozen", setup{number(t, "SIM_SEED", 1), 3, methods[0]}, func(c *cluster) {
+		founder := c.all[0]
+		for _, other := range c.others(founder) {
+			stalled := other.process(front)
+			stalled.Freeze()
+			time.AfterFunc(2500*ms, stalled.Thaw)
+		}
+		c.await("nobody leads", func() error {
+			st, err := founder.status()
+			return errors.Join(err, wantTrue(st.Leader == ""))
+		})
+		_, err := founder.admin.CreateJoinToken(c.t.Context(), api.JoinTokenRequest{Node: "n4"})
+		c.must(err)
+		log, err := founder.admin.Audit(c.t.Context(), time.Time{})
+		c.must(err)
+		if !slices.ContainsFunc(log.Entries, func(e api.AuditEntry) bool { return e.What == "cluster token" && e.Target == "n4" }) {
+			c.t.Errorf("the audit log lacks the token: %v", log.Entries)
 		}
 	})
 }
