@@ -245,7 +245,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		return
 	}
 	if from.Group != 0 {
-		if b, refused := c.towardsPhone(m, from); refused == 0 {
+		if b, refused := c.towardsPhone(m, from, false); refused == 0 {
 			c.passSDP(l, m, alg.FromCore, b.edge(b.Flow))
 			l.Relay(m, transaction.Peer{Flow: c.table.reach(b)})
 			c.askSuccessor(b, nil) // for its repeat, should that flow be gone

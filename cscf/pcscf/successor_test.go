@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/transaction"
 )
 
 // A 200 would promise a binding that nobody has written; a 401 may hold the keys of a SIM.
@@ -71,5 +72,31 @@ func TestASuccessorAssertsWhoAnswersThoughHeIsRegisteredNoMore(t *testing.T) {
 			answer = b.s.Next()
 		}
 		want(t, answer, sipmsg.PAssertedIdentity, "<tel:+4930111>")
+	})
+}
+
+func TestASuccessorFollowsARingingPhoneThatHasANewContact(t *testing.T) {
+	run(t, "over its next connection", func(t *testing.T, b *bench) {
+		p := b.phone()
+		p.Reconnect("192.0.2.1:40000")
+		b.s.Send(b.e, b.toPhone("INVITE", b.path(p)))
+		p.Answer(p.Expect(0, "INVITE"), 180)
+		reconnect := func(at string) {
+			dead, old := p.Flow, p.Contact
+			b.Lose(func(to transaction.Peer, _ *sipmsg.Message) bool { return to.Flow == dead })
+			p.Reconnect(at)
+			p.Contact = "<sip:alice@" + at + ";transport=tcp>"
+			register := p.RegisterRequest()
+			register.Add(sipmsg.Contact, old+";expires=0")
+			p.Send(register)
+			b.grant(b.i.Next(), p.Contact+";expires=3600")
+			if !p.Next().IsRequest() && !p.Next().IsRequest() {
+				t.Fatalf("the INVITE has not come to %s", at)
+			}
+		}
+		reconnect("192.0.2.1:40001")
+		b.start(b.e.Group)
+		p.Expect(0, "INVITE")
+		reconnect("192.0.2.1:40002")
 	})
 }

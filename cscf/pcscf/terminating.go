@@ -26,7 +26,7 @@ func (c *CSCF) fromCore(r *transaction.Request) {
 // toBinding forwards or answers a request for a phone; false if the phone has no binding.
 func (c *CSCF) toBinding(r *transaction.Request) bool {
 	m := r.Message.Clone()
-	b, refused := c.towardsPhone(m, r.From)
+	b, refused := c.towardsPhone(m, r.From, r.Recovered())
 	switch {
 	case refused != 0 && r.Recovered(): // a predecessor let it in, and knew the phone
 		answered := ""
@@ -198,8 +198,8 @@ func (c *CSCF) answerer(m *sipmsg.Message, flow sipmsg.Flow) string {
 
 // towardsPhone prepares a request for the phone whose binding our Path or
 // Record-Route names; refused is the status to answer, 0 for none. Inside a
-// dialog a phone is reached even when its registration has ended.
-func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer) (b *binding, refused int) {
+// dialog, or if it rings already, a phone is reached even when its registration has ended.
+func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer, rings bool) (b *binding, refused int) {
 	switch g, ok := c.core.State().Group(from.Group); {
 	case !ok: // newer than our copy of the state
 		return nil, 504
@@ -215,7 +215,7 @@ func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer) (b *bindin
 		return nil, 403
 	}
 	b = c.table.binding(own.Binding)
-	if b == nil || m.ToTag() == "" && !b.live(time.Now()) {
+	if b == nil || m.ToTag() == "" && !rings && !b.live(time.Now()) {
 		return b, 480
 	}
 	sips := needsTLS(m)

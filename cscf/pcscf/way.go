@@ -17,7 +17,7 @@ func (c *CSCF) Way(_ *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		if m.Method() == "ACK" {
 			return false
 		}
-		b, refused := c.towardsPhone(out, from)
+		b, refused := c.towardsPhone(out, from, false)
 		if refused != 0 {
 			return false
 		}
