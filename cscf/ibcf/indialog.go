@@ -8,6 +8,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
+	"bellwether/cscf/ua"
 )
 
 // inDialog takes a request inside a dialog, from either side.
@@ -145,6 +146,14 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 	var auth credentials
 	repeats := 0
 	var send func(cseq uint32)
+	again := func() {
+		repeats++
+		if s = out.number(m, own); s.CSeq == s.First || repeats > 1 { // else a predecessor has chosen the number
+			out.CSeq++
+			s.CSeq = out.CSeq
+		}
+		send(s.CSeq)
+	}
 	response := func(r *transaction.Request, t *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
 		switch {
 		case m.Method() == "INVITE" && resp.Status() < 300:
@@ -158,12 +167,17 @@ func (b *IBCF) forward(r *transaction.Request, c *call, out *leg, m *sipmsg.Mess
 				r.Reply(502, "Invalid Answer", nil)
 			}
 		case !r.Cancelled() && (auth.accept(trunk, resp) || repeats < maxRepeats && b.learn(c, out, m, resp)):
-			repeats++
-			if s = out.number(m, own); s.CSeq == s.First || repeats > 1 { // else a predecessor has chosen the number
-				out.CSeq++
-				s.CSeq = out.CSeq
-			}
-			send(s.CSeq)
+			again()
+		case resp.Status() == 491 && m.Method() == "INVITE" && c.Replacing != nil && repeats < maxRepeats: // to its sender it is no re-INVITE
+			l.Env().After(ua.GlareDelay(false), func() {
+				switch {
+				case b.ctx.Err() != nil:
+				case r.Finished():
+					done(m.Response(487, "", ""))
+				default:
+					again()
+				}
+			})
 		default:
 			done(resp)
 		}

@@ -17,7 +17,7 @@ import (
 // defaultInterval is that of RFC 4028 §4.
 const defaultInterval = 30 * time.Minute
 
-// maxRepeats bounds how often a request is sent again with more options.
+// maxRepeats bounds how often a request is sent again, with more options or after a 491.
 const maxRepeats = 6
 
 // options are the extensions that a trunk requires, or that we have added to a request for that reason.
