@@ -28,6 +28,9 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 	}
 	flow, claim := r.From.Flow, c.home.Claim(c.core.State(), r.Message)
 	b, as := c.table.sender(flow, claim.Identities, time.Now())
+	if was := c.recordedSender(r); was != nil {
+		b, as = was, was.preferred(claim)
+	}
 	switch {
 	case b != nil && (r.Recovered() || c.owns(b, claim)):
 		c.originate(r, b, as, true, false)
@@ -46,6 +49,32 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 		}
 		c.authenticate(r, claim.User(), func(a hss.MultimediaAuthAnswer) { c.authenticated(r, claim, a) })
 	}
+}
+
+// recordedSender returns the binding that a predecessor has named in the Record-Route of a phone's
+// INVITE, or nil. The call's media session is that binding's, whatever the phone has registered since.
+func (c *CSCF) recordedSender(r *transaction.Request) *binding {
+	sent := r.RecoveredBranch().Message
+	if sent == nil {
+		return nil
+	}
+	for v := range sent.Elements(sipmsg.RecordRoute) {
+		a, _ := sipmsg.ParseNameAddr(v)
+		if own, ok := c.mine(a.URI); ok {
+			return c.table.binding(own.Binding)
+		}
+	}
+	return nil
+}
+
+// preferred returns the first identity of a claim that a binding may use, or else its default.
+func (b *binding) preferred(claim home.Claim) identity {
+	for _, aor := range claim.Identities {
+		if id, ok := b.asserted(aor); ok {
+			return id
+		}
+	}
+	return b.Identities[0]
 }
 
 // owns reports whether the From of a request is anonymous, or an identity of the
@@ -82,13 +111,7 @@ func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim, a hss.Mul
 	if matches {
 		b = c.table.bind(b, r.From.Flow)
 	}
-	as := b.Identities[0]
-	for _, aor := range slices.Backward(claim.Identities) {
-		if id, ok := b.asserted(aor); ok {
-			as = id
-		}
-	}
-	c.originate(r, b, as, matches, false)
+	c.originate(r, b, b.preferred(claim), matches, false)
 }
 
 // originate sends an initial request on as that of a binding's user. registered tells
@@ -170,12 +193,13 @@ func (c *CSCF) follow(r *transaction.Request, b *binding) {
 	if r.From.Flow.Protected() {
 		c.followSet(r, b)
 	}
-	if b.Flow != r.From.Flow || !b.Flow.Transport.Reliable() {
+	if b.Flow != r.From.Flow && !r.Recovered() || !b.Flow.Transport.Reliable() {
 		return
 	}
+	came := r.From.Flow
 	r.Follow(func(p transaction.Peer) transaction.Peer {
 		c.askSuccessor(b, nil)
-		if now := c.table.latest(b); now.Flow != b.Flow && now.Flow.Transport == p.Flow.Transport {
+		if now := c.table.latest(b); now.Flow != came && now.Flow.Transport == p.Flow.Transport {
 			p.Flow = now.Flow
 		}
 		return p
