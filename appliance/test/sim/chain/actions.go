@@ -272,7 +272,7 @@ func (w *world) canPickUp(p *party, user string) bool {
 		}
 	}
 	l := w.toPickUp(p, user)
-	if l != nil && p.habits.Has("one-each") && p.hasCallWith(l.ringing.call.caller.party) {
+	if l != nil && p.refuses(l.ringing.call) {
 		return false
 	}
 	return l != nil && !l.ringing.call.isCaller(UserOf(p.name)) && w.compatible(p, l.ringing.call.caller.party)

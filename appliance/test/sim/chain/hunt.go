@@ -212,9 +212,7 @@ func (w *world) offer(h *hunt, p *party) {
 		w.refused(h, busy)
 	case p.unplugged:
 		h.timers = append(h.timers, w.after(0, w.patience(h, p), func() { w.refused(h, unreachable) }))
-	case p.habits.Has("single") && len(p.legs) > 0, p.habits.Has("one-each") && p.hasCallWith(c.caller.party):
-		w.refused(h, busy)
-	case p.habits.Has("declines-again") && slices.Contains(c.declined, p):
+	case p.habits.Has("single") && len(p.legs) > 0, p.refuses(c):
 		w.refused(h, busy)
 	case !w.compatible(c.caller.party, p):
 		h.refusedSRTP = c.caller.party.habits.Has("srtp")
@@ -402,4 +400,9 @@ func (w *world) deflect(l *leg, target string) {
 	}
 	h.steps = w.thenMailbox(h, step{targets: []string{target}})
 	w.advance(h)
+}
+
+// refuses reports whether a real program refuses a call by itself, also one that its user picks up.
+func (p *party) refuses(c *call) bool {
+	return p.habits.Has("one-each") && p.hasCallWith(c.caller.party) || p.habits.Has("declines-again") && slices.Contains(c.declined, p)
 }
