@@ -1,6 +1,7 @@
 package cscftest
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -259,7 +260,8 @@ func (c *Cluster) front(f sipmsg.Flow, m *sipmsg.Message) *Engine {
 		}
 	}
 	if g == 0 && m.IsRequest() && m.Method() != "REGISTER" {
-		g, _ = c.state.Assignment(state.PCSCF, network.Claim(c.state, m).User())
+		claim := network.Claim(c.state, m)
+		g, _ = c.state.Assignment(state.PCSCF, cmp.Or(claim.DigestUser, claim.User()))
 	}
 	if g == 0 {
 		g, _ = c.state.MinUser(state.PCSCF, nil)

@@ -288,3 +288,25 @@ func TestOnlyATransferByItsTargetGetsPastAForwarding(t *testing.T) {
 		connect(s.bob, dave, s.bob.Request("INVITE", s.refer(s.carol.AOR, claims("dave")...), claims("dave")...))
 	})
 }
+
+// baresip on TCP follows a REFER over UDP, with the number that was dialled to it as From.
+func TestATransfereeCallsFromAnotherFlowWithAnotherFrom(t *testing.T) {
+	for _, from := range []string{"sip:60@ims.test", "sip:alice@ims.test"} {
+		call := func(s *transfer, target string) *sipmsg.Message {
+			s.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
+			s.bob.Rebind("192.0.2.2:6000")
+			invite := s.follow(target)
+			invite.Set(sipmsg.From, "<"+from+">;tag=moved")
+			return s.bob.SendChallenged(invite)
+		}
+		runTransfer(t, from+" after a REFER", func(t *testing.T, s *transfer) {
+			call(s, s.refer(s.carol.AOR))
+			want(t, s.carol.Expect(0, "INVITE"), sipmsg.From, "<"+s.bob.AOR+">;tag=moved")
+		})
+		runTransfer(t, from+" to another number", func(_ *testing.T, s *transfer) {
+			s.refer("sip:dave@ims.test")
+			call(s, s.carol.AOR)
+			s.bob.Expect(403, "INVITE")
+		})
+	}
+}

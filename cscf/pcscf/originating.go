@@ -38,6 +38,9 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 		c.originate(r, b, as, true, true)
 	case r.Recovered():
 		c.refuse(r, 403)
+	case claim.DigestUser != "" && c.referrals.Expected(time.Now()) && c.correctsFrom():
+		own := home.Claim{Identities: []string{claim.DigestUser}}
+		c.authenticate(r, own.User(), func(a hss.MultimediaAuthAnswer) { c.authenticated(r, own, a, true) })
 	default:
 		if b != nil {
 			from, _ := r.Message.From()
@@ -47,7 +50,7 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 			c.refuse(r, 403)
 			return
 		}
-		c.authenticate(r, claim.User(), func(a hss.MultimediaAuthAnswer) { c.authenticated(r, claim, a) })
+		c.authenticate(r, claim.User(), func(a hss.MultimediaAuthAnswer) { c.authenticated(r, claim, a, false) })
 	}
 }
 
@@ -89,9 +92,13 @@ func (c *CSCF) owns(b *binding, claim home.Claim) bool {
 	return ok && claimed.IMPI == own.IMPI
 }
 
-// authenticated handles an initial request with the right answer to a challenge.
-func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim, a hss.MultimediaAuthAnswer) {
+// authenticated handles an initial request with the right answer to a challenge. With wrongFrom it has to follow a REFER.
+func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim, a hss.MultimediaAuthAnswer, wrongFrom bool) {
 	b, matches := c.table.phone(claim.User(), r.Message, time.Now())
+	if wrongFrom && (b == nil || !c.followsRefer(r.Message, b)) {
+		c.refuse(r, 403)
+		return
+	}
 	if c.dialsEmergency(r.Message) {
 		if c.recordOwnRefusal(r, claim.User()); b == nil {
 			b = c.emergencyBinding(r, claim.User())
@@ -111,7 +118,7 @@ func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim, a hss.Mul
 	if matches {
 		b = c.table.bind(b, r.From.Flow)
 	}
-	c.originate(r, b, b.preferred(claim), matches, false)
+	c.originate(r, b, b.preferred(claim), matches, wrongFrom)
 }
 
 // originate sends an initial request on as that of a binding's user. registered tells

@@ -63,7 +63,7 @@ func (p *PN) correctFrom(m *sipmsg.Message, from transaction.Peer) bool {
 		return false
 	}
 	user, _ := p.digestUser(m)
-	if user == "" || user == p.sender(m) || p.referrals.Leg(from.Flow.Remote.String(), m, time.Now()).Reason != private.Transfer {
+	if user == "" || user == p.sender(m) || p.referrals.Leg(transferee(from.Flow), m, time.Now()).Reason != private.Transfer {
 		return false
 	}
 	home.CorrectFrom(m, user)

@@ -16,7 +16,7 @@ func (p *PN) beginLeg(j *job, m *sipmsg.Message) {
 		return
 	}
 	if isPhone(from) {
-		phone := from.Flow.Remote.String()
+		phone := transferee(from.Flow)
 		j.leg = p.referrals.Leg(phone, m, j.start)
 		if j.leg.Reason == private.Transfer {
 			p.referrals.Follow(phone, m) // a PN has no successor
@@ -27,6 +27,9 @@ func (p *PN) beginLeg(j *job, m *sipmsg.Message) {
 	j.recordID = cdr.NewID()
 	private.SetLeg(m, j.leg.Below(j.recordID))
 }
+
+// transferee names a phone to charging.Referrals. It may follow a REFER from another port.
+func transferee(f sipmsg.Flow) string { return f.Remote.Addr().String() }
 
 // transferorsDialog is the argument of charging.CompleteRefer.
 func (p *PN) transferorsDialog(callID, localTag, remoteTag string) charging.Dialog {

@@ -114,7 +114,7 @@ func (p *PN) mediaTarget(j *job, t transaction.Target) (refusal int) {
 	}
 	defer private.Strip(m, private.Nothing)
 	if m.Method() == "REFER" {
-		p.referrals.Note(t.To.Flow.Remote.String(), m, time.Now())
+		p.referrals.Note(transferee(t.To.Flow), m, time.Now())
 	}
 	f := t.To.Flow
 	token, _ := t.Any.(flowToken)

@@ -336,9 +336,15 @@ func (in *Input) initialP(uri sipmsg.URI) Decision {
 	if uri.Scheme == "urn" {
 		return in.local(state.PCSCF)
 	}
+	if g, ok := in.invited(); ok {
+		return in.to(g)
+	}
 	claim := in.Home.Claim(in.State, in.Message)
 	if g, ok := in.claimed(claim); ok {
-		return in.to(g)
+		d := in.to(g)
+		_, answers := in.Message.Value(sipmsg.ProxyAuthorization)
+		d.Chosen = d.Verdict == To && in.Message.Method() == "INVITE" && answers
+		return d
 	}
 	if claim.Foreign {
 		return in.refuse(403, "")
@@ -355,18 +361,24 @@ func (in *Input) known() bool {
 	return ok
 }
 
-// bound: the group of a known flow, of two that of the user. A CANCEL and an ACK go
-// where their INVITE went, also if the user has moved since. A front that has not seen the
-// INVITE, as after a move of its address, gives them to both groups.
-func (in *Input) bound(g state.Group) Decision {
-	method := in.Message.Method()
-	if method == "CANCEL" || method == "ACK" {
-		if id, ok := in.Tables.Call(in.Message.CallID()); ok {
-			if was, ok := in.State.Group(id); ok && was.Kind == state.PCSCF {
-				return in.to(was)
-			}
-		}
+// invited finds the P-CSCF's group that has got the INVITE of a CANCEL or an ACK. The user may
+// have moved since, or be known only by credentials.
+func (in *Input) invited() (state.Group, bool) {
+	if method := in.Message.Method(); method != "CANCEL" && method != "ACK" {
+		return state.Group{}, false
 	}
+	id, seen := in.Tables.Call(in.Message.CallID())
+	g, ok := in.State.Group(id)
+	return g, seen && ok && g.Kind == state.PCSCF
+}
+
+// bound: the group of a known flow, of two that of the user. A front that has not seen an
+// INVITE, as after a move of its address, gives its CANCEL and ACK to both groups.
+func (in *Input) bound(g state.Group) Decision {
+	if was, ok := in.invited(); ok {
+		return in.to(was)
+	}
+	method := in.Message.Method()
 	// With credentials it may be of another user, to whom a NAT has given the port.
 	other, shared := in.Tables.Shared(in.Flow)
 	first := g.ID
@@ -388,6 +400,11 @@ func (in *Input) bound(g state.Group) Decision {
 // claimed finds the P-CSCF's group of the user that a request claims to be from:
 // the preferred identity counts before From, as it does at the P-CSCF.
 func (in *Input) claimed(claim home.Claim) (state.Group, bool) {
+	if claim.DigestUser != "" {
+		if g, ok := in.hinted(claim.DigestUser); ok {
+			return g, true
+		}
+	}
 	for _, aor := range claim.Identities {
 		if g, ok := in.hinted(aor); ok {
 			return g, true

@@ -19,6 +19,9 @@ type Claim struct {
 	Anonymous bool
 	// Foreign reports that From is not anonymous and cannot be a subscriber's.
 	Foreign bool
+	// DigestUser is the identity of the subscriber whom the credentials of an INVITE name,
+	// if From is somebody else's; see CorrectFrom.
+	DigestUser string
 }
 
 // User returns the identity whose password the sender has to know, "" if the
@@ -60,28 +63,37 @@ func (n Network) Claim(st *state.State, m *sipmsg.Message) Claim {
 		}
 		c.From = add(from.URI)
 		c.Foreign = c.From == "" || !local && !subscribed(st, c.From)
+		if uri := n.digestUser(st, m); uri != "" && m.Method() == "INVITE" {
+			aor, _ := n.Identity(st, uri)
+			owner, _ := st.SubscriptionByIdentity(c.From)
+			if sub, ok := st.SubscriptionByIdentity(aor); ok && sub.IMPI != owner.IMPI {
+				c.DigestUser = aor
+			}
+		}
 		return c
 	}
-	if name := digestUser(m); name != "" {
-		if !strings.Contains(name, "@") {
-			name += "@" + n.Domain
-		}
-		if sub, ok := st.Subscription(name); ok {
-			add(sub.Identities[0].URI)
-		} else {
-			add("sip:" + name)
-		}
+	if uri := n.digestUser(st, m); uri != "" {
+		add(uri)
 	}
 	return c
 }
 
-// digestUser returns the user name of the first Proxy-Authorization.
-func digestUser(m *sipmsg.Message) string {
-	v, _ := m.Value(sipmsg.ProxyAuthorization)
-	_, params, err := sipmsg.ParseAuth(v)
-	if err != nil {
+// digestUser returns a URI for the user name of the first Proxy-Authorization, or "".
+func (n Network) digestUser(st *state.State, m *sipmsg.Message) string {
+	v, ok := m.Value(sipmsg.ProxyAuthorization)
+	if !ok {
 		return ""
 	}
+	_, params, err := sipmsg.ParseAuth(v)
 	name, _ := params.Value("username")
-	return name
+	if err != nil || name == "" {
+		return ""
+	}
+	if !strings.Contains(name, "@") {
+		name += "@" + n.Domain
+	}
+	if sub, ok := st.Subscription(name); ok {
+		return sub.Identities[0].URI
+	}
+	return "sip:" + name
 }
