@@ -62,6 +62,9 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 	var last *binding // what the store is told last
 	for _, id := range t.set(reg) {
 		b := t.at(id)
+		if id != reg.id && b.Gone && slices.Contains(reg.removes, id) { // the 200 for another phone of the user has come first
+			t.succeed(b, reg.flow, now)
+		}
 		if id == reg.id || b.Gone || slices.ContainsFunc(reg.granted, func(g grant) bool { return b.has(g.uri) }) {
 			continue
 		}
@@ -73,6 +76,7 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 			t.succeed(b, reg.flow, now)
 			t.setOrder(id, reg.order)
 		} else {
+			t.keepForDialogs(b)
 			t.end(b, now)
 		}
 		last = b
@@ -193,6 +197,7 @@ func (t *table) put(old, b *binding) {
 			t.c.core.Unbind(old.Flow)
 		}
 		if had.talks && old.Flow.Conn != 0 && !old.Flow.Protected() && old.Flow != b.Flow {
+			t.noteFormerFlow(b.ID, old.Flow)
 			t.noteReconnect(b.ID)
 		}
 	}

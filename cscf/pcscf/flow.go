@@ -134,6 +134,17 @@ func (t *table) succeed(b *binding, flow sipmsg.Flow, now time.Time) {
 	}
 }
 
+// keepForDialogs has a binding linger if it has succeeded others, so that its own successor can still
+// lead their dialogs on. mu is held.
+func (t *table) keepForDialogs(b *binding) {
+	for gone := range t.owned(b.AOR) {
+		if k := t.bindings[b.ID]; gone.Gone && gone.Flow == b.Flow {
+			k.talks = true
+			t.bindings[b.ID] = k
+		}
+	}
+}
+
 // dialogBinding returns a binding that leads only the dialogs of a request to its
 // flow. It is for an authenticated sender that is none of the user's registered
 // phones, whose flows must stay as they are.

@@ -90,7 +90,8 @@ func TestASuccessorFollowsARingingPhoneThatHasANewContact(t *testing.T) {
 			register.Add(sipmsg.Contact, old+";expires=0")
 			p.Send(register)
 			b.grant(b.i.Next(), p.Contact+";expires=3600")
-			if !p.Next().IsRequest() && !p.Next().IsRequest() {
+			first, second := p.Next(), p.Next() // one is the 200
+			if !first.IsRequest() && !second.IsRequest() {
 				t.Fatalf("the INVITE has not come to %s", at)
 			}
 		}

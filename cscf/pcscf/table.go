@@ -43,7 +43,8 @@ type table struct {
 	registered  int                    // users with a live binding
 	proxies     map[netip.AddrPort]int // live bindings by the local address of their flow
 	removals    removals
-	reconnected []uint64 // see noteReconnect
+	reconnected []uint64           // see noteReconnect
+	formerFlows map[address]uint64 // see noteFormerFlow
 	stopped     bool
 }
 
@@ -216,6 +217,9 @@ func (t *table) behind(via sipmsg.Via) (sipmsg.Flow, bool) {
 		if b := t.at(id); b.Flow.Protected() {
 			return b.Flow, true
 		}
+	}
+	if b := t.at(t.formerFlows[addressOf(sipmsg.Flow{Transport: transport, Remote: addr})]); b != nil {
+		return b.Flow, true
 	}
 	return sipmsg.Flow{}, false
 }
