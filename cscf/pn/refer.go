@@ -33,7 +33,7 @@ func (p *PN) admitRefer(j *job, m *sipmsg.Message, next func()) {
 		case f.Verdict == replace.Forbidden:
 			p.refuse(j, 403)
 		default:
-			f.Retarget(m, p.shownTarget(replace.Written(m), f))
+			f.Retarget(m, p.shownTarget(m, f))
 			p.judgeRefer(j, m, author, known, f.Joined(), func() {
 				if o.Cancel = true; f.Verdict == replace.Ringing {
 					p.order(j, o, func(replace.Finding) { next() })
@@ -71,19 +71,18 @@ func (p *PN) recipientOf(m *sipmsg.Message) replace.Names {
 }
 
 // shownTarget returns the URI that the transferee of an attended transfer gets in place of the written one.
-func (p *PN) shownTarget(written string, f replace.Finding) string {
+func (p *PN) shownTarget(refer *sipmsg.Message, f replace.Finding) string {
 	shown, domain := f.Identity, p.cfg.Home.Domain
 	if shown == "" {
-		return written
+		return replace.Written(refer)
 	}
 	if anonymous(shown) {
 		shown = "sip:anonymous@" + domain
 	}
-	u, _ := sipmsg.ParseURI(written)
-	if at, _ := u.HostPort(); at.Addr() == p.cfg.SIP.Addr() || at.Addr() == p.public.Addr() {
-		return replace.AtHostOf(written, shown, domain)
-	}
-	return shown
+	return replace.AtHostOf(replace.ServerURI(refer, func(u sipmsg.URI) bool {
+		at, _ := u.HostPort()
+		return at.Addr() == p.cfg.SIP.Addr() || at.Addr() == p.public.Addr()
+	}), shown, domain)
 }
 
 // judgeRefer is the part of admitRefer for the author's class. joined is that of reach.Call.Judge.

@@ -39,7 +39,7 @@ func (c *CSCF) admitRefer(r *transaction.Request, from state.Kind, next func()) 
 			r.Reply(403, "", nil)
 			return
 		case attended:
-			f.Retarget(m, c.shownTarget(replace.Written(m), f, call.Now))
+			f.Retarget(m, c.shownTarget(m, f, call.Now))
 		default:
 			c.rewriteContact(m, author, call.Now)
 		}
@@ -66,9 +66,10 @@ func (c *CSCF) admitRefer(r *transaction.Request, from state.Kind, next func()) 
 }
 
 // shownTarget returns the URI that the transferee of an attended transfer gets in place of the written one.
-func (c *CSCF) shownTarget(written string, f replace.Finding, now time.Time) string {
+func (c *CSCF) shownTarget(refer *sipmsg.Message, f replace.Finding, now time.Time) string {
+	written, isOurs := replace.Written(refer), func(u sipmsg.URI) bool { return c.network().Contains(c.core.State(), u.Host) }
 	u, _ := sipmsg.ParseURI(written)
-	ours := c.network().Contains(c.core.State(), u.Host)
+	ours := isOurs(u)
 	if _, literal := u.HostPort(); f.Identity == "" {
 		u.Host, u.Port, u.Params = c.cfg.Domain, 0, ""
 		if literal && !ours && c.subscriberOf(u.AOR()) != "" {
@@ -80,7 +81,9 @@ func (c *CSCF) shownTarget(written string, f replace.Finding, now time.Time) str
 	if f.Withheld {
 		shown = "sip:anonymous@" + c.cfg.Domain
 	}
-	if ours {
+	if server := replace.ServerURI(refer, isOurs); server != "" {
+		shown = replace.AtHostOf(server, shown, c.cfg.Domain)
+	} else if ours {
 		shown = replace.AtHostOf(written, shown, c.cfg.Domain)
 	}
 	if f.Kind == replace.Phone && !ours || f.Withheld && (f.Kind == replace.Phone || f.Kind == replace.Other) {

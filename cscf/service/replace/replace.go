@@ -206,6 +206,19 @@ func (f Finding) Retarget(refer *sipmsg.Message, uri string) {
 	refer.Set(sipmsg.ReferTo, to.String())
 }
 
+// ServerURI returns a URI of a REFER that names the server by its address, as ours tells: Refer-To, or else
+// To, which the transferee has written or was called by. It is "" if both have the domain.
+func ServerURI(refer *sipmsg.Message, ours func(sipmsg.URI) bool) string {
+	to, _ := refer.To()
+	for _, uri := range []string{Written(refer), to.URI} {
+		u, _ := sipmsg.ParseURI(uri)
+		if _, literal := u.HostPort(); literal && ours(u) {
+			return uri
+		}
+	}
+	return ""
+}
+
 // AtHostOf writes an identity of a domain with the host and port of another URI. A phone that knows
 // only a server's address may be unable to resolve the domain.
 func AtHostOf(other, identity, domain string) string {
