@@ -64,6 +64,7 @@ type hunt struct {
 	cause   cause // of the number's own phones or members
 	refusal cause // of the present step
 	pending int
+	latest  time.Duration // by which the branches that have ended are over
 	legs    []*leg
 	hunts   []*hunt
 	timers  []*timer
@@ -159,7 +160,7 @@ func (w *world) advance(h *hunt) {
 		w.refused(h.parent, cmp.Or(h.cause, unreachable))
 		return
 	}
-	h.step, h.steps, h.refusal, h.pending = h.steps[0], h.steps[1:], 0, 1
+	h.step, h.steps, h.refusal, h.pending, h.latest = h.steps[0], h.steps[1:], 0, 1, 0
 	if h.step.ring > 0 {
 		h.timers = append(h.timers, w.after(h.step.ring, w.pace.Slack/2, func() { w.next(h, noAnswer) }))
 	}
@@ -207,7 +208,12 @@ func (l *leg) user() string {
 }
 
 func (w *world) offer(h *hunt, p *party) {
-	switch c := h.call; {
+	c := h.call
+	merges := p.ringingFor(c) != nil && !p.habits.Has("takes-merged")
+	if l := p.ringingFor(c); l != nil && l.since == w.event.from && (merges || p.habits.Has("single") || p.refuses(c)) {
+		c.merged, w.raced = true, w.raced || h.goesOnWithout(l.ringing) || l.ringing.goesOnWithout(h)
+	}
+	switch {
 	case w.isBusy(UserOf(p.name)) && !c.isTransferor(UserOf(p.name)):
 		w.refused(h, busy)
 	case p.unplugged:
@@ -217,10 +223,7 @@ func (w *world) offer(h *hunt, p *party) {
 	case !w.compatible(c.caller.party, p):
 		h.refusedSRTP = c.caller.party.habits.Has("srtp")
 		w.refused(h, unreachable)
-	case p.ringingFor(c) != nil && !p.habits.Has("takes-merged"):
-		if l := p.ringingFor(c); l.since == w.event.from {
-			c.merged, w.raced = true, w.raced || h.goesOnWithout(l.ringing) || l.ringing.goesOnWithout(h)
-		}
+	case merges:
 		w.refused(h, unreachable)
 	default:
 		l := p.addLeg()
@@ -296,8 +299,9 @@ func (w *world) try(h *hunt, target string) {
 
 // refused ends one branch of a step.
 func (w *world) refused(h *hunt, why cause) {
-	h.refusal, h.pending = max(h.refusal, why), h.pending-1
+	h.refusal, h.pending, h.latest = max(h.refusal, why), h.pending-1, max(h.latest, w.event.to)
 	if h.pending == 0 && !h.over {
+		w.event.to = h.latest
 		if h.refusedSRTP && h.refusal == unreachable && h.step.phones && cmp.Or(h.step.targets...) == "" {
 			h.steps = nil // the caller gets that refusal, and decides whether to call without SRTP
 		}
