@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,13 +83,23 @@ func TestACallIsOneLineWithItsLegsBelow(t *testing.T) {
   leg +0s                tel:+4940  sip:21@x  0.0      487     cancelled        -         -        -        acme
   leg +9s                tel:+4940  sip:22@x  0.0      200     mailbox          -         -        -        acme
 `,
-		"--by-call --csv":  ",'=1+1,,,,mailbox,false,false,true,false,2,\n",
+		"--by-call --csv":  ",'=1+1,,,,mailbox,false,false,true,false,2,,,,,,false\n",
 		"--by-call --json": `"missed": true`,
 		"--trunk other":    "the node cannot filter",
 	} {
 		r := run(t, Hooks{}, "", append([]string{"cdr", "list", "--missed", "--trunk", "acme", "--socket", socket}, strings.Fields(flags)...)...)
 		if !strings.Contains(r.out+r.err, want) {
 			t.Errorf("%s: got\n%s%swant %s", flags, r.out, r.err, want)
+		}
+	}
+}
+
+func TestTheCSVOfCallRecordsHasEachFieldOfTheJSON(t *testing.T) {
+	r := run(t, Hooks{}, "", "cdr", "list", "--csv", "--socket", node(t, cluster()))
+	line, _, _ := strings.Cut(r.out, "\n")
+	for field := range reflect.TypeFor[api.CallRecord]().Fields() {
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); !slices.Contains(strings.Split(line, ","), name) {
+			t.Errorf("%s is not in %s", name, line)
 		}
 	}
 }

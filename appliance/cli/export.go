@@ -58,6 +58,7 @@ func writeCallRecords(out io.Writer, page api.CallRecordPage, byCall bool) error
 			records = append(records, c.CallRecord)
 		}
 	}
+	heads = append(heads, "icid", "parent", "leg_reason", "callee_icid", "after_ringing") // last, so that no column moves
 	if err := w.Write(heads...); err != nil {
 		return err
 	}
@@ -79,6 +80,7 @@ func writeCallRecords(out io.Writer, page api.CallRecordPage, byCall bool) error
 			c := page.Calls[n]
 			row = append(row, strconv.FormatBool(c.Missed), strconv.FormatBool(c.InProgress), strconv.Itoa(len(c.Legs)), c.TakenBy)
 		}
+		row = append(row, r.ICID, r.Parent, r.LegReason, r.CalleeICID, strconv.FormatBool(r.AfterRinging))
 		for i, text := range row {
 			row[i] = clean(text) // phones wrote it, and it may reach a terminal
 		}

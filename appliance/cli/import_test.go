@@ -116,14 +116,15 @@ func TestCallRecordsAsCSVKeepAPhonesTextAsText(t *testing.T) {
 	src := cluster()
 	src.Records = []api.CallRecord{
 		{ID: "r2", CallID: "=1+1", From: "sip:a@example.test;=2", To: "tel:+4930", Half: "orig", Start: at(5), Answer: at(6), End: at(9),
-			Duration: 3.25, Status: 200, Outcome: "answered", EndedBy: "callee", Reason: `@x,"y"`, Workers: []string{"s1", "s2"}, Epoch: 2},
+			Duration: 3.25, Status: 200, Outcome: "answered", EndedBy: "callee", Reason: `@x,"y"`, Workers: []string{"s1", "s2"}, Epoch: 2,
+			ICID: "i1", Parent: "r1", LegReason: "transfer", CalleeICID: "i2", AfterRinging: true},
 		{ID: "r1", CallID: "c\x1b[2J", Start: at(0), End: at(2), Status: 486},
 	}
 	socket := node(t, src)
 	run(t, Hooks{}, "", "cdr", "list", "--csv", "--socket", socket).is(t,
-		"id,call_id,from,to,caller,callee,half,start,answer,end,duration,status,outcome,ended_by,reason,workers,epoch,codec,loss_percent,jitter_ms,mos,no_sound_from,trunk_in,trunk_out,emergency,dialled,trunk_in_from,trunk_in_to,trunk_out_from,trunk_out_to,answered_by,transfer,member\n"+
-			`r2,'=1+1,sip:a@example.test;'=2,tel:+4930,,,orig,2026-11-30T12:00:05.000Z,2026-11-30T12:00:06.000Z,2026-11-30T12:00:09.000Z,3.250,200,answered,callee,"'@x,""y""",s1 s2,2,,,,,,,,false,,,,,,,false,false`+"\n"+
-			`r1,c\x1b[2J,,,,,,2026-11-30T12:00:00.000Z,,2026-11-30T12:00:02.000Z,0.000,486,,,,,0,,,,,,,,false,,,,,,,false,false`+"\n", "", OK)
+		"id,call_id,from,to,caller,callee,half,start,answer,end,duration,status,outcome,ended_by,reason,workers,epoch,codec,loss_percent,jitter_ms,mos,no_sound_from,trunk_in,trunk_out,emergency,dialled,trunk_in_from,trunk_in_to,trunk_out_from,trunk_out_to,answered_by,transfer,member,icid,parent,leg_reason,callee_icid,after_ringing\n"+
+			`r2,'=1+1,sip:a@example.test;'=2,tel:+4930,,,orig,2026-11-30T12:00:05.000Z,2026-11-30T12:00:06.000Z,2026-11-30T12:00:09.000Z,3.250,200,answered,callee,"'@x,""y""",s1 s2,2,,,,,,,,false,,,,,,,false,false,i1,r1,transfer,i2,true`+"\n"+
+			`r1,c\x1b[2J,,,,,,2026-11-30T12:00:00.000Z,,2026-11-30T12:00:02.000Z,0.000,486,,,,,0,,,,,,,,false,,,,,,,false,false,,,,,false`+"\n", "", OK)
 	if r := run(t, Hooks{}, "", "cdr", "list", "--csv", "--json", "--socket", socket); r.code != Usage {
 		t.Errorf("with --json: %+v", r)
 	}

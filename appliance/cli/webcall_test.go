@@ -169,7 +169,7 @@ func TestRecordsOfWebCallsHaveTheirAudio(t *testing.T) {
 	socket := node(t, src)
 	for flags, endings := range map[string][]string{
 		"":      {"CALL-ID  CODEC  LOSS  JITTER  MOS\n", "c2       PCMU   0.0%  12ms    4.3\n", "c1       -      -     -       -\n"},
-		"--csv": {"epoch,codec,loss_percent,jitter_ms,mos,no_sound_from,trunk_in,trunk_out,emergency,dialled,trunk_in_from,trunk_in_to,trunk_out_from,trunk_out_to,answered_by,transfer,member\n", ",PCMU,0.00,12.00,4.31,,,,false,,,,,,,false,false\n", ",0,,,,,,,,false,,,,,,,false,false\n"},
+		"--csv": {"epoch,codec,loss_percent,jitter_ms,mos,no_sound_from,trunk_in,trunk_out,emergency,dialled,trunk_in_from,trunk_in_to,trunk_out_from,trunk_out_to,answered_by,transfer,member,", ",PCMU,0.00,12.00,4.31,,,,false,,,,,,,false,false,,,,,false\n", ",0,,,,,,,,false,,,,,,,false,false,,,,,false\n"},
 	} {
 		r := run(t, Hooks{}, "", append([]string{"cdr", "list", "--socket", socket}, strings.Fields(flags)...)...)
 		for _, want := range endings {
