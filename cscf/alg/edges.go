@@ -38,12 +38,24 @@ func (a *ALG) Abandon(invite *sipmsg.Message, from Direction, e Edge) {
 	}
 }
 
-// EndUnanswered follows Load at a proxy that has lost its transactions, so that no answer can come.
-func (a *ALG) EndUnanswered() {
+// Restarted follows Load at a proxy that has lost its transactions, so that no answer can come, and
+// that a resume may have bypassed.
+func (a *ALG) Restarted() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, g := range a.live {
-		if g.confirmed() == nil {
+		if g.confirmed() == nil || g.HoldOnly {
+			a.end(g)
+		}
+	}
+}
+
+// EndMusic ends that of a call with direct media, whose resume may bypass this proxy.
+func (a *ALG) EndMusic(callID string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, g := range slices.Backward(a.calls[callID]) {
+		if g.HoldOnly {
 			a.end(g)
 		}
 	}

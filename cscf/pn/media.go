@@ -14,6 +14,7 @@ import (
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
+	"bellwether/ha/chord"
 )
 
 // Every PN has a media server for voicemail and attendants, whose store is the ring. A
@@ -216,5 +217,15 @@ func (p *PN) mediaUpstream(j *job, resp *sipmsg.Message) {
 	}
 	if isPhone(j.r.From) {
 		private.Strip(resp, private.Nothing)
+	}
+}
+
+// endMusic takes a PN that is down. It may take this one for down too, and send a resume straight to
+// the held phone, which would then hear the music in the conversation.
+func (p *PN) endMusic(far chord.Peer) {
+	for _, h := range p.halves.answered {
+		if d := h.Dialogs[h.Side]; len(d.Routes) >= 2 && readToken(d.Routes[1]).PN == far {
+			p.alg.EndMusic(d.CallID)
+		}
 	}
 }

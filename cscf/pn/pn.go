@@ -191,6 +191,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	cfg.Ring.Down = func(peer chord.Peer) {
 		p.post(func() { // behind what the peer has sent
 			p.queries.down(peer)
+			p.endMusic(peer)
 			p.ringChanged()
 			p.layer.Unreachable(p.peerOf(peer))
 		})

@@ -57,7 +57,7 @@ func (p *PN) loadRelay() error {
 		p.alg.Load(r)
 		return true
 	})
-	p.alg.EndUnanswered()
+	p.alg.Restarted()
 	d := stream.NewDestinations(p.cfg.SIP.Addr(), p.cfg.Public, p.state, p.cfg.Log)
 	d.IsRTP = func(port uint16) bool { // other PNs, or a node of the ring's cluster, may share the machine
 		return stream.IsRingRTP(port) || p.cfg.Calls != nil && stream.NodePorts.Contains(port)

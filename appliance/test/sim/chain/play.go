@@ -122,11 +122,16 @@ func (p *player) step(a Action) error {
 		}
 	}
 	if damage.Calls {
+		time.Sleep(Retransmission - p.pace.Listen)
+		if err := p.checkStreams(p.stage.Listen(p.pace.Listen)); err != nil {
+			return err
+		}
 		p.giveUp(append(exposed, p.exposed(damage, a)...))
 	}
 	time.Sleep(p.settle(0) - p.now())
 	if p.raced {
 		p.raced = false
+		time.Sleep(Retransmission)
 		p.giveUp(p.exposed(Damage{}, a))
 		time.Sleep(p.settle(0) - p.now())
 	}
@@ -188,7 +193,6 @@ func withPeers(parties []*party) []*party {
 // giveUp has some parties hang up, and those who are in a call with them, and waits for the last timer.
 func (p *player) giveUp(parties []*party) {
 	p.damaged, parties = true, withPeers(parties)
-	time.Sleep(Retransmission)
 	p.hangUpAll(parties)
 	time.Sleep(LastTimer)
 	p.hangUpAll(slices.DeleteFunc(slices.Clone(p.parties), func(q *party) bool { return len(q.legs) > 0 })) // a call may have rung anybody

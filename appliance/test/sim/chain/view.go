@@ -25,6 +25,7 @@ type View struct {
 	State   State
 	Tones   []string // the sources of Hz that it hears
 	Sound   bool     // anything else: music, speech or a ringing tone
+	Garbled bool     // the packets of two senders alternate
 }
 
 func (v View) String() string {
@@ -40,6 +41,7 @@ func (v View) String() string {
 	add(len(v.Tones) > 0, "hears %s", strings.Join(v.Tones, " and "))
 	add(len(v.Tones) == 0 && v.Sound, "hears music")
 	add(len(v.Tones) == 0 && !v.Sound && v.State == Talking, "hears nobody")
+	add(v.Garbled, "gets two streams at once")
 	add(len(parts) == 0, "is idle")
 	return strings.Join(parts, ", ")
 }
@@ -56,7 +58,7 @@ func (e expectation) allows(v View) bool {
 		v.State = Alerting
 	}
 	unexpected := slices.ContainsFunc(v.Tones, func(tone string) bool { return !slices.Contains(e.Tones, tone) })
-	return slices.Equal(v.Ringing, e.Ringing) && v.Held == e.Held && v.State == e.State && !unexpected && len(v.Tones) >= e.leastTones && (v.Sound || !e.Sound)
+	return slices.Equal(v.Ringing, e.Ringing) && v.Held == e.Held && v.State == e.State && !unexpected && len(v.Tones) >= e.leastTones && (v.Sound || !e.Sound) && !v.Garbled
 }
 
 func (w *world) expect(p *party) (e expectation) {
@@ -132,6 +134,17 @@ func (w *world) compare(views map[string]View) error {
 	for _, p := range w.parties {
 		if got, want := views[p.name], w.expect(p); !p.unplugged && !want.allows(got) {
 			errs = append(errs, fmt.Errorf("%s %v; want: %v", p.name, got, want.View))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkStreams is compare for calls that a fault may have ended or left as they were.
+func (w *world) checkStreams(views map[string]View) error {
+	var errs []error
+	for _, p := range w.parties {
+		if got := views[p.name]; got.Garbled {
+			errs = append(errs, fmt.Errorf("%s %v; want one at most", p.name, got))
 		}
 	}
 	return errors.Join(errs...)

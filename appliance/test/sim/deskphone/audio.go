@@ -192,6 +192,13 @@ func (l *line) receiveRTP(data []byte, from netip.AddrPort) {
 	}
 }
 
+// hasTwoSenders reports whether the SSRC has changed more often than a new sender and reordering explain.
+func (l *line) hasTwoSenders() bool {
+	const mostChanges = 3
+	runs := slices.CompactFunc(slices.Clone(l.heard), func(a, b rtp.Packet) bool { return a.SSRC == b.SSRC })
+	return len(runs) > mostChanges+1
+}
+
 // decode returns what has been heard in the codecs of the line's own description.
 func (l *line) decode() (pcm []int16) {
 	decoders := map[int]codec.Decoder{}

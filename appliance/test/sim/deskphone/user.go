@@ -133,6 +133,7 @@ func (p *Party) View(window int) (v chain.View) {
 			default:
 				v.State = map[lineState]chain.State{calling: chain.Calling, alerting: chain.Alerting, confirmed: chain.Talking}[l.state]
 				v.Tones, v.Sound = chain.Hear(l.decode(), max(window, 1))
+				v.Garbled = l.hasTwoSenders()
 			}
 		}
 	})
