@@ -40,6 +40,7 @@ type record struct {
 	legs               []ListedLeg // for the reader of an error
 	transferred        bool        // by its dialler, or by an heir
 	inVain             bool        // at some time no person has answered
+	missed             bool        // its last try has rung a user in vain
 }
 
 // miss is a call that has rung a user, and that no person has answered.
@@ -57,6 +58,7 @@ func (w *world) noteAnswer(caller *leg) {
 	for _, l := range []*leg{caller, caller.peer} {
 		if r := l.record; r != nil && r.dialler == l {
 			r.answer, r.answerer = cmp.Or(r.answer, w.event), l.peer
+			r.missed = r.missed && strings.HasPrefix(l.peer.service, MailboxPrefix)
 		}
 	}
 }
@@ -105,10 +107,10 @@ func (w *world) noteMiss(c *call) {
 	if r == nil {
 		r = c.caller.peer.record
 	}
-	r.inVain = true
+	r.inVain, r.missed = true, false
 	for _, p := range c.rung {
 		if !p.outside() {
-			w.misses = append(w.misses, miss{UserOf(p.name), r})
+			w.misses, r.missed = append(w.misses, miss{UserOf(p.name), r}), r.dialler == c.caller
 		}
 	}
 }
@@ -215,6 +217,8 @@ func (w *world) checkLine(r *record, l Listed, began time.Time) error {
 		problem = fmt.Sprintf("the answer at %v, want %v", l.Answer.Sub(began), r.answer)
 	case !r.end.has(l.End, began):
 		problem = fmt.Sprintf("the end at %v, want %v", l.End.Sub(began), r.end)
+	case r.missed && !l.Missed && !r.transferred && (by == nil || strings.HasPrefix(by.service, MailboxPrefix)):
+		problem = "another outcome than missed"
 	case by == nil:
 		return nil
 	case l.Missed && !r.inVain:
