@@ -59,9 +59,9 @@ func (l *dialogs) inside(m *sipmsg.Message, leg uint64, sender string, now time.
 	moved := l.refreshContact(e, m, answerer)
 	moved = sender == "" && e.addRemoteTarget(e.routeOf(d, !answerer), m) || moved
 	fresh := e.track(d, m, answerer)
-	// A successor may get a REFER again after the last NOTIFY.
-	repeatedRefer := m.Method() == "REFER" && !fresh && (d.Confirmed || d.Ended)
-	used := !repeatedRefer && l.use(e, d, m, answerer, now)
+	// A successor may get a REFER or an earlier NOTIFY again after the last one.
+	repeated := !fresh && (d.Confirmed || d.Ended) && prolongsSubscription(m)
+	used := !repeated && l.use(e, d, m, answerer, now)
 	if used || added || moved || fresh {
 		l.settle(k, e, now, keeping{})
 	}
@@ -135,6 +135,14 @@ func (l *dialogs) use(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 		return true
 	}
 	return !until.Equal(d.Until)
+}
+
+func prolongsSubscription(m *sipmsg.Message) bool {
+	if m.Method() != "NOTIFY" {
+		return m.Method() == "REFER"
+	}
+	terminated, _ := subscriptionState(m)
+	return !terminated
 }
 
 func subscriptionState(notify *sipmsg.Message) (terminated bool, params string) {

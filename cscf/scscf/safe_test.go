@@ -165,16 +165,19 @@ func TestWhatIsPromisedIsStored(t *testing.T) {
 		s.release()
 		expectAll(t, "then", statuses(b.p), 0)
 	})
-	run(t, "a REFER that is retransmitted to a successor begins no second subscription", func(t *testing.T, b *bench) {
+	run(t, "a REFER or NOTIFY that is retransmitted to a successor begins no second subscription", func(t *testing.T, b *bench) {
 		slowly(b).fast()
 		sent, got := initial(b, "INVITE")
 		b.p.Send(b.e, got.Response(200, "", "b"))
 		b.i.Next() // 200
 		refer := []string{"Refer-To: <sip:z@ims.test>", "CSeq: 70 REFER"}
 		expect(t, "the REFER", inside(b, "REFER", sent, caller, callee, refer...), 0)
-		expect(t, "the last NOTIFY", inside(b, "NOTIFY", sent, callee, caller, "Subscription-State: terminated"), 0)
+		active := []string{"Subscription-State: active;expires=300", "CSeq: 1 NOTIFY"}
+		expect(t, "the first NOTIFY", inside(b, "NOTIFY", sent, callee, caller, active...), 0)
+		expect(t, "the last NOTIFY", inside(b, "NOTIFY", sent, callee, caller, "Subscription-State: terminated", "CSeq: 2 NOTIFY"), 0)
 		b.start()
 		expect(t, "the REFER again", inside(b, "REFER", sent, caller, callee, refer...), 0)
+		expect(t, "the first NOTIFY again", inside(b, "NOTIFY", sent, callee, caller, active...), 0)
 		expect(t, "the BYE", inside(b, "BYE", sent, caller, callee), 0)
 		b.Sleep(time.Minute)
 		expect(t, "a minute later", inside(b, "NOTIFY", sent, callee, caller, "Subscription-State: active"), 481)
