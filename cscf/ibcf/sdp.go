@@ -82,7 +82,9 @@ func (o *origin) apply(description []byte) []byte {
 	}
 	line, fields := strings.Clone(lines[i][:min(len(lines[i]), maxOriginBytes)]), strings.Fields(o.Sent)
 	if !o.Rewrite || len(fields) != 6 {
-		o.Received, o.Sent = line, line
+		if !precedes(strings.Fields(line), fields) { // else the next version would be one that the trunk has had
+			o.Received, o.Sent = line, line
+		}
 		return description
 	}
 	if line != o.Received {
@@ -92,4 +94,15 @@ func (o *origin) apply(description []byte) []byte {
 	}
 	lines[i] = o.Sent
 	return sdp.Join(lines)
+}
+
+// precedes reports whether the fields of an o= line name an earlier version of another's session, as
+// in a 2xx that is retransmitted after a re-INVITE.
+func precedes(fields, other []string) bool {
+	if len(fields) != 6 || len(other) != 6 || fields[1] != other[1] {
+		return false
+	}
+	version, _ := strconv.ParseUint(fields[2], 10, 63)
+	last, _ := strconv.ParseUint(other[2], 10, 63)
+	return version < last
 }
