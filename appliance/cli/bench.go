@@ -30,7 +30,7 @@ func (a *app) bench() *cobra.Command {
 		a.benchLoad("register", "Measure registrations (REGISTER 401 REGISTER 200)", 200),
 		a.benchLoad("call", "Measure calls (INVITE 100 180 200 ACK BYE 200)", 100),
 		a.benchLoad("message", "Measure messages (MESSAGE 200)", 500),
-		a.benchFront(), a.frontRelay(), a.benchRouter(), a.benchScale(), a.scaleRestart(), a.benchWebCall(), a.benchWebCallBalancer(),
+		a.benchStorm(), a.benchFront(), a.frontRelay(), a.benchRouter(), a.benchScale(), a.scaleRestart(), a.benchWebCall(), a.benchWebCallBalancer(),
 	)
 }
 

@@ -87,21 +87,3 @@ func execTests(args []string) error {
 	_, err = fmt.Fprintln(log, "getenv", patternVariable(dir)) // the selection is an input too
 	return errors.Join(err, log.Close())
 }
-
-// starvingCgroup makes a cgroup whose processes share a part of a core: so many ms of each 100.
-func starvingCgroup(percent int) (string, error) {
-	parent, file := "/sys/fs/cgroup/cpu", "cpu.cfs_quota_us"
-	_, err := os.Stat(filepath.Join(parent, file))
-	if err != nil { // version 2
-		parent, file = "/sys/fs/cgroup", "cpu.max"
-		err = os.WriteFile(filepath.Join(parent, "cgroup.subtree_control"), []byte("+cpu"), 0)
-	}
-	if err != nil {
-		return "", err
-	}
-	dir, err := os.MkdirTemp(parent, "bellwether-")
-	if err != nil {
-		return "", err
-	}
-	return dir, os.WriteFile(filepath.Join(dir, file), fmt.Append(nil, percent*1000), 0)
-}

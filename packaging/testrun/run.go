@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"bellwether/controller/machine/quota"
 )
 
 // patterns returns for each package of the step its go test -run, which is empty for all its tests.
@@ -88,9 +90,9 @@ func (s step) run(tests []test, r *report) (err error) {
 	}
 	if s.quota > 0 {
 		var cgroup string
-		cgroup, err = starvingCgroup(s.quota)
+		cgroup, err = quota.New(float64(s.quota)/100, 100*time.Millisecond)
 		if err != nil {
-			return fmt.Errorf("limit the CPU by a cgroup, which needs root: %w", err)
+			return err
 		}
 		defer func() { err = errors.Join(err, os.Remove(cgroup)) }()
 		wrapper += " -cgroup " + cgroup

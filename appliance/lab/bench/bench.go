@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -26,6 +27,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
+	"bellwether/controller/machine/quota"
 	"bellwether/tui/statusline"
 )
 
@@ -36,9 +38,10 @@ const (
 	voters      = 3
 	readyWithin = 30 * time.Second
 	warmUp      = 3 * time.Second // at most; else as long as is measured
-	registering = 32              // phones at a time, before calls and messages
-	importing   = 10_000          // subscribers at a time
-	mostUsers   = 100_000         // beyond it users register again
+	registering = 256             // phones at a time, before calls and messages
+	quotaPeriod = 20 * time.Millisecond
+	importing   = 10_000  // subscribers at a time
+	mostUsers   = 100_000 // beyond it users register again
 )
 
 // Options say what to measure.
@@ -46,47 +49,91 @@ type Options struct {
 	Binary    string // the bellwether program
 	Kind      Kind
 	Rate      int           // operations a second
+	AtOnce    int           // in place of Rate: so many are kept in progress, not counting calls that ring or talk
+	Cores     float64       // that each node may use while it is measured, which needs root; 0: no limit
 	For       time.Duration // how long is measured, after the warm-up
 	Users     int           // subscribers; 0: one for each registration, 1000 for calls and messages
 	Isolation string        // of the nodes: process or none
-	Nodes     int           // 1, or 3 to 32; those after the third join without a vote
+	Nodes     int           // 1 to 32; the second of two, and those after the third, join without a vote
 	Err       io.Writer     // progress
 
 	Host func(n int) netip.Addr // address of node n; nil: 127.0.1.n
+
+	cgroups []string // by node
 }
 
 // Run measures. The error is that of ctx if it was interrupted.
 func Run(ctx context.Context, o Options) (r Result, err error) {
-	c, err := o.cluster()
+	c, g, stop, err := o.open(ctx)
 	if err != nil {
 		return r, err
 	}
-	defer func() {
-		if err = errors.Join(err, c.Stop(), os.RemoveAll(c.Spec.Dir)); ctx.Err() != nil {
-			err = ctx.Err() // not what the interruption made of it
-		}
-	}()
-	fmt.Fprintf(o.Err, "Starting %s ...\n", count(o.Nodes, "node"))
-	if err := o.start(ctx, c); err != nil {
-		return r, err
-	}
-	s, err := listen()
-	if err != nil {
-		return r, err
-	}
-	defer s.close()
-	g := &generator{socket: s}
-	phones, err := o.provision(ctx, c, s.port)
+	defer stop(&err)
+	phones, err := o.provision(ctx, c, g.socket.port, o.users())
 	if err != nil {
 		return r, err
 	}
 	if o.Kind != Register {
-		fmt.Fprintf(o.Err, "Registering %s ...\n", count(len(phones), "phone"))
-		if err := register(ctx, g, phones); err != nil {
+		if err := o.register(ctx, g, phones); err != nil {
 			return r, err
 		}
 	}
+	if err := o.limit(c); err != nil {
+		return r, err
+	}
 	return o.measure(ctx, c, g, phones)
+}
+
+// open starts a cluster, and opens the socket of its phones. stop removes both, and adds what
+// goes wrong to an error.
+func (o *Options) open(ctx context.Context) (c *localcluster.Cluster, g *generator, stop func(*error), err error) {
+	s, err := listen()
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	if c, err = o.cluster(); err != nil {
+		return nil, nil, nil, errors.Join(err, s.close())
+	}
+	stop = func(err *error) {
+		*err = errors.Join(*err, s.close(), c.Stop(), os.RemoveAll(c.Spec.Dir))
+		for _, dir := range o.cgroups {
+			*err = errors.Join(*err, os.Remove(dir))
+		}
+		if ctx.Err() != nil {
+			*err = ctx.Err() // not what the interruption made of it
+		}
+	}
+	if err = o.makeCgroups(); err == nil {
+		fmt.Fprintf(o.Err, "Starting %s ...\n", count(o.Nodes, "node"))
+		err = o.start(ctx, c)
+	}
+	if err != nil {
+		stop(&err)
+	}
+	return c, &generator{socket: s}, stop, err
+}
+
+func (o *Options) makeCgroups() error {
+	for o.Cores > 0 && len(o.cgroups) < o.Nodes {
+		dir, err := quota.New(o.Cores, quotaPeriod)
+		if err != nil {
+			return err
+		}
+		o.cgroups = append(o.cgroups, dir)
+	}
+	return nil
+}
+
+// limit holds each node to its cores from now on.
+func (o *Options) limit(c *localcluster.Cluster) error {
+	for i, dir := range o.cgroups {
+		for _, pid := range localcluster.Group(c.Nodes[i].PID()) {
+			if err := quota.Add(dir, pid); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func count(n int, what string) string {
@@ -108,10 +155,15 @@ func (o *Options) cluster() (*localcluster.Cluster, error) {
 	spec := localcluster.Spec{
 		Dir: dir, Binary: o.Binary, Domain: Domain, Isolation: o.Isolation,
 		PortP: 5060, PortI: 4060, PortS: 6060, PortNode: 7400, PortHTTP: 9790,
-		// Phones that register are strangers, and all at once are a flood.
-		Flood: []string{"per_source: 0", "per_phone: 0", "failures: 0", "strangers: 0"},
 	}
-	for i := range min(o.Nodes, voters) {
+	if o.Kind != storm { // what is measured is the machine, not the limits
+		spec.Flood = []string{"per_source: 0", "per_phone: 0", "failures: 0", "strangers: 0"}
+	}
+	founders := 1
+	if o.Nodes >= voters {
+		founders = voters
+	}
+	for i := range founders {
 		spec.Nodes = append(spec.Nodes, o.node(i+1))
 	}
 	c, err := localcluster.Create(spec)
@@ -180,9 +232,9 @@ func (o *Options) operations() int {
 }
 
 // provision makes the phones and their subscribers.
-func (o *Options) provision(ctx context.Context, c *localcluster.Cluster, port int) (phones []*phone, err error) {
+func (o *Options) provision(ctx context.Context, c *localcluster.Cluster, port, users int) (phones []*phone, err error) {
 	var all []api.NewSubscriber
-	for i := range o.users() {
+	for i := range users {
 		p := newPhone(i, port, net.UDPAddrFromAddrPort(c.Nodes[i%len(c.Nodes)].P()))
 		phones, all = append(phones, p), append(all, p.subscriber())
 	}
@@ -196,10 +248,11 @@ func (o *Options) provision(ctx context.Context, c *localcluster.Cluster, port i
 }
 
 // register registers all phones.
-func register(ctx context.Context, g *generator, phones []*phone) error {
-	err := g.complete(ctx, schedule{number: len(phones), atOnce: registering}, func(n int) *operation {
+func (o *Options) register(ctx context.Context, g *generator, phones []*phone) error {
+	fmt.Fprintf(o.Err, "Registering %s ...\n", count(len(phones), "phone"))
+	err := g.complete(ctx, schedule{number: len(phones), atOnce: registering, begin: func(n int) *operation {
 		return &operation{kind: Register, phone: phones[n]}
-	})
+	}})
 	if err != nil {
 		return fmt.Errorf("register the phones: %w", err)
 	}
@@ -207,9 +260,9 @@ func register(ctx context.Context, g *generator, phones []*phone) error {
 }
 
 // complete runs operations that must all succeed.
-func (g *generator) complete(ctx context.Context, s schedule, begin func(n int) *operation) error {
+func (g *generator) complete(ctx context.Context, s schedule) error {
 	y := newTally(time.Time{}, time.Now().Add(time.Hour))
-	err := <-g.run(ctx, s, y, begin)
+	err := <-g.run(ctx, s, y)
 	for cause, n := range y.failed {
 		return fmt.Errorf("%d of %d failed; %s", n, s.number, cause)
 	}
@@ -234,21 +287,18 @@ func (o *Options) measure(ctx context.Context, c *localcluster.Cluster, g *gener
 	first := time.Now().Add(10 * time.Millisecond)
 	from := first.Add(o.warmUp())
 	y := newTally(from, from.Add(o.For))
-	loaded := g.run(ctx, schedule{number: o.operations(), rate: o.Rate, first: first}, y, o.begin(phones))
+	s := schedule{number: o.operations(), rate: o.Rate, first: first, begin: o.begin(phones)}
+	if o.AtOnce > 0 {
+		s.number, s.atOnce, s.last = math.MaxInt, o.AtOnce, y.to
+	}
+	loaded := g.run(ctx, s, y)
 	line := statusline.New(o.Err)
 	show := func() { y.show(line, first) }
 	until(ctx, y.from, show)
 	before := look(c)
 	until(ctx, y.to, show)
 	after := look(c)
-	for loading := true; loading; {
-		select {
-		case err = <-loaded:
-			loading = false
-		case <-time.After(200 * time.Millisecond):
-			show()
-		}
-	}
+	err = await(loaded, show)
 	_ = line.End() // nobody reads
 	if err != nil {
 		return r, err
@@ -261,5 +311,17 @@ func until(ctx context.Context, end time.Time, show func()) {
 	for left := time.Until(end); left > 0 && ctx.Err() == nil; left = time.Until(end) {
 		<-time.After(min(left, 200*time.Millisecond))
 		show()
+	}
+}
+
+// await waits for the end of a run, and shows now and then how it goes.
+func await(ended <-chan error, show func()) error {
+	for {
+		select {
+		case err := <-ended:
+			return err
+		case <-time.After(200 * time.Millisecond):
+			show()
+		}
 	}
 }

@@ -51,40 +51,59 @@ type timer struct {
 	sent int // how often it was
 }
 
-// schedule says when operations begin.
-type schedule struct {
-	number int
-	rate   int // a second, whatever becomes of them; 0: each as soon as fewer than atOnce are under way
-	atOnce int
-	first  time.Time
+// load says which operations begin when.
+type load interface {
+	// next returns an operation whose planned time has come, or else when one may be due.
+	next(g *generator) (o *operation, due time.Time)
+	// over reports whether no further one will begin.
+	over(g *generator) bool
 }
 
-// due is when the operation with that number is to begin.
-func (s schedule) due(n, under int, now time.Time) time.Time {
-	switch {
-	case s.rate > 0:
-		return s.first.Add(time.Duration(n) * time.Second / time.Duration(s.rate))
-	case under < s.atOnce:
-		return now
+// schedule is a load of so many operations.
+type schedule struct {
+	number int
+	rate   int // a second, whatever becomes of them; 0: each as soon as fewer than atOnce wait for the cluster
+	atOnce int
+	first  time.Time
+	last   time.Time              // none begins later; may be zero
+	begin  func(n int) *operation // gives the phones of the operation with that number, from 0
+}
+
+func (s schedule) next(g *generator) (*operation, time.Time) {
+	due := g.now
+	if s.rate > 0 {
+		due = s.first.Add(time.Duration(g.begun) * time.Second / time.Duration(s.rate))
+	} else if len(g.under)-g.pausing >= s.atOnce {
+		due = g.now.Add(time.Hour) // an answer comes first
 	}
-	return now.Add(time.Hour) // an answer comes first
+	if due.After(g.now) {
+		return nil, due
+	}
+	o := s.begin(g.begun)
+	o.planned = due
+	return o, due
+}
+
+func (s schedule) over(g *generator) bool {
+	return g.begun == s.number || !s.last.IsZero() && g.now.After(s.last)
 }
 
 // generator plays all phones in one goroutine: it begins operations at their
 // time, answers, and repeats what was lost.
 type generator struct {
-	socket *socket
-	tag    string // of all Call-IDs of a run
-	under  map[int]*operation
-	timers [len(delays)][]timer
-	now    time.Time
-	tally  *tally
-	msg    sipmsg.Message
+	socket  *socket
+	tag     string // of all Call-IDs of a run
+	begun   int    // operations of a run
+	under   map[int]*operation
+	pausing int // those of them that wait for a phone
+	timers  [len(delays)][]timer
+	now     time.Time
+	tally   *tally
+	msg     sipmsg.Message
 }
 
 // run lets operations happen until all have ended, or ctx has; then it says so.
-// begin gives the phones of the operation with that number, from 0.
-func (g *generator) run(ctx context.Context, s schedule, y *tally, begin func(n int) *operation) (ended <-chan error) {
+func (g *generator) run(ctx context.Context, l load, y *tally) (ended <-chan error) {
 	done := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // it waits in the kernel
@@ -93,32 +112,31 @@ func (g *generator) run(ctx context.Context, s schedule, y *tally, begin func(n 
 		// A collection of garbage waits for threads that the cluster keeps waiting.
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(garbage))
 		defer debug.SetGCPercent(debug.SetGCPercent(-1))
-		done <- g.play(ctx, s, y, begin)
+		done <- g.play(ctx, l, y)
 	}()
 	return done
 }
 
-func (g *generator) play(ctx context.Context, s schedule, y *tally, begin func(n int) *operation) error {
+func (g *generator) play(ctx context.Context, l load, y *tally) error {
 	g.under, g.tally, g.tag = map[int]*operation{}, y, "-"+strings.ToLower(rand.Text()[:8])
-	for n, behind := 0, false; n < s.number || len(g.under) > 0; {
+	g.begun, g.pausing = 0, 0
+	for behind := false; !l.over(g) || len(g.under) > 0; {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		next := g.now.Add(100 * time.Millisecond) // to look at ctx
 		g.now = time.Now()
 		for range batch { // then it is time to look at answers
-			if n == s.number {
+			if l.over(g) {
 				break
 			}
-			planned := s.due(n, len(g.under), g.now)
-			if planned.After(g.now) {
-				next = earlier(next, planned)
+			o, due := l.next(g)
+			if next = earlier(next, due); o == nil {
 				break
 			}
-			o := begin(n)
-			o.number, o.planned = n, planned
+			o.number = g.begun
 			o.begin(g)
-			n++
+			g.begun++
 		}
 		next = earlier(next, g.expire())
 		g.socket.flush()
@@ -197,6 +215,8 @@ func (g *generator) receive(raw []byte, from net.Addr) {
 	n, err := strconv.Atoi(number)
 	o := g.under[n]
 	switch {
+	case m.IsRequest() && (err != nil || m.Method() == "NOTIFY" || o != nil && o.peer == provider):
+		g.accept(m, from)
 	case err != nil:
 	case !m.IsRequest() && o != nil:
 		o.response(g, m)
@@ -206,4 +226,20 @@ func (g *generator) receive(raw []byte, from net.Addr) {
 		// It was given up before it came here.
 		g.socket.send(nil, from, m.Response(481, "", "gone").Bytes())
 	}
+}
+
+// accept answers a request that belongs to no operation with 200, from the address in its
+// Request-URI: a NOTIFY, a keep-alive, or a call to the provider.
+func (g *generator) accept(m *sipmsg.Message, from net.Addr) {
+	uri, _ := sipmsg.ParseURI(m.RequestURI())
+	at, ok := uri.HostPort()
+	if !ok || m.Method() == "ACK" {
+		return
+	}
+	resp := m.Response(200, "", "callee")
+	if m.Method() == "INVITE" {
+		resp.Add(sipmsg.Contact, "<sip:"+at.String()+">")
+		resp.SetBody("application/sdp", []byte(strings.ReplaceAll(sdp, "\n", "\r\n")))
+	}
+	g.socket.send(source(at.Addr().AsSlice()), from, resp.Append(nil))
 }

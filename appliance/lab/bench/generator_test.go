@@ -169,14 +169,20 @@ func TestFailuresHaveTheirCause(t *testing.T) {
 
 func TestOperationsBeginAtTheirTime(t *testing.T) {
 	first := time.Now()
-	open, closed := schedule{number: 100, rate: 200, first: first}, schedule{number: 100, atOnce: 3}
-	now := first.Add(time.Minute)
+	begin := func(int) *operation { return new(operation) }
+	open, closed := schedule{number: 100, rate: 200, first: first, begin: begin}, schedule{number: 100, atOnce: 2, begin: begin}
+	g := &generator{now: first.Add(time.Minute), under: map[int]*operation{0: nil, 1: nil}}
 	for n, want := range map[int]time.Duration{0: 0, 1: 5 * time.Millisecond, 99: 495 * time.Millisecond} {
-		if got := open.due(n, 1_000_000, now).Sub(first); got != want {
-			t.Errorf("number %d begins after %v, want %v whatever is under way", n, got, want)
+		g.begun = n
+		if o, _ := open.next(g); o.planned.Sub(first) != want {
+			t.Errorf("number %d begins after %v, want %v whatever is under way", n, o.planned.Sub(first), want)
 		}
 	}
-	if !closed.due(5, 2, now).Equal(now) || !closed.due(5, 3, now).After(now) {
-		t.Error("more, or fewer, than 3 at once")
+	if o, _ := closed.next(g); o != nil {
+		t.Error("more than 2 at once")
+	}
+	g.pausing = 1
+	if o, _ := closed.next(g); o == nil {
+		t.Error("a call that rings keeps the next one waiting")
 	}
 }

@@ -18,6 +18,8 @@ const (
 	Register Kind = "register" // REGISTER 401 REGISTER 200
 	Call     Kind = "call"     // INVITE 100 180 200 ACK BYE 200
 	Message  Kind = "message"  // MESSAGE 200
+
+	subscribe Kind = "subscribe" // SUBSCRIBE 200, for a busy lamp
 )
 
 // operation is one under way, with what both its phones know.
@@ -28,7 +30,14 @@ type operation struct {
 	number  int
 	planned time.Time
 	paused  time.Duration // for which it was the phones that took their time
+	pauses  int           // of the phones, now
 	ended   bool
+	then    func(o *operation, cause string) // is told how it has ended; may be nil
+
+	status   int           // of the last final response
+	retry    time.Duration // its Retry-After
+	setUp    time.Duration // of a call that was answered, without the ringing
+	hungUpAt time.Time
 
 	// At the phone that began it.
 	v       values // of the requests
@@ -59,6 +68,8 @@ func (o *operation) begin(g *generator) {
 		o.ask(g, "INVITE", inviteRequest)
 	case Message:
 		o.ask(g, "MESSAGE", messageRequest)
+	case subscribe:
+		o.ask(g, "SUBSCRIBE", subscribeRequest)
 	}
 }
 
@@ -66,7 +77,11 @@ func (o *operation) begin(g *generator) {
 func (o *operation) end(g *generator, cause string) {
 	o.ended = true
 	delete(g.under, o.number)
+	g.pausing -= min(o.pauses, 1)
 	g.tally.end(o.planned, g.now, o.paused, cause)
+	if o.then != nil {
+		o.then(o, cause)
+	}
 }
 
 // ask sends a new request, again and again until it is answered.
@@ -113,25 +128,35 @@ func (o *operation) response(g *generator, m *sipmsg.Message) {
 		o.heard = method == "INVITE"
 		return
 	}
-	o.request, o.heard = nil, false
-	switch {
-	case status == 401 && o.cseq == 1 && method == "REGISTER":
-		if o.v[extra] = o.phone.answer(m); o.v[extra] == "" {
-			o.end(g, "REGISTER: no challenge that the phone knows")
-			return
-		}
-		o.ask(g, "REGISTER", registerRequest)
-	case method == "INVITE" && status >= 300:
+	o.request, o.heard, o.status = nil, false, status
+	if method == "INVITE" && status >= 300 {
 		o.v[toTag] = tagOf(m)
 		o.send(g, refusalAck.fill(&o.v))
+	}
+	switch {
+	case status == 401 && o.cseq == 1 && method == "REGISTER":
+		o.authenticate(g, m, registerRequest, "sip:"+Domain)
+	case status == 407 && o.cseq == 1 && method == "INVITE":
+		o.authenticate(g, m, inviteRequest, "sip:"+o.peer.impi())
+	case status >= 300:
+		after, _ := m.Value(sipmsg.RetryAfter)
+		seconds, _ := strconv.Atoi(after)
+		o.retry = time.Duration(seconds) * time.Second
 		o.end(g, cause(method, m))
 	case method == "INVITE":
 		o.establish(g, m)
-	case status >= 300:
-		o.end(g, cause(method, m))
 	default:
 		o.end(g, "")
 	}
+}
+
+// authenticate sends the request again, with the answer to a challenge.
+func (o *operation) authenticate(g *generator, challenge *sipmsg.Message, t template, uri string) {
+	if o.v[extra] = o.phone.answer(challenge, uri); o.v[extra] == "" {
+		o.end(g, o.method+": no challenge that the phone knows")
+		return
+	}
+	o.ask(g, o.method, t)
 }
 
 func cause(method string, m *sipmsg.Message) string {
@@ -160,13 +185,25 @@ func (o *operation) establish(g *generator, m *sipmsg.Message) {
 	o.v[toTag], o.v[target], o.v[extra] = tagOf(m), strings.Clone(remote.URI), routes
 	o.ack = ackRequest.fill(&o.v)
 	o.send(g, o.ack)
-	o.pause(g, forTalking, func(o *operation, g *generator, _ timer) { o.ask(g, "BYE", byeRequest) })
+	o.setUp = g.now.Sub(o.planned) - o.paused
+	o.pause(g, forTalking, func() {
+		o.hungUpAt = g.now
+		o.ask(g, "BYE", byeRequest)
+	})
 }
 
 // pause lets the phones take their time before something.
-func (o *operation) pause(g *generator, delay int, do func(*operation, *generator, timer)) {
+func (o *operation) pause(g *generator, delay int, do func()) {
 	o.paused += delays[delay]
-	g.after(delay, timer{of: o, do: do})
+	if o.pauses++; o.pauses == 1 {
+		g.pausing++
+	}
+	g.after(delay, timer{of: o, do: func(*operation, *generator, timer) {
+		if o.pauses--; o.pauses == 0 {
+			g.pausing--
+		}
+		do()
+	}})
 }
 
 // requested handles a request to the other phone.
@@ -191,7 +228,7 @@ func (o *operation) requested(g *generator, m *sipmsg.Message, from net.Addr) {
 		o.from, o.answer = from, rings.Append(nil)
 		g.socket.send(o.peer.from, from, o.answer)
 		final := answers.Append(nil)
-		o.pause(g, forRinging, func(o *operation, g *generator, t timer) {
+		o.pause(g, forRinging, func() {
 			o.answer = final
 			o.repeatAnswer(g, timer{of: o})
 		})

@@ -39,25 +39,30 @@ func (p *phone) subscriber() api.NewSubscriber {
 	}
 }
 
-// answer is the Authorization header line for the first challenge of a 401 that
+// answer is the Authorization header line for the first challenge of a 401 or 407 that
 // the phone knows how to answer, "" if there is none.
-func (p *phone) answer(m *sipmsg.Message) string {
-	for challenge := range m.Values(sipmsg.WWWAuthenticate) {
+func (p *phone) answer(m *sipmsg.Message, uri string) string {
+	_, method := m.CSeq()
+	header, name := sipmsg.WWWAuthenticate, "Authorization"
+	if m.Status() == 407 {
+		header, name = sipmsg.ProxyAuthenticate, "Proxy-Authorization"
+	}
+	for challenge := range m.Values(header) {
 		_, params, err := sipmsg.ParseAuth(challenge)
 		if err != nil {
 			continue
 		}
 		value := func(name string) string { v, _ := params.Value(name); return v }
 		c := digest.Credentials{
-			Username: p.impi(), Realm: value("realm"), Nonce: value("nonce"), URI: "sip:" + Domain,
+			Username: p.impi(), Realm: value("realm"), Nonce: value("nonce"), URI: uri,
 			Algorithm: digest.Algorithm(strings.ToUpper(value("algorithm"))), QOP: "auth", CNonce: "0a4f113b", NC: "00000001",
 		}
 		ha1 := p.ha1[c.Algorithm]
 		if ha1 == "" {
 			continue
 		}
-		return fmt.Sprintf("Authorization: Digest username=\"%s\", realm=\"%s\", nonce=\"%s\", uri=\"%s\", algorithm=%s, qop=auth, cnonce=\"%s\", nc=%s, response=\"%s\"\r\n",
-			c.Username, c.Realm, c.Nonce, c.URI, c.Algorithm, c.CNonce, c.NC, c.Expected("REGISTER", ha1))
+		return fmt.Sprintf("%s: Digest username=\"%s\", realm=\"%s\", nonce=\"%s\", uri=\"%s\", algorithm=%s, qop=auth, cnonce=\"%s\", nc=%s, response=\"%s\"\r\n",
+			name, c.Username, c.Realm, c.Nonce, c.URI, c.Algorithm, c.CNonce, c.NC, c.Expected(method, ha1))
 	}
 	return ""
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"slices"
 	"time"
 
@@ -22,20 +21,12 @@ const (
 // round. It returns the times from each start until a MESSAGE between two of the phones has arrived.
 func Restart(ctx context.Context, o Options, rounds int) (took []time.Duration, err error) {
 	o.Nodes = 1
-	c, err := o.cluster()
+	c, g, stop, err := o.open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, c.Stop(), os.RemoveAll(c.Spec.Dir)) }()
-	if err := o.start(ctx, c); err != nil {
-		return nil, err
-	}
-	s, err := listen()
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, s.close()) }()
-	site := site{cluster: c, generator: &generator{socket: s}}
+	defer stop(&err)
+	site := site{cluster: c, generator: g}
 	if err := site.fill(ctx, o.Users); err != nil {
 		return nil, err
 	}
@@ -81,9 +72,9 @@ func (s site) fill(ctx context.Context, users int) error {
 // register registers a range of phones, and repeats the range if the node has shed some.
 func (s site) register(ctx context.Context, from, number int) (err error) {
 	for range fillAttempts {
-		err = s.generator.complete(ctx, schedule{number: number, atOnce: filling}, func(n int) *operation {
+		err = s.generator.complete(ctx, schedule{number: number, atOnce: filling, begin: func(n int) *operation {
 			return &operation{kind: Register, phone: s.phone(from + n)}
-		})
+		}})
 		if err == nil {
 			break
 		}
@@ -110,7 +101,7 @@ func (s site) resume(ctx context.Context, users int) error {
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
-	return s.generator.complete(ctx, schedule{number: 1, atOnce: 1}, func(int) *operation {
+	return s.generator.complete(ctx, schedule{number: 1, atOnce: 1, begin: func(int) *operation {
 		return &operation{kind: Message, phone: s.phone(0), peer: s.phone(users - 1)}
-	})
+	}})
 }

@@ -97,7 +97,7 @@ CSeq: {cseq} INVITE
 Contact: <sip:{user}@{at}>
 Allow: INVITE, ACK, CANCEL, BYE, UPDATE, OPTIONS, MESSAGE
 Supported: timer
-Content-Type: application/sdp
+{extra}Content-Type: application/sdp
 Content-Length: ` + fmt.Sprint(crlfLen(sdp)) + `
 
 ` + sdp)
@@ -143,6 +143,20 @@ Content-Type: text/plain
 Content-Length: 12
 
 Hello there.`)
+	subscribeRequest = parse(`SUBSCRIBE sip:{peer}@{domain} SIP/2.0
+Via: SIP/2.0/UDP {at};branch=z9hG4bK{call-id}.{cseq};rport
+Max-Forwards: 70
+From: <sip:{user}@{domain}>;tag={call-id}
+To: <sip:{peer}@{domain}>
+Call-ID: {call-id}
+CSeq: {cseq} SUBSCRIBE
+Contact: <sip:{user}@{at}>
+Event: dialog
+Accept: application/dialog-info+xml
+Expires: 3600
+Content-Length: 0
+
+`)
 )
 
 // sdp is the offer and the answer; nothing is sent there.

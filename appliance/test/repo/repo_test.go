@@ -109,7 +109,7 @@ var imports = map[string][]string{
 	"cscf/sipmsg/...":      {"cscf/sipmsg", "cscf/sipmsg/private"},
 	"cscf/transaction":     {"cscf/encoding/cborenc", "cscf/sipmsg", "cscf/sipmsg/private", "cscf/sipmsg/sdp"},
 
-	"packaging/testrun": {"packaging/tier"},
+	"packaging/testrun": {"packaging/tier", "controller/machine/quota"},
 
 	"ha":               {"ha/lease", "ha/pair"},
 	"ha/chord/overlay": {"ha", "ha/chord"},
