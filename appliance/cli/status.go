@@ -144,9 +144,16 @@ func head(w io.Writer, s api.Status) {
 	if s.Spread != nil {
 		fmt.Fprintf(w, "             %s\n", clean(s.Spread.String()))
 	}
+	printBacklog(w, s.Backlog)
 	fmt.Fprintf(w, "Calls        %d\n", s.Calls)
 	fmt.Fprintf(w, "Traffic      %.1f calls/s, %.1f registrations/s, %.1f failures/s\n", s.Rates.Calls, s.Rates.Registrations, s.Rates.Failures)
 	fmt.Fprintf(w, "Refused      %s\n", clean(refused(s)))
+}
+
+func printBacklog(w io.Writer, b *api.Backlog) {
+	if b != nil {
+		fmt.Fprintf(w, "Backlog      %s\n", b)
+	}
 }
 
 func printAlarms(w io.Writer, list []api.Alarm) {

@@ -80,6 +80,7 @@ func countUp(s api.Status) (up int) {
 func ringHead(w io.Writer, s api.Status) {
 	_, _ = fmt.Fprintf(w, "Ring         %s, %d of %d PNs up\nAnswered by  PN %s, version %s\nUsers        %d registered, %d subscriber%s\nCalls        %d\n",
 		clean(s.Domain), countUp(s), len(s.Nodes), clean(s.Node), clean(s.Version), s.Users, s.Subscribers, ending(s.Subscribers), s.Calls)
+	printBacklog(w, s.Backlog)
 }
 
 // ringLine is oneLine for a ring.

@@ -45,6 +45,8 @@ type Status struct {
 	Rates   Rates   `json:"rates"`
 	// Spread is set while users have yet to move to new workers.
 	Spread *Spread `json:"spread,omitempty"`
+	// Backlog is set while registrations wait for more than a second.
+	Backlog *Backlog `json:"backlog,omitempty"`
 	// Incidents counts those of the last 24 hours.
 	Incidents int `json:"incidents,omitempty"`
 	// Incident is the newest of them that was not planned, or else the newest.

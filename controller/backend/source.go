@@ -56,6 +56,7 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 	out.Traffic, out.Rates = seen.Traffic, seen.Rates
 	out.Spread = spreadOf(st)
 	now := time.Now()
+	out.Backlog = s.cfg.Monitor.Backlog(now)
 	out.Incident, out.Incidents = incident.Recent(st, now)
 	out.Callbacks = trunking.Callbacks(s.cfg.Monitor.LastTrunkReport(now))
 	s.cfg.Monitor.Evaluate(now)

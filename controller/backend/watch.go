@@ -125,7 +125,7 @@ func (b *board) run(ctx context.Context, feel func() pulse, look func() api.Stat
 // outline is a status without what changes all the time.
 func outline(st api.Status) api.Status {
 	st.Users, st.Calls, st.Refused, st.Received, st.Bans = 0, 0, nil, 0, 0
-	st.Traffic, st.Rates, st.Spread = api.Traffic{}, api.Rates{}, nil
+	st.Traffic, st.Rates, st.Spread, st.Backlog = api.Traffic{}, api.Rates{}, nil, nil
 	nodes := make([]api.Node, len(st.Nodes))
 	for i, n := range st.Nodes {
 		n.CPU, n.Memory, n.Router = 0, 0, nil

@@ -19,13 +19,14 @@ func TestCoalescedRegistersAllArriveInTheOrderOfTheirSource(t *testing.T) {
 	r.at.registers.count = 0
 	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
 	var sent []string
+	const accounts = 12 // their registrations fit the window, however often they are challenged
 	buffer := make([]byte, maxDatagram)
 	for i := range 3 * coalesceAfter { // the last ones leave with the end of their period
 		start := "REGISTER sip:ims.test SIP/2.0"
 		if i == coalesceAfter+5 {
 			start = "MESSAGE sip:bob@ims.test SIP/2.0"
 		}
-		sent = append(sent, message(start, fmt.Sprint("Call-ID: ", i)))
+		sent = append(sent, message(start, fmt.Sprint("Call-ID: ", i%accounts), fmt.Sprint("Subject: ", i)))
 		r.datagram(append(buffer[:0], sent[i]...), ph.addr)
 		if got := f.Stats().Delivered; i < coalesceAfter && got != uint64(i+1) {
 			t.Fatalf("%d of the first %d REGISTERs are delivered at once", got, i+1)

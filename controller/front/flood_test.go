@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/ipv4"
 
 	"bellwether/controller/link"
+	"bellwether/cscf/eventrouter/admission/backlog"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/eventually"
 )
@@ -119,16 +120,17 @@ func TestJunkSourcesCostNoMemory(t *testing.T) {
 		return int64(m.HeapAlloc)
 	}
 	flood(0, 2*real) // buffers have their size afterwards
-	before := heap()
+	before := heap() - int64(f.Backlog().Bytes)
 	flood(2*real, sources)
-	if grown := heap() - before; grown > 2<<20 {
-		t.Errorf("the heap grew by %d kB", grown>>10)
+	waiting := f.Backlog().Bytes
+	if grown := heap() - int64(waiting) - before; grown > 2<<20 || waiting > backlog.MaxBytes {
+		t.Errorf("the heap grew by %d kB, beside %d kB of REGISTERs that wait", grown>>10, waiting>>10)
 	}
 	s := f.Stats()
 	if s.Flows != 0 || s.Calls != 0 || s.Reserving != 0 {
 		t.Errorf("tables hold %d flows, %d calls, %d reservations", s.Flows, s.Calls, s.Reserving)
 	}
-	if s.Delivered == 0 || s.Replied[403] == 0 || s.Dropped["malformed"] == 0 || s.Refused["stranger-limited"] == 0 {
+	if s.Delivered == 0 || s.Replied[403] == 0 || s.Dropped["malformed"] == 0 || f.Backlog().Delayed == 0 {
 		t.Errorf("not every sort of junk was there: %+v", s)
 	}
 }

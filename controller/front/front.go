@@ -11,7 +11,7 @@
 //
 // Invariants: a reader of a UDP socket waits for nothing but the socket, and
 // for 20 ms for a link that is slow; datagrams of one source, and messages of one connection, reach a
-// worker in their order; everything that outsiders can make grow is bounded,
+// worker in their order, but for a REGISTER that waits in the backlog; everything that outsiders can make grow is bounded,
 // and what exceeds a bound is dropped and counted; nothing leaves in the name
 // of a group whose epoch is past.
 //
@@ -46,6 +46,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/size"
 	"bellwether/controller/state"
+	"bellwether/cscf/eventrouter/admission/backlog"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
@@ -160,6 +161,7 @@ type Front struct {
 	batches batches
 
 	overload   overload
+	backlog    *backlog.Backlog[origin]
 	reconnects reconnects
 	protection protection
 	udpOnly    table[flowKey] // handsets that took no connection
@@ -200,6 +202,7 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 	f.claims.init(size.Scale(maxClaims))
 	f.calls.init(size.Scale(maxCalls))
 	f.waiting.init(f)
+	f.backlog = backlog.New[origin](f.guard.Registration)
 	f.limit.init()
 	f.streams.init(cfg.Streams)
 	f.places.init(cfg.Sockets)
@@ -215,6 +218,7 @@ func New(cfg Config, cl Cluster) (*Front, error) {
 		f.vigil.last.Store(int64(cfg.Clock()))
 	}
 	f.wg.Go(f.watch)
+	f.wg.Go(f.serveBacklog)
 	if err := f.Listen(cfg.Entries); err != nil {
 		f.Close()
 		return nil, err

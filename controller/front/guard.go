@@ -8,6 +8,8 @@ import (
 	"bellwether/controller/front/dispatch"
 	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
+	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/eventrouter/admission"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -43,8 +45,9 @@ func (r *receiver) affordable(d dispatch.Decision) bool {
 		return true // says nothing of anybody, and an honest phone earns it, see answerable
 	case d.Verdict == dispatch.Reply:
 		return r.guard.Charge(r.from, guard.Refused, r.now)
-	case d.Verdict != dispatch.Drop:
-		return !r.msg.IsRequest() || r.guard.Stranger(r.from, r.now).Passes()
+	case d.Verdict != dispatch.Drop && r.msg.IsRequest() && r.guard.Limits(r.from, r.now):
+		class := r.class(admission.Entry{})
+		return class == eventrouter.Register || r.guard.Stranger(r.from, class <= eventrouter.Emergency, r.now).Passes()
 	case d.Drop == dispatch.NoToken || d.Drop == dispatch.Forged || d.Drop == dispatch.UnknownGroup:
 		return r.guard.Charge(r.from, guard.Stray, r.now)
 	}

@@ -58,6 +58,9 @@ func (f *Front) Overload(node string, classes eventrouter.Classes, loss int) {
 		next[node] = gate{classes, min(max(loss, 0), 100), time.Now().Add(gateFor)}
 	}
 	o.gates.Store(&next)
+	if classes.Has(eventrouter.Invite) {
+		f.backlog.Congested()
+	}
 }
 
 // gate is what is refused where a request is to go: of one that has no group yet, what
@@ -97,12 +100,9 @@ func (r *receiver) admit(d dispatch.Decision) (bool, loss) {
 		entry.Admit()
 		return true, loss{}
 	}
-	_, routed := dispatch.Token(m, r.tokens(r.state))
-	proof := admission.Proof{Bound: r.from.Flow != 0, Token: routed, Entry: entry}
-	proof.Trunk, proof.Emergency = home.FromTrunk(r.state, r.flow), admission.DialsEmergency(r.state, m)
-	switch class := admission.ClassOf(m, proof); {
+	switch class := r.class(entry); {
 	case class == eventrouter.Dialog:
-	case gate.classes.Has(class) && !o.ration.Take(class, r.flow.Remote, r.from.Flow != 0, r.now):
+	case class != eventrouter.Register && gate.classes.Has(class) && !o.ration.Take(class, r.flow.Remote, r.from.Flow != 0, r.now):
 		r.count.shed[class].Add(1)
 		if (r.stream != nil && !entry.Known || !entry.Repeat) && m.Method() != "ACK" && m.Method() != "CANCEL" {
 			r.refuse(gate.loss)
@@ -113,6 +113,14 @@ func (r *receiver) admit(d dispatch.Decision) (bool, loss) {
 	}
 	entry.Admit()
 	return true, loss{}
+}
+
+// class is that of the request in hand.
+func (r *receiver) class(entry admission.Entry) eventrouter.Class {
+	_, routed := dispatch.Token(&r.msg, r.tokens(r.state))
+	proof := admission.Proof{Bound: r.from.Flow != 0, Token: routed, Entry: entry}
+	proof.Trunk, proof.Emergency = home.FromTrunk(r.state, r.flow), admission.DialsEmergency(r.state, &r.msg)
+	return admission.ClassOf(&r.msg, proof)
 }
 
 // crowded reports whether the link to a group is, and has the reader wait for it when

@@ -70,7 +70,7 @@ func TestOverloadIsRefusedBeforeALinkIsUsed(t *testing.T) {
 		f.Overload("b", classes, 40)
 		for i := range 50 {
 			check("the ration of a phone", fate(known, "INVITE", fmt.Sprint("ration", i)), "delivered")
-			check("that of a stranger", fate(stranger, "REGISTER", fmt.Sprint("strange", i), alice), "delivered")
+			check("that of a stranger", fate(stranger, "INVITE", fmt.Sprint("strange", i), "From: <sip:alice@ims.test>;tag=f"), "delivered")
 		}
 		check("a call", fate(known, "INVITE", "new"), refused)
 		modest := newPhone(t)
@@ -88,7 +88,7 @@ func TestOverloadIsRefusedBeforeALinkIsUsed(t *testing.T) {
 		check("registering again", fate(known, "REGISTER", "again"), "delivered")
 		check("the answer to a challenge", fate(stranger, "REGISTER", "begun", alice, "CSeq: 2 REGISTER"), "delivered")
 		check("a repeat of that", fate(stranger, "REGISTER", "begun", alice, "CSeq: 2 REGISTER"), "delivered")
-		check("what would need a reservation", fate(newPhone(t), "REGISTER", "first", "To: <sip:dora@ims.test>"), refused)
+		check("a first registration, which only the backlog delays", fate(newPhone(t), "REGISTER", "first", alice), "delivered")
 		wantStats(t, f.Stats, func(s Stats) bool { return s.Refused["overload-invite"] == 3 })
 
 		f.Overload("a", classes, 0)

@@ -33,7 +33,7 @@ type receiver struct {
 	candidates []state.GroupID
 	from       guard.Source
 	flow       sipmsg.Flow // of the message
-	again      bool        // the message was handled before, and lost
+	again      bool        // the message was handled before, and was lost or has waited
 	newFlow    bool        // the message is a REGISTER over a flow that goes nowhere yet
 	impatient  bool        // a message over TCP cannot wait in its connection
 
@@ -121,7 +121,7 @@ func (r *receiver) datagram(raw []byte, remote netip.AddrPort) {
 		r.at.steering.share.All.Add(1)
 	}
 	flow := sipmsg.Flow{Node: r.node, Transport: sipmsg.UDP, Local: r.at.addr, Remote: remote}
-	if r.engine(raw, flow) {
+	if r.engine(raw, flow) || r.backlog.Repeats(raw, flow) {
 		return
 	}
 	if r.trunk(remote.Addr()) {
@@ -152,7 +152,7 @@ func (r *receiver) parse(raw []byte, flow sipmsg.Flow) {
 		r.malformed(err, flow)
 		return
 	}
-	r.count.lose(r.message(raw, flow))
+	r.finish(r.message(raw, flow), flow)
 }
 
 // engine takes a datagram of another node's worker process, as if it had come over
@@ -199,6 +199,9 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 		return loss{}
 	}
 	if r.msg.IsRequest() && (d.Verdict == dispatch.To || d.Verdict == dispatch.Reserve) {
+		if r.msg.Method() == "REGISTER" && !r.again && !r.admitRegister(raw) {
+			return loss{}
+		}
 		if ok, l := r.admit(d); !ok {
 			return l
 		}
@@ -372,6 +375,7 @@ func (r *receiver) reply(status int, reason string, flow sipmsg.Flow) {
 // respond sends an answer back: over the connection, or to an address.
 func (r *receiver) respond(resp *sipmsg.Message, to netip.AddrPort) {
 	raw := resp.Append(nil)
+	r.backlog.Sent(raw, r.flow)
 	if r.stream == nil && r.flow.Protected() {
 		if r.sendUDP(r.at, r.flow, raw) {
 			r.count.reply(resp.Status())

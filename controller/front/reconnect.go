@@ -26,8 +26,6 @@ type reconnects struct {
 	added chan struct{} // capacity 1
 	pace  *rate.Limiter
 
-	returning returning
-
 	mu    sync.Mutex
 	table stale.Table
 }
@@ -98,7 +96,7 @@ func (f *Front) StaleAdded() <-chan struct{} { return f.reconnects.added }
 // ask again after it.
 func (f *Front) DueProbes(interval time.Duration, address func(netip.Addr) stale.Address) (flows []sipmsg.Flow, more bool) {
 	r := &f.reconnects
-	budget := min(int(f.guard.ReconnectRate()*interval.Seconds()), r.returning.room(time.Now()))
+	budget := int(f.guard.ReconnectRate() * interval.Seconds())
 	r.mu.Lock()
 	flows, expired := r.table.Due(time.Now(), budget, address)
 	more = !r.table.Empty()

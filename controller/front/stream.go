@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"bellwether/controller/front/guard"
+	"bellwether/controller/front/handshake"
 	"bellwether/controller/front/stale"
 	"bellwether/controller/front/trunktls"
 	"bellwether/controller/front/websocket"
@@ -66,6 +67,7 @@ type stream struct {
 	set       ipsec.ID  // that protects it; 0: none
 	tls       *tls.Conn // over nc; nil: plain TCP
 	dialled   bool
+	expected  bool               // its peer had a connection that the cluster has lost
 	cancel    context.CancelFunc // ends the dial; nil for one that was accepted
 
 	identities []trunktls.Identity // that the server of a dialled TLS connection must prove
@@ -115,7 +117,7 @@ func (f *Front) accept(l *listener, port net.Listener, t sipmsg.Transport) {
 		remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort()
 		s := &stream{front: f, at: l, transport: t, remote: netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port()), nc: nc}
 		if t.Secure() {
-			s.tls = tls.Server(&handshakeConn{Conn: nc}, f.tls)
+			s.tls = handshake.Server(nc, f.tls)
 		}
 		f.admit(s, nc)
 	}
@@ -123,11 +125,11 @@ func (f *Front) accept(l *listener, port net.Listener, t sipmsg.Transport) {
 
 // admit serves a connection that was accepted, or closes it.
 func (f *Front) admit(s *stream, nc machine.TCPConn) {
-	expected := f.reconnects.expected(s.remote.Addr())
+	s.expected = f.reconnects.expected(s.remote.Addr())
 	if s.tls == nil {
 		f.noteRefusedTrunk(s.flow(), errTrunkWithoutTLS)
 	}
-	why, ok := Refused, (s.tls != nil || !f.trunk(s.remote.Addr())) && f.mayConnect(s.flow(), expected, time.Now())
+	why, ok := Refused, (s.tls != nil || !f.trunk(s.remote.Addr())) && f.mayConnect(s.flow(), s.expected, time.Now())
 	if ok {
 		why, ok = f.take(s)
 	}
@@ -142,11 +144,8 @@ func (f *Front) admit(s *stream, nc machine.TCPConn) {
 		f.streams.remove(s)
 		nc.Close()
 	}
-	if expected || time.Since(s.at.opened) < pacedAfterOpen {
+	if s.expected && f.streams.halfFull(s.remote.Addr()) || !s.expected && time.Since(s.at.opened) < pacedAfterOpen {
 		f.paceAccept()
-	}
-	if expected {
-		f.awaitReturns(s)
 	}
 }
 
@@ -470,10 +469,7 @@ func (in *inbound) message(r *reading, raw []byte) {
 	if l.lost && l.passing() {
 		l = in.insist(r, raw, flow, l)
 	}
-	r.count.lose(l)
-	if l.lost && l.passing() && r.msg.IsRequest() && r.msg.Method() != "ACK" {
-		r.reply(503, "Service Unavailable", flow)
-	}
+	r.finish(l, flow)
 }
 
 // insist tries again to hand over a message that nobody would repeat. Only so
@@ -576,15 +572,18 @@ func (in *inbound) overdue(now time.Time) (Ending, bool) {
 	return 0, false
 }
 
-// unavailable answers a request that came over TCP, waited, and cannot be
-// served. It is called with a frame from the wire.
+// unavailable takes a frame from the wire that waited, and cannot be served. A request
+// that came over TCP is answered.
 func (f *Front) unavailable(frame *link.SIP) {
-	if !frame.Flow.Transport.Reliable() {
+	m, err := sipmsg.Parse(frame.Raw)
+	if err != nil {
 		return
 	}
+	if m.Method() == "REGISTER" {
+		f.backlog.Lost(m, frame.Flow)
+	}
 	s := f.streams.get(frame.Flow.Conn)
-	m, err := sipmsg.Parse(frame.Raw)
-	if s == nil || err != nil || !m.Answerable() {
+	if s == nil || !frame.Flow.Transport.Reliable() || !m.Answerable() {
 		return
 	}
 	resp, _, ok := f.answer(m, 503, "Service Unavailable", frame.Flow.Remote)

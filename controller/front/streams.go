@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"bellwether/controller/front/handshake"
 	"bellwether/cscf/ipsec"
 	"bellwether/cscf/sipmsg"
 )
@@ -111,11 +112,12 @@ func (e Ending) String() string {
 // streams are the TCP connections of a front.
 type streams struct {
 	Streams
-	held     atomic.Int64  // bytes of incomplete messages
-	queued   atomic.Int64  // bytes that wait to be sent
-	reads    sync.Pool     // of *reading
-	patience chan struct{} // capacity: connections whose message may wait for its worker at a time
-	turns    chan struct{} // capacity: connections that are being worked on at a time
+	held       atomic.Int64  // bytes of incomplete messages
+	queued     atomic.Int64  // bytes that wait to be sent
+	reads      sync.Pool     // of *reading
+	patience   chan struct{} // capacity: connections whose message may wait for its worker at a time
+	turns      chan struct{} // capacity: connections that are being worked on at a time
+	handshakes handshake.Turns
 
 	accepted, dialled atomic.Uint64
 	ended             [endings]atomic.Uint64
@@ -164,7 +166,7 @@ func (t *streams) init(limits Streams) {
 	// of them that never run out of work would leave leases, heartbeats and the
 	// controllers a hundredth of the time each; those that wait for a turn do not
 	// compete.
-	t.turns = make(chan struct{}, processors)
+	t.turns, t.handshakes = make(chan struct{}, processors), handshake.NewTurns()
 	// Numbers differ from those of the process before, which workers may
 	// still know.
 	t.last = uint64(time.Now().UnixNano())
@@ -183,7 +185,7 @@ func (t *streams) add(s *stream) (evicted *stream, why Ending, ok bool) {
 		return nil, AddressGone, false
 	}
 	src := unit(s.remote.Addr())
-	if !s.dialled && t.sources[src] >= t.PerSource {
+	if !s.dialled && !s.expected && t.sources[src] >= t.PerSource {
 		return nil, SourceFull, false
 	}
 	if t.unbound >= t.Unbound || len(t.byID) >= t.Connections {
@@ -200,6 +202,13 @@ func (t *streams) add(s *stream) (evicted *stream, why Ending, ok bool) {
 	}
 	t.link(s)
 	return evicted, 0, true
+}
+
+// halfFull reports whether half of the unbound connections are taken, of all or of a source.
+func (t *streams) halfFull(source netip.Addr) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.unbound > t.Unbound/2 || t.sources[unit(source)] > t.PerSource/2
 }
 
 // link makes s the newest unbound one, unless it is kept. mu is held, as for those below.

@@ -216,6 +216,7 @@ func (f *Front) FromWorker(c *link.Conn, s *link.SIP) {
 		}
 		return
 	}
+	f.backlog.Sent(s.Raw, s.Flow)
 	if f.vigil.silent.Load() && datagram {
 		f.count.drop(Silent)
 		return

@@ -46,6 +46,9 @@ func (f *frontReports) recent(now time.Time) map[string]frontReport {
 func (mon *Monitor) ownFitness() *rpc.FitnessMsg {
 	clock := mon.readClocks(time.Now())
 	m := &rpc.FitnessMsg{Report: mon.cfg.Fitness.Report(), Clock: clock}
+	if b := DescribeBacklog(mon.cfg.Front.Backlog()); b != nil {
+		m.Waiting, m.WaitedMS = b.Waiting, b.LongestMS
+	}
 	for _, l := range mon.links {
 		if said := l.said.Load(); said != nil {
 			m.Links = append(m.Links, *said)

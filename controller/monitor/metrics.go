@@ -136,6 +136,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	gauge(descMemory, float64(rpc.Memory()), c.mon.cfg.Node, "front")
 	collectRelay(ch, c.mon.cfg.Relay)
+	collectBacklog(ch, c.mon.cfg.Front.Backlog())
 	fs := c.mon.cfg.Front.Stats()
 	count := func(d *prometheus.Desc, n uint64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)

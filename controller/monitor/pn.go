@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine/diskspace"
 	"bellwether/controller/monitor/alarm"
+	"bellwether/cscf/eventrouter/admission/backlog"
 	"bellwether/cscf/ibcf/trunkstatus"
 )
 
@@ -38,6 +39,7 @@ type PN struct {
 	Level   diskspace.Level // of Disk
 	Storage api.VoicemailStorage
 	Relay   Relay // may be nil
+	Backlog backlog.Stats
 
 	Trunks     trunkstatus.Report // of its own
 	BurstLimit int                // of international calls; 0: none
@@ -174,6 +176,7 @@ func (p PN) Collect(ch chan<- prometheus.Metric, st api.Status) {
 	s.gauge(DescDiskSize, float64(p.Disk.Bytes))
 	s.gauge(descMemory, float64(rpc.Memory()), p.Self, "pn")
 	collectStorage(s, p.Storage)
+	collectBacklog(s, p.Backlog)
 	var trunks []string
 	for _, t := range p.Trunks.Trunks {
 		trunks = append(trunks, t.Name)

@@ -10,9 +10,9 @@ const (
 	Heartbeat  Class = iota // between partners; never shed
 	Dialog                  // responses, ACK, BYE, CANCEL, in-dialog requests with a valid token; never shed
 	Emergency               // initial emergency requests
-	ReRegister              // REGISTER of a user who is registered
+	ReRegister              // a request that was let in before, here or by another worker
 	Invite                  // initial INVITE
-	Register                // initial REGISTER
+	Register                // REGISTER; fronts bound those in progress, so none is shed for delay
 	Message                 // MESSAGE
 	Subscribe               // SUBSCRIBE, PUBLISH
 	NumClasses = iota
@@ -31,7 +31,7 @@ var (
 	// overload. A peer repeats a request after 500 ms (RFC 3261 §17.1.1.1), so more
 	// would only add to the load; 0: as long as there is room.
 	patience = [NumClasses]time.Duration{
-		ReRegister: 800 * time.Millisecond, Invite: 400 * time.Millisecond, Register: 200 * time.Millisecond,
+		ReRegister: 800 * time.Millisecond, Invite: 400 * time.Millisecond,
 		Message: 100 * time.Millisecond, Subscribe: overloadAt,
 	}
 )

@@ -20,7 +20,7 @@ func TestWhatWaitsForTooLongIsRefusedTheLeastImportantFirst(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		all := []Class{ReRegister, Invite, Register, Message, Subscribe}
+		all := []Class{ReRegister, Invite, Message, Subscribe}
 		began := time.Now()
 		for _, step := range []struct {
 			at      time.Duration
@@ -30,13 +30,13 @@ func TestWhatWaitsForTooLongIsRefusedTheLeastImportantFirst(t *testing.T) {
 			{100 * time.Millisecond, nil, 0},
 			{200 * time.Millisecond, nil, 0}, // it is too slow, but not for long
 			{350 * time.Millisecond, []Class{Message, Subscribe}, 50},
-			{700 * time.Millisecond, []Class{Invite, Register, Message, Subscribe}, 85},
+			{700 * time.Millisecond, []Class{Invite, Message, Subscribe}, 85},
 			{1500 * time.Millisecond, all, 90},
 			{4 * time.Second, nil, 0}, // there was time to do everything
 		} {
 			time.Sleep(step.at - time.Since(began))
 			var refused []Class
-			for i, c := range slices.Concat([]Class{Heartbeat, Dialog, Emergency}, all) {
+			for i, c := range slices.Concat([]Class{Heartbeat, Dialog, Emergency, Register}, all) {
 				if r.Offer(uint64(500+i), c, 0, 0) != nil {
 					refused = append(refused, c)
 				}

@@ -94,14 +94,6 @@ func (r *Router[E]) shed(c Class) {
 	}
 }
 
-// Refused counts an event that was not even offered, for a reason of the caller's.
-func (r *Router[E]) Refused(c Class) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.stats.Offered[c.valid()]++
-	r.shed(c.valid())
-}
-
 // Refusing returns the classes that Offer would shed now, whatever their key.
 func (r *Router[E]) Refusing() (all Classes) {
 	r.mu.Lock()

@@ -2,21 +2,21 @@ package pn
 
 import (
 	"container/list"
-	"crypto/tls"
 	"errors"
 	"math/rand/v2"
 	"net"
 	"time"
 
+	"bellwether/controller/front/handshake"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
 
 const (
 	// maxStrangers is how many connections without a registration are kept; one more ends the oldest.
-	maxStrangers = 1024
-	maxPerSource = 512 // connections of one address
-	maxUnsent    = 64  // messages; a phone that reads no more is disconnected
+	maxStrangers = 4096
+	maxPerSource = 2048 // connections of one address
+	maxUnsent    = 64   // messages; a phone that reads no more is disconnected
 	writeTimeout = 10 * time.Second
 )
 
@@ -81,7 +81,8 @@ func (s *sockets) accept(t sipmsg.Transport, l net.Listener) {
 func (s *sockets) serveConn(f sipmsg.Flow, c *conn) {
 	stream := c.tcp
 	if f.Transport.Secure() {
-		stream = tls.Server(c.tcp, s.pn.cfg.TLS)
+		secured := handshake.Server(c.tcp, s.pn.cfg.TLS)
+		stream, _ = secured, s.handshakes.Do(secured) // the first read returns its error
 	}
 	s.wg.Go(func() {
 		for raw := range c.unsent {

@@ -14,9 +14,11 @@ import (
 	"time"
 
 	"bellwether/controller/front/guard"
+	"bellwether/controller/front/handshake"
 	"bellwether/controller/front/stun"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/wire"
+	"bellwether/cscf/eventrouter/admission/backlog"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
@@ -34,11 +36,13 @@ const (
 
 // sockets are the PN's ends of the phones' flows.
 type sockets struct {
-	pn        *PN
-	udp       machine.UDPConn
-	listeners map[sipmsg.Transport]net.Listener
-	wg        sync.WaitGroup
-	reader    *wire.Reader
+	pn         *PN
+	udp        machine.UDPConn
+	listeners  map[sipmsg.Transport]net.Listener
+	wg         sync.WaitGroup
+	reader     *wire.Reader
+	backlog    *backlog.Backlog[struct{}]
+	handshakes handshake.Turns
 
 	writeMu sync.Mutex
 	writer  *wire.Writer
@@ -63,6 +67,7 @@ func listen(p *PN) (_ *sockets, err error) {
 	s := &sockets{
 		pn: p, listeners: map[sipmsg.Transport]net.Listener{},
 		flows: map[sipmsg.Flow]*registered{}, conns: map[uint64]*conn{}, bySource: map[netip.Addr]int{},
+		backlog: backlog.New[struct{}](p.guard.Registration), handshakes: handshake.NewTurns(),
 	}
 	if s.udp, err = p.cfg.Machine.ListenUDP(net.ListenConfig{}, "udp", p.cfg.SIP); err != nil {
 		return nil, fmt.Errorf("open the SIP port: %w", err)
@@ -85,6 +90,7 @@ func listen(p *PN) (_ *sockets, err error) {
 
 func (s *sockets) serve() {
 	s.wg.Go(s.readUDP)
+	s.wg.Go(s.serveBacklog)
 	for t, l := range s.listeners {
 		s.wg.Go(func() { s.accept(t, l) })
 	}
@@ -146,6 +152,9 @@ func (s *sockets) answerSTUN(f sipmsg.Flow, raw []byte) {
 
 // receive handles a message to its end, on the goroutine that has read it.
 func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
+	if s.backlog.Repeats(raw, f) {
+		return
+	}
 	p, now := s.pn, time.Now()
 	source := s.sourceOf(f, now)
 	if !p.guard.Admit(source, now).Passes() {
@@ -165,7 +174,8 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 		}
 	}
 	if source.Flow == 0 && !source.Trunk && m.IsRequest() && m.Method() != "ACK" && m.Method() != "CANCEL" {
-		if !p.guard.Stranger(source, now).Passes() {
+		urgent := m.Method() == "BYE" || p.dialsEmergency(m)
+		if m.Method() != "REGISTER" && !p.guard.Stranger(source, urgent, now).Passes() {
 			return
 		}
 		if len(raw) > maxStrangerSize {
@@ -173,13 +183,21 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 			return
 		}
 	}
+	if m.Method() != "REGISTER" || s.admitRegister(m, raw, f, source, now) {
+		s.handle(m, raw, f, source.Trunk)
+	}
+}
+
+// handle goes on with a message that was admitted.
+func (s *sockets) handle(m *sipmsg.Message, raw []byte, f sipmsg.Flow, ofTrunk bool) {
+	p := s.pn
 	p.traceReceived(f, m, raw)
 	// A datagram may lack the Content-Length that a stream needs (RFC 3261 §16.6 step 9).
 	if _, ok := m.Value(sipmsg.ContentLength); !ok {
 		m.Set(sipmsg.ContentLength, strconv.Itoa(len(m.Body())))
 	}
 	private.Strip(m, private.Nothing)
-	if p.receiveFromTrunk(m, f, source.Trunk) {
+	if p.receiveFromTrunk(m, f, ofTrunk) {
 		return
 	}
 	m.Remove(sipmsg.PAssertedIdentity) // no phone is trusted (RFC 3325 §5)
@@ -208,6 +226,7 @@ func (s *sockets) has(f sipmsg.Flow) bool {
 
 // send does not block. It reports false if the flow is gone.
 func (s *sockets) send(f sipmsg.Flow, raw []byte) bool {
+	s.backlog.Sent(raw, f)
 	if f.Transport == sipmsg.UDP {
 		s.writeMu.Lock()
 		defer s.writeMu.Unlock()

@@ -113,6 +113,9 @@ func (a audit) panel(c *view.Context, w, h int) []string {
 	if s := c.Status.Spread; s != nil {
 		events = append(events, view.Event{At: c.At, Cell: draw.Text("→ users: " + s.String())})
 	}
+	if b := c.Status.Backlog; b != nil {
+		events = append(events, view.Event{At: c.At, Cell: draw.Cell{Text: "→ phones: " + b.String(), Style: draw.Warn}})
+	}
 	var lines []string
 	for _, e := range events[max(0, len(events)-max(0, h-2)):] {
 		at := e.At.In(c.Now.Location()).Format(time.TimeOnly)

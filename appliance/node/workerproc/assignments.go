@@ -113,7 +113,7 @@ func (p *Process) proposeBatch(ctx context.Context, cmds []state.Command) (resul
 		return nil, err
 	}
 	err = p.tryFronts(ctx, rpc.ProposeBatch, func(ctx context.Context, f *front) error {
-		out, err := f.Call(ctx, rpc.ProposeBatch, batch)
+		out, err := f.control.Call(ctx, rpc.ProposeBatch, batch)
 		if err == nil {
 			err = rpc.Decode(out, &results)
 		}

@@ -2,7 +2,6 @@ package workerproc
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"bellwether/controller/link/rpc"
@@ -23,16 +22,10 @@ type overload struct {
 	recent  admission.Recent
 	ration  admission.Ration
 	refused chan struct{} // capacity 1: something was
-
-	// Registrations also wait for disks and controllers, which the event router does not
-	// see. While burst of them are in progress no first one is let in; and while that
-	// happens again and again no more than crowd, so that they end before they are repeated.
-	burst, crowd int
-	crowded      atomic.Int64 // until when crowd counts, on the clock of leases
 }
 
 func newOverload() *overload {
-	return &overload{refused: make(chan struct{}, 1), burst: maxRegistering / 8, crowd: maxRegistering / 32}
+	return &overload{refused: make(chan struct{}, 1)}
 }
 
 // offer puts a message from outside the process into the event router, or refuses it.
@@ -47,16 +40,13 @@ func (p *Process) offer(key uint64, ev event) (admitted bool) {
 	}
 	proof := ev.eng.proof(ev.msg, ev.from, entry)
 	class := admission.ClassOf(ev.msg, proof)
-	if ev.from.Group != 0 {
+	if ev.from.Group != 0 && class != eventrouter.Register {
 		class = min(class, eventrouter.ReRegister) // it was let in elsewhere, and has cost something
 	}
 	spare := func() bool {
 		return p.overload.ration.Take(class, ev.from.Flow.Remote, proof.Bound, time.Now())
 	}
-	if class == eventrouter.Register && p.crowded() {
-		p.overload.crowded.Store(int64(ev.came + eventrouter.StrictFor))
-		p.router.Refused(class)
-	} else if p.router.OfferSparing(key, class, ev, spare) == nil {
+	if p.router.OfferSparing(key, class, ev, spare) == nil {
 		entry.Admit()
 		return true
 	}
@@ -89,12 +79,6 @@ func (e *engine) fresh() bool {
 	return e.p.follows(e.group) && time.Since(e.began) <= admission.RepeatedFor
 }
 
-// crowded reports whether a first registration is to wait until others have ended.
-func (p *Process) crowded() bool {
-	n, o := p.registering.Used(), p.overload
-	return n >= o.burst || n >= o.crowd && int64(p.clock()) < o.crowded.Load()
-}
-
 // gate has the fronts refuse what this process would, which costs them much less, until
 // ctx ends. It sleeps while nothing is refused.
 func (p *Process) gate(ctx context.Context) {
@@ -112,9 +96,6 @@ func (p *Process) gate(ctx context.Context) {
 		case <-again:
 		}
 		m := rpc.OverloadMsg{Classes: p.router.Refusing(), Loss: p.router.Loss()}
-		if p.crowded() {
-			m.Classes = m.Classes.With(eventrouter.Register)
-		}
 		if m.Classes == told.Classes && time.Since(when) < gateAgain {
 			continue
 		}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"bellwether/controller/link"
-	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
 	"bellwether/cscf/eventrouter/admission"
@@ -117,7 +116,7 @@ func TestWhatFindsNoRoomIsAnswered(t *testing.T) {
 	})
 }
 
-func TestAPhoneThatIsRegisteredGoesBeforeOthers(t *testing.T) {
+func TestCallsGoBeforeRegistrations(t *testing.T) {
 	in(t, func(t *testing.T, w *world) {
 		p := w.begin(configuration(w.dir))
 		g := w.served(p)[state.PCSCF]
@@ -131,7 +130,7 @@ func TestAPhoneThatIsRegisteredGoesBeforeOthers(t *testing.T) {
 			port uint16
 			want eventrouter.Class
 		}{
-			{"its registration again", request(known, "REGISTER", "c"), 5060, eventrouter.ReRegister},
+			{"its registration again", request(known, "REGISTER", "c"), 5060, eventrouter.Register},
 			{"that of a stranger", request(known, "REGISTER", "c"), 5061, eventrouter.Register},
 			{"an emergency call", bytes.Replace(request(known, "INVITE", "c"), []byte("sip:ims.test "), []byte("urn:service:sos.fire "), 1), 5061, eventrouter.Emergency},
 			{"a call", request(known, "INVITE", "c"), 5060, eventrouter.Invite},
@@ -148,39 +147,3 @@ func TestAPhoneThatIsRegisteredGoesBeforeOthers(t *testing.T) {
 }
 
 func peerAt(flow sipmsg.Flow) transaction.Peer { return transaction.Peer{Flow: flow} }
-
-func TestRegistrationsThatWereBegunGoBeforeNewOnesAndFrontsAreTold(t *testing.T) {
-	in(t, func(t *testing.T, w *world) {
-		p := w.begin(configuration(w.dir))
-		g := w.served(p)[state.PCSCF]
-		w.subscribe()
-		n2 := NodeOf(configuration(w.dir), "v1")
-		n2.Name, n2.Service = "n2", n2.Service.Next()
-		w.apply(state.Command{PutNode: &n2}, state.Command{PutWorker: &state.Worker{ID: "s2", Kind: state.SCSCF, Node: "n2"}}) // a sole S-CSCF needs no reservation
-		sleep(time.Millisecond)
-		w.at("n1", func(f *fakeFront) { f.answer = "never" }) // reservations take long
-		send := func(callID, number string) {
-			s := frame(g, flowAt("n2", 1), "REGISTER", callID)
-			s.Raw = bytes.Replace(s.Raw, []byte("CSeq: 1"), []byte("CSeq: "+number), 1)
-			s.Raw = bytes.Replace(s.Raw, []byte("z9hG4bK"), []byte("z9hG4bK"+number), 1)
-			w.at("n2", func(f *fakeFront) { _ = f.conn.SendSIP(s) })
-			sleep(0)
-		}
-		refusing := func() bool {
-			all := heard[rpc.OverloadMsg](w, "n3", rpc.Overload)
-			return len(all) > 0 && all[len(all)-1].Classes.Has(eventrouter.Register)
-		}
-		p.overload.burst, p.overload.crowd = 2, 1
-		send("a", "1")
-		send("b", "1")
-		send("c", "1")
-		send("b", "1") // a repeat
-		send("b", "2")
-		if got, n := w.answers(), p.registering.Used(); !maps.Equal(got, map[string]string{"c": "503 Retry-After"}) || n != 3 || !refusing() {
-			t.Errorf("answered %v, %d are in progress, fronts refuse: %v", got, n, refusing())
-		}
-		if sleep(5 * time.Second); refusing() {
-			t.Error("fronts still refuse when it is over")
-		}
-	})
-}

@@ -126,9 +126,10 @@ type Guard struct {
 	rules    atomic.Pointer[rules]
 	follower follower
 
-	sets      [sets]set
-	flows     [flows]atomic.Int64
-	strangers atomic.Int64
+	sets  [sets]set
+	flows [flows]atomic.Int64
+	// Each of these has Config.Strangers to itself.
+	strangers, urgent, registrations atomic.Int64
 
 	banned atomic.Int64 // entries of bans, for a look without lock
 	mu     sync.Mutex   // guards bans
@@ -280,17 +281,31 @@ func (g *Guard) Connect(a netip.Addr, now time.Time) Verdict {
 	})
 }
 
+// Limits reports whether a source is a stranger: no registered phone, no trunk, and not allowed.
+func (g *Guard) Limits(s Source, now time.Time) bool {
+	return s.Flow == 0 && !s.Trunk && !g.rules.Load().allows(s.Addr, now)
+}
+
+// Registration spends one of the registrations that strangers may begin, if one is left.
+func (g *Guard) Registration(now time.Time) bool {
+	return g.limits.Load().strangers.takeShared(&g.registrations, g.since(now))
+}
+
 // Stranger says whether a request from outside the known flows may go on to a
 // worker. The less is left for all strangers together, the less a source may
 // have sent lately to get its share of it, so that a few that send much leave
-// room for many that send little.
-func (g *Guard) Stranger(s Source, now time.Time) Verdict {
-	if s.Flow != 0 || s.Trunk || g.rules.Load().allows(s.Addr, now) {
+// room for many that send little. Urgent requests, those of emergency calls and
+// of running calls, have a budget of their own.
+func (g *Guard) Stranger(s Source, urgent bool, now time.Time) Verdict {
+	if !g.Limits(s, now) {
 		return Pass
 	}
-	l, at := g.limits.Load(), g.since(now)
-	left := 1 - l.strangers.owed(g.strangers.Load(), at)
-	if l.messages.owed(g.look(keyOf(s.Addr))-l.messages.every, at) > left || !l.strangers.takeShared(&g.strangers, at) {
+	l, at, budget := g.limits.Load(), g.since(now), &g.strangers
+	if urgent {
+		budget = &g.urgent
+	}
+	left := 1 - l.strangers.owed(budget.Load(), at)
+	if l.messages.owed(g.look(keyOf(s.Addr))-l.messages.every, at) > left || !l.strangers.takeShared(budget, at) {
 		return g.refuse(StrangerLimited)
 	}
 	return Pass
@@ -300,7 +315,7 @@ func (g *Guard) Stranger(s Source, now time.Time) Verdict {
 // False means that it did so too often and is not to be answered.
 func (g *Guard) Charge(s Source, o Offence, now time.Time) bool {
 	g.charged[o%offences].Add(1)
-	if s.Flow != 0 || s.Trunk || g.rules.Load().allows(s.Addr, now) {
+	if !g.Limits(s, now) {
 		return true
 	}
 	l, at := g.limits.Load(), g.since(now)

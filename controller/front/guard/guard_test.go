@@ -174,7 +174,7 @@ func TestRulesOfOperators(t *testing.T) {
 	}
 	// Whom an operator allows is not limited, whatever he does.
 	friend := Source{Addr: addr("203.0.113.5")}
-	if n, _ := passed(g, friend, 5000, now); n != 5000 || !g.Charge(friend, Refused, now) || g.Connect(friend.Addr, now) != Allowed || g.Stranger(friend, now) != Pass {
+	if n, _ := passed(g, friend, 5000, now); n != 5000 || !g.Charge(friend, Refused, now) || g.Connect(friend.Addr, now) != Allowed || g.Stranger(friend, false, now) != Pass {
 		t.Errorf("%d of 5000 passed", n)
 	}
 	// The cluster's own are limited and not banned.
@@ -195,7 +195,7 @@ func TestStrangersShareABudget(t *testing.T) {
 	let := func(from string, n int) (count int) {
 		s := Source{Addr: addr(from)}
 		for range n {
-			if g.Admit(s, now).Passes() && g.Stranger(s, now).Passes() {
+			if g.Admit(s, now).Passes() && g.Stranger(s, false, now).Passes() {
 				count++
 			}
 		}
@@ -213,7 +213,7 @@ func TestStrangersShareABudget(t *testing.T) {
 			t.Errorf("the one who sent one message got %d through", n)
 		}
 	}
-	if v := g.Stranger(Source{Addr: addr("192.0.2.1"), Flow: 9}, now); v != Pass {
+	if v := g.Stranger(Source{Addr: addr("192.0.2.1"), Flow: 9}, false, now); v != Pass {
 		t.Errorf("a registered phone: %v", v)
 	}
 }
@@ -223,7 +223,7 @@ func TestNoLimitWhereNoneIsSet(t *testing.T) {
 	s := Source{Addr: addr("192.0.2.1")}
 	n, _ := passed(g, s, 100_000, now)
 	f, _ := passed(g, Source{Addr: s.Addr, Flow: 1}, 100_000, now)
-	if n != 100_000 || f != 100_000 || !g.Charge(s, Stray, now) || g.Stranger(s, now) != Pass || g.Connect(s.Addr, now) != Pass {
+	if n != 100_000 || f != 100_000 || !g.Charge(s, Stray, now) || g.Stranger(s, false, now) != Pass || g.Connect(s.Addr, now) != Pass {
 		t.Errorf("%d and %d passed", n, f)
 	}
 }

@@ -489,6 +489,10 @@ type FitnessMsg struct {
 	Report fitness.Report    `cbor:"1,keyasint,omitzero"`
 	Clock  fitness.WallClock `cbor:"4,keyasint,omitzero"`
 	Links  []LinkReport      `cbor:"8,keyasint,omitempty"`
+
+	// Of its backlog of registrations; see api.Backlog.
+	Waiting  int   `cbor:"12,keyasint,omitempty"`
+	WaitedMS int64 `cbor:"13,keyasint,omitempty"`
 }
 
 // LinkReport says that a front has had no answer from another in the network of a service address.

@@ -39,9 +39,7 @@ func ClassOf(m *sipmsg.Message, p Proof) eventrouter.Class {
 	switch method := m.Method(); {
 	case !m.IsRequest():
 		return eventrouter.Dialog
-	case method == "REGISTER" && (p.Bound || p.Second || p.Known):
-		return eventrouter.ReRegister
-	case method == "REGISTER":
+	case method == "REGISTER": // see package backlog
 		return eventrouter.Register
 	case (method == "ACK" || method == "CANCEL") && (p.Bound || p.Token || p.Trunk): // routed like their INVITE
 		return eventrouter.Dialog

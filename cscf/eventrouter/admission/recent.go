@@ -19,8 +19,7 @@ type Recent [1 << 16][8]atomic.Uint64
 // The parts of a place in it, above the 32 bits of the second in which it was written.
 const (
 	shared = 1 << 32           // it stands for others, too, of which nothing is known
-	ticket = 1 << 33           // a REGISTER whose second one has not come
-	marks  = 1<<64 - (1 << 34) // of the request's hash
+	marks  = 1<<64 - (1 << 33) // of the request's hash
 )
 
 // Entry is a request that asks to be let in. It keeps nothing of the message.
@@ -29,18 +28,15 @@ type Entry struct {
 	Known bool
 	// Repeat says that it may be under way already: it must not be answered 503.
 	Repeat bool
-	// Second says that it is the REGISTER after one that was let in, as that which
-	// answers a challenge. Each first one has one such.
-	Second bool
 
-	place, first *atomic.Uint64
-	value        uint64
+	place *atomic.Uint64
+	value uint64
 }
 
 // Look says what is known of a request.
 func (r *Recent) Look(m *sipmsg.Message, now time.Time) Entry {
 	call, second := eventrouter.Key(m.CallID()), uint32(now.Unix())
-	number, method := m.CSeq()
+	number, _ := m.CSeq()
 	place, mark, held, doubt := r.find(call, number, second)
 	if held != 0 && held&marks == mark {
 		return Entry{Known: true, Repeat: true} // and is not known for longer by that
@@ -48,12 +44,6 @@ func (r *Recent) Look(m *sipmsg.Message, now time.Time) Entry {
 	e := Entry{place: place, value: mark | uint64(second), Repeat: doubt}
 	if held != 0 {
 		e.value |= shared
-	}
-	if method == "REGISTER" {
-		e.first, mark, held, _ = r.find(call, number-1, second)
-		if e.Second = held&(marks|ticket) == mark|ticket; !e.Second {
-			e.value |= ticket
-		}
 	}
 	return e
 }
@@ -80,9 +70,6 @@ func (r *Recent) find(call uint64, number, second uint32) (place *atomic.Uint64,
 
 // Admit notes that the request was let in. The zero Entry notes nothing.
 func (e Entry) Admit() {
-	if e.Second {
-		e.first.And(^uint64(ticket))
-	}
 	if e.place != nil {
 		e.place.Store(e.value)
 	}

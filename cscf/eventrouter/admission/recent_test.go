@@ -38,32 +38,6 @@ func TestEveryRepeatIsKnownAndFewOthersAreTakenForOne(t *testing.T) {
 	}
 }
 
-func TestEachFirstRegisterHasOneSecond(t *testing.T) {
-	r := new(Recent)
-	for i, step := range []struct {
-		method           string
-		number           int
-		admitted, second bool
-	}{
-		{"REGISTER", 1, false, false},
-		{"REGISTER", 2, true, false}, // the one before was refused
-		{"INVITE", 3, false, false},
-		{"REGISTER", 3, true, true},
-		{"REGISTER", 3, false, false},
-		{"REGISTER", 4, false, false}, // nobody goes on for ever so
-		{"MESSAGE", 5, true, false},
-		{"REGISTER", 6, true, false},
-	} {
-		e := r.Look(request(step.method, 0, step.number), began)
-		if e.Second != step.second {
-			t.Errorf("step %d, %+v: second is %v", i, step, e.Second)
-		}
-		if step.admitted {
-			e.Admit()
-		}
-	}
-}
-
 func TestWhatFollowsARequestThatWasLetInGoesBeforeWhatIsNew(t *testing.T) {
 	r := new(Recent)
 	r.Look(request("INVITE", 0, 1), began).Admit()

@@ -28,14 +28,15 @@ const (
 
 // report is what a PN says of itself. Its JSON is on the wire.
 type report struct {
-	Version     string      `json:"version"`
-	Clock       time.Time   `json:"clock"`
-	Subscribers int         `json:"subscribers"`
-	Registered  int         `json:"registered"`
-	Calls       int         `json:"calls"` // that began at the PN
-	Complete    bool        `json:"complete"`
-	NoPhones    bool        `json:"no_phones"`
-	Alarms      []api.Alarm `json:"alarms"`
+	Version     string       `json:"version"`
+	Clock       time.Time    `json:"clock"`
+	Subscribers int          `json:"subscribers"`
+	Registered  int          `json:"registered"`
+	Calls       int          `json:"calls"` // that began at the PN
+	Complete    bool         `json:"complete"`
+	NoPhones    bool         `json:"no_phones"`
+	Alarms      []api.Alarm  `json:"alarms"`
+	Backlog     *api.Backlog `json:"backlog,omitempty"`
 
 	received time.Time
 }
@@ -50,7 +51,7 @@ type alarms struct {
 }
 
 func (s *Source) figures() monitor.PN {
-	f := monitor.PN{Self: s.cfg.Self, Version: s.cfg.Version, Disk: diskspace.Of(s.cfg.Machine, s.cfg.Dir), Storage: s.pn.AudioUsage()}
+	f := monitor.PN{Self: s.cfg.Self, Version: s.cfg.Version, Disk: diskspace.Of(s.cfg.Machine, s.cfg.Dir), Storage: s.pn.AudioUsage(), Backlog: s.pn.Backlog()}
 	calls := s.pn.CallStats()
 	f.Started, f.Failures, f.Responses, f.RecordsError, f.RecordsOneCopy = calls.Started, calls.FailedRequests, calls.Responses, calls.RecordsError, calls.RecordsOneCopy
 	for _, r := range calls.Emergency {
@@ -70,6 +71,7 @@ func (s *Source) figures() monitor.PN {
 
 func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, error) {
 	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Complete(), Calls: s.pn.CallsBegun(), NoPhones: !s.pn.HasPhones()}
+	r.Backlog = monitor.DescribeBacklog(s.pn.Backlog())
 	r.Subscribers, r.Registered = s.pn.CountUsers()
 	r.Alarms = s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.certificateAlarms(r.Clock)), r.Clock)
 	return json.Marshal(r)
@@ -111,6 +113,7 @@ func (s *Source) surveyRing(ctx context.Context) api.Status {
 		}
 		st.Nodes[i].Version, complete = r.Version, complete && r.Complete
 		st.Subscribers, st.Users, st.Calls = st.Subscribers+r.Subscribers, st.Users+r.Registered, st.Calls+r.Calls
+		st.Backlog = st.Backlog.With(r.Backlog)
 		if st.Alarms = append(st.Alarms, r.Alarms...); !r.Clock.IsZero() {
 			ahead[m.Address] = r.Clock.Sub(r.received)
 		}

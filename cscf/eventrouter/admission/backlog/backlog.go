@@ -1,0 +1,425 @@
+// Package backlog admits whole registrations, from the first REGISTER to the result, and has the
+// others wait. Fronts and PNs use it, for every transport.
+//
+// A registration in progress has a place in a window, whose size follows the delay behind it.
+// The others wait in three queues: emergency registrations and late answers to challenges,
+// registered phones, and new ones. In each, senders take turns.
+//
+// It sends nothing and verifies nothing; its owner tells it the responses.
+//
+// Invariants: memory is bounded by MaxBytes; no request waits for longer than MaxWait and a
+// second, while the owner is ready; no sender has more than half of the window, and new
+// registrations leave a quarter of it to the others.
+//
+// Failure mode: a request whose response is lost keeps its place for 4 s. Senders with forged
+// addresses count as many, and take their turns.
+package backlog
+
+import (
+	"bytes"
+	"context"
+	"hash/maphash"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"bellwether/controller/machine/cadence"
+	"bellwether/cscf/service/registration"
+	"bellwether/cscf/sipmsg"
+)
+
+const (
+	// MaxWait leaves a quarter of Timer F (RFC 3261 §17.1.2.2) to the registration.
+	MaxWait = 24 * time.Second
+	// MaxBytes is what the three queues hold together.
+	MaxBytes = urgentBytes + 2*queueBytes
+
+	urgentBytes = 4 << 20
+	queueBytes  = 30 << 20
+
+	responseWithin = 4 * time.Second        // or the place goes to the next phone
+	answerWithin   = 250 * time.Millisecond // the same after a challenge
+	// maxRequests is how many REGISTERs one place lets pass, retransmissions included.
+	maxRequests = 8
+	// maxInterrupted bounds each of two generations of Backlog.interrupted.
+	maxInterrupted = 1 << 15
+
+	// period is that of Run. What is admitted together shares its wake-ups and disk syncs.
+	period = 25 * time.Millisecond
+)
+
+// Request is a REGISTER, with what its owner needs to go on with it.
+type Request[T any] struct {
+	Raw  []byte
+	Flow sipmsg.Flow
+	// Expires is the end of the registration that Flow has; zero: it has none.
+	Expires time.Time
+	// Limited says that it is a stranger's, and needs the budget of New.
+	Limited bool
+	Owner   T
+}
+
+// Verdict says what becomes of a request.
+type Verdict uint8
+
+// The verdicts.
+const (
+	Admitted Verdict = iota // the owner goes on with it
+	Waits                   // Run hands it back
+	Full                    // there is no room for its sender; the owner refuses it
+)
+
+// Backlog is safe for concurrent use.
+type Backlog[T any] struct {
+	budget func(now time.Time) bool
+	seed   maphash.Seed
+	wake   chan struct{} // capacity 1
+
+	// For a look without the lock.
+	anyWaiting, anyPlace atomic.Bool
+
+	mu      sync.Mutex
+	window  window
+	places  map[uint64]place       // by key
+	fresh   int                    // those of them that have class newcomer
+	held    map[netip.AddrPort]int // and by sender
+	queues  [classes]queue[T]
+	waiting map[uint64]struct{} // by hash, for retransmissions
+	swept   time.Time
+	stats   Stats
+
+	// interrupted are registrations that have lost their place before their result, in two
+	// generations. Their next REGISTER is urgent.
+	interrupted [2]map[uint64]struct{}
+	rotated     time.Time
+}
+
+// class is a queue. The lower one goes first.
+type class uint8
+
+const (
+	urgent class = iota
+	registered
+	newcomer
+	classes
+)
+
+// place is that of a registration in progress.
+type place struct {
+	sender   netip.AddrPort
+	class    class
+	requests uint8     // that it has let pass
+	cseq     uint32    // of the last one
+	sent     time.Time // when that passed; zero: it was challenged
+	until    time.Time
+}
+
+// New returns an empty Backlog. Nothing leaves its queues without Run. budget spends one of the
+// registrations that strangers may begin, if one is left; it must not use the Backlog.
+func New[T any](budget func(now time.Time) bool) *Backlog[T] {
+	b := &Backlog[T]{budget: budget, seed: maphash.MakeSeed(), wake: make(chan struct{}, 1), places: map[uint64]place{}, held: map[netip.AddrPort]int{}}
+	b.window.reset(time.Now())
+	b.queues[urgent].limit, b.queues[registered].limit, b.queues[newcomer].limit = urgentBytes, queueBytes, queueBytes
+	return b
+}
+
+// key names a registration. It has no port, since IPsec changes that after the challenge.
+func (b *Backlog[T]) key(m *sipmsg.Message, flow sipmsg.Flow) uint64 {
+	return maphash.String(b.seed, m.CallID()) ^ maphash.Comparable(b.seed, flow.Remote.Addr())
+}
+
+func (b *Backlog[T]) hash(raw []byte, flow sipmsg.Flow) uint64 {
+	return maphash.Bytes(b.seed, raw) ^ maphash.Comparable(b.seed, flow)
+}
+
+// Repeats reports whether a datagram is the retransmission of a request that waits.
+func (b *Backlog[T]) Repeats(raw []byte, flow sipmsg.Flow) bool {
+	if !b.anyWaiting.Load() || !bytes.HasPrefix(raw, []byte("REGISTER ")) {
+		return false
+	}
+	hash := b.hash(raw, flow)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	_, ok := b.waiting[hash]
+	return ok
+}
+
+// Offer decides about a REGISTER, which m has parsed. It copies r.Raw if the request waits.
+func (b *Backlog[T]) Offer(m *sipmsg.Message, r Request[T], now time.Time) Verdict {
+	w := waiter[T]{Request: r, sender: senderOf(r), key: b.key(m, r.Flow), since: now, due: now.Add(MaxWait)}
+	w.cseq, _ = m.CSeq()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.goesOn(w.key, w.cseq, now) {
+		return Admitted
+	}
+	c := b.classify(m, &w, now)
+	if len(b.waiting) == 0 {
+		if b.expire(now); b.admit(c, &w, now) == taken {
+			return Admitted
+		}
+	}
+	w.hash = b.hash(r.Raw, r.Flow)
+	if _, ok := b.waiting[w.hash]; ok {
+		return Waits
+	}
+	if !b.queues[c].push(w) {
+		b.stats.Refused++
+		return Full
+	}
+	if b.waiting == nil {
+		b.waiting = map[uint64]struct{}{}
+	}
+	b.waiting[w.hash] = struct{}{}
+	b.stats.Delayed++
+	b.anyWaiting.Store(true)
+	select {
+	case b.wake <- struct{}{}:
+	default:
+	}
+	return Waits
+}
+
+// goesOn lets a REGISTER pass on the place that its registration has.
+func (b *Backlog[T]) goesOn(key uint64, cseq uint32, now time.Time) bool {
+	p, ok := b.places[key]
+	if !ok || p.requests == maxRequests {
+		return false
+	}
+	if p.requests++; p.cseq != cseq {
+		p.cseq, p.sent, p.until = cseq, now, now.Add(responseWithin)
+	}
+	b.places[key] = p
+	return true
+}
+
+// classify finds a request's queue, and brings its deadline forward if it has an earlier one.
+func (b *Backlog[T]) classify(m *sipmsg.Message, w *waiter[T], now time.Time) class {
+	for contact := range m.Elements(sipmsg.Contact) {
+		if a, err := sipmsg.ParseNameAddr(contact); err == nil && registration.EmergencyURI(a.URI) {
+			w.due = now
+			return urgent
+		}
+	}
+	for _, generation := range b.interrupted {
+		if _, ok := generation[w.key]; ok {
+			delete(generation, w.key)
+			return urgent
+		}
+	}
+	if w.Expires.IsZero() {
+		return newcomer
+	}
+	if w.Expires.Before(w.due) {
+		w.due = w.Expires
+	}
+	return registered
+}
+
+// senderOf is the flow of a registered phone, and else an IPv4 address or an IPv6 /64.
+func senderOf[T any](r Request[T]) netip.AddrPort {
+	host := r.Flow.Remote.Addr()
+	if !r.Expires.IsZero() {
+		return r.Flow.Remote
+	}
+	if host.Is6() {
+		network, _ := host.Prefix(64) // it has that many bits
+		host = network.Addr()
+	}
+	return netip.AddrPortFrom(host, 0)
+}
+
+// admit gives a request a place, if there is one for its class and its sender.
+func (b *Backlog[T]) admit(c class, w *waiter[T], now time.Time) outcome {
+	_, has := b.places[w.key]
+	switch size := b.window.size; {
+	case len(b.places) >= size || c == newcomer && b.fresh >= size-size/4:
+		b.window.filled = true
+		return closed
+	case b.held[w.sender] >= size/2:
+		b.window.filled = true
+		return skipped
+	case has:
+		return skipped
+	}
+	if c == newcomer {
+		if paid := !w.Limited || b.budget(now); !paid {
+			return closed
+		}
+		b.fresh++
+	}
+	b.places[w.key] = place{sender: w.sender, class: c, requests: 1, cseq: w.cseq, sent: now, until: now.Add(responseWithin)}
+	b.held[w.sender]++
+	b.anyPlace.Store(true)
+	b.window.used(len(b.places), now)
+	return taken
+}
+
+func (b *Backlog[T]) free(key uint64) {
+	p := b.places[key]
+	if p.class == newcomer {
+		b.fresh--
+	}
+	if b.held[p.sender]--; b.held[p.sender] == 0 {
+		delete(b.held, p.sender)
+	}
+	delete(b.places, key)
+	b.anyPlace.Store(len(b.places) > 0)
+}
+
+// interrupt frees a place before the registration's result.
+func (b *Backlog[T]) interrupt(key uint64, now time.Time) {
+	b.free(key)
+	if len(b.interrupted[0]) >= maxInterrupted || now.Sub(b.rotated) > MaxWait || b.interrupted[0] == nil {
+		b.interrupted, b.rotated = [2]map[uint64]struct{}{{}, b.interrupted[0]}, now
+	}
+	b.interrupted[0][key] = struct{}{}
+}
+
+// expire frees the places whose time is over.
+func (b *Backlog[T]) expire(now time.Time) {
+	for key, p := range b.places {
+		if now.After(p.until) {
+			b.interrupt(key, now)
+		}
+	}
+}
+
+// Sent takes any message that leaves for a flow. A final response to a REGISTER frees its place,
+// except for a challenge.
+func (b *Backlog[T]) Sent(raw []byte, flow sipmsg.Flow) {
+	if !b.anyPlace.Load() || !bytes.HasPrefix(raw, []byte("SIP/2.0 ")) || !bytes.Contains(raw, []byte("REGISTER")) {
+		return
+	}
+	m, err := sipmsg.Parse(raw)
+	if err != nil {
+		return
+	}
+	cseq, method := m.CSeq()
+	key, now := b.key(m, flow), time.Now()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p, ok := b.places[key]
+	if !ok || method != "REGISTER" || cseq != p.cseq || m.Status() < 200 || p.sent.IsZero() {
+		return
+	}
+	b.window.measure(now.Sub(p.sent), now)
+	if m.Status() != 401 {
+		b.free(key)
+		return
+	}
+	p.sent, p.until = time.Time{}, now.Add(answerWithin)
+	b.places[key] = p
+}
+
+// Lost frees the place of a REGISTER that its owner has dropped. The retransmission is urgent.
+func (b *Backlog[T]) Lost(m *sipmsg.Message, flow sipmsg.Flow) {
+	key := b.key(m, flow)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, ok := b.places[key]; ok {
+		b.interrupt(key, time.Now())
+	}
+}
+
+// Congested tells that calls are being refused, so that the window shrinks.
+func (b *Backlog[T]) Congested() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.window.congested = true
+}
+
+// Run serves the queues until ctx ends, whenever the owner is ready. handle goes on with the
+// requests that are admitted, and refuses those that have waited for too long.
+func (b *Backlog[T]) Run(ctx context.Context, ready func() bool, handle func(admitted, overdue []Request[T])) {
+	for {
+		wake, tick := b.wake, (<-chan time.Time)(nil)
+		if b.anyWaiting.Load() {
+			wake, tick = nil, cadence.After(period)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-wake:
+			continue
+		case <-tick:
+		}
+		if !ready() {
+			continue
+		}
+		if admitted, overdue := b.next(time.Now()); len(admitted)+len(overdue) > 0 {
+			handle(admitted, overdue)
+		}
+	}
+}
+
+// next takes from the queues what has room now, and what has waited for too long.
+func (b *Backlog[T]) next(now time.Time) (admitted, overdue []Request[T]) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if now.Sub(b.swept) >= time.Second {
+		b.swept = now
+		for c := range b.queues {
+			for _, w := range b.queues[c].removeOlder(now.Add(-MaxWait)) {
+				delete(b.waiting, w.hash)
+				overdue = append(overdue, w.Request)
+				b.stats.Refused++
+			}
+		}
+	}
+	b.expire(now)
+	// Places are shared out several at a time. Single ones would all go to the first queue.
+	room := b.window.size - len(b.places)
+	b.window.filled = b.window.filled || room < b.window.size/8
+	for had := -1; room >= b.window.size/8 && len(admitted) > had; {
+		had = len(admitted)
+		for c := range classes {
+			turn, most := max(1, room/8), room
+			switch c {
+			case urgent: // anybody can claim to be
+				most = room - room/4
+			case newcomer:
+				turn = 1
+			}
+			b.queues[c].serve(turn, most, now.Add(MaxWait), func(w *waiter[T]) outcome {
+				result := b.admit(c, w, now)
+				if result == taken {
+					delete(b.waiting, w.hash)
+					admitted = append(admitted, w.Request)
+				}
+				return result
+			})
+		}
+	}
+	if len(b.waiting) == 0 {
+		b.waiting = nil // a map does not shrink
+		b.anyWaiting.Store(false)
+	}
+	return admitted, overdue
+}
+
+// Stats are the figures of a Backlog.
+type Stats struct {
+	Waiting    int           // requests
+	Bytes      int           // that they count for
+	Longest    time.Duration // that one of them has waited so far
+	InProgress int           // registrations
+	Window     int           // how many of them there may be
+	Delayed    uint64        // requests that had to wait, since the start
+	Refused    uint64        // requests that found no room or waited for too long, since the start
+}
+
+// Stats returns the figures of now.
+func (b *Backlog[T]) Stats(now time.Time) Stats {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.expire(now)
+	s := b.stats
+	s.Waiting, s.InProgress, s.Window = len(b.waiting), len(b.places), b.window.size
+	for c := range b.queues {
+		s.Bytes += b.queues[c].bytes
+		s.Longest = max(s.Longest, now.Sub(b.queues[c].oldest(now)))
+	}
+	return s
+}
