@@ -143,7 +143,7 @@ func (r *receiver) pause(datagrams int) {
 		r.slow.Await(roomWithin)
 		r.slow = nil
 	}
-	if datagrams < wire.Batch && r.refusedWithin(gateFor) {
+	if datagrams < wire.Batch && (r.refusedWithin(gateFor) || r.backlog.Crowded()) {
 		time.Sleep(gatherFor)
 	}
 }

@@ -23,6 +23,9 @@ const (
 	talking = 500 * time.Millisecond // until the caller hangs up
 )
 
+// crowd is how many operations are under way only in an overloaded cluster.
+const crowd = 4096
+
 // garbage is how many bytes may pile up before they are collected.
 const garbage = 1 << 30
 
@@ -140,7 +143,7 @@ func (g *generator) play(ctx context.Context, l load, y *tally) error {
 		}
 		next = earlier(next, g.expire())
 		g.socket.flush()
-		if y.lost.Load() > 0 && !behind {
+		if overloaded := y.lost.Load() > 0 || len(g.under) > crowd; overloaded && !behind {
 			g.socket.rest()
 		}
 		g.socket.wait(time.Until(next))

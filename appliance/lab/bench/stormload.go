@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	bootWithin     = time.Second // all phones begin to register
+	bootWithin     = time.Second          // all phones begin to register
+	bootStep       = 2 * time.Millisecond // those of one step share a system call
 	emergencyEvery = 500 * time.Millisecond
 	// A phone whose request has failed without a Retry-After waits for up to twice as long.
 	backOff = 30 * time.Second
@@ -47,7 +48,7 @@ func (l *stormLoad) start(g *generator, now time.Time) {
 	l.result = StormResult{Nodes: l.Nodes, Phones: len(l.phones), Rebooted: l.Rebooted, Lamps: l.Lamps * len(l.phones), Cores: l.Cores, Failed: map[string]int{}}
 	l.left.Store(int64(l.result.Phones + l.result.Lamps))
 	for i, p := range l.phones {
-		l.insist(operation{kind: Register, phone: p}, now.Add(bootWithin*time.Duration(i)/time.Duration(len(l.phones))))
+		l.insist(operation{kind: Register, phone: p}, now.Add((bootWithin * time.Duration(i) / time.Duration(len(l.phones))).Truncate(bootStep)))
 	}
 }
 

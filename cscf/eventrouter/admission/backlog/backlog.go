@@ -77,7 +77,8 @@ type Backlog[T any] struct {
 	wake   chan struct{} // capacity 1
 
 	// For a look without the lock.
-	anyWaiting, anyPlace atomic.Bool
+	length   atomic.Int64 // of waiting
+	anyPlace atomic.Bool
 
 	mu      sync.Mutex
 	window  window
@@ -133,9 +134,12 @@ func (b *Backlog[T]) hash(raw []byte, flow sipmsg.Flow) uint64 {
 	return maphash.Bytes(b.seed, raw) ^ maphash.Comparable(b.seed, flow)
 }
 
+// Crowded reports whether so many requests wait that most datagrams are their retransmissions.
+func (b *Backlog[T]) Crowded() bool { return b.length.Load() > maxWindow }
+
 // Repeats reports whether a datagram is the retransmission of a request that waits.
 func (b *Backlog[T]) Repeats(raw []byte, flow sipmsg.Flow) bool {
-	if !b.anyWaiting.Load() || !bytes.HasPrefix(raw, []byte("REGISTER ")) {
+	if b.length.Load() == 0 || !bytes.HasPrefix(raw, []byte("REGISTER ")) {
 		return false
 	}
 	hash := b.hash(raw, flow)
@@ -173,7 +177,7 @@ func (b *Backlog[T]) Offer(m *sipmsg.Message, r Request[T], now time.Time) Verdi
 	}
 	b.waiting[w.hash] = struct{}{}
 	b.stats.Delayed++
-	b.anyWaiting.Store(true)
+	b.length.Add(1)
 	select {
 	case b.wake <- struct{}{}:
 	default:
@@ -335,7 +339,7 @@ func (b *Backlog[T]) Congested() {
 func (b *Backlog[T]) Run(ctx context.Context, ready func() bool, handle func(admitted, overdue []Request[T])) {
 	for {
 		wake, tick := b.wake, (<-chan time.Time)(nil)
-		if b.anyWaiting.Load() {
+		if b.length.Load() > 0 {
 			wake, tick = nil, cadence.After(period)
 		}
 		select {
@@ -394,8 +398,8 @@ func (b *Backlog[T]) next(now time.Time) (admitted, overdue []Request[T]) {
 	}
 	if len(b.waiting) == 0 {
 		b.waiting = nil // a map does not shrink
-		b.anyWaiting.Store(false)
 	}
+	b.length.Store(int64(len(b.waiting)))
 	return admitted, overdue
 }
 

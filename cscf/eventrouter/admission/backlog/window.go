@@ -62,7 +62,7 @@ func (w *window) measure(took time.Duration, now time.Time) {
 	case !w.filled:
 		size = min(size, 4*w.peak)
 	case queueing < target/2:
-		size += size / 2
+		size += size / 4
 	default:
 		size = max(size/2, int(time.Duration(size)*(w.base+target)/mean))
 	}
