@@ -28,6 +28,10 @@ type Config struct {
 	Mailbox   int // waiting events at which one shard is full; default 256
 	HardLimit int // waiting events at which Offer refuses even what is never shed; default and least 4 × Cap × Queue
 
+	// Window is how many shards may be ready, or events expected, for offered events from the class
+	// ReRegister on to enter their shards. The others wait in the intake. 0: none waits.
+	Window int
+
 	// Settle is for how long occupancy must be low before executors end; default 30 s.
 	Settle time.Duration
 

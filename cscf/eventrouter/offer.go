@@ -7,6 +7,7 @@ import (
 
 // offer is an event that waits outside for room.
 type offer[E any] struct {
+	key   uint64
 	shard *shard[E]
 	class Class
 	event E
@@ -39,11 +40,11 @@ func (r *Router[E]) offer(key uint64, c Class, e E, wait time.Duration, spare fu
 	}
 	r.stats.Offered[c]++
 	switch {
-	case r.admits(s, c), spare != nil && r.queued < r.cfg.HardLimit/2 && s.box.n < r.cfg.Mailbox && spare():
+	case r.admits(s, c), spare != nil && r.maySpare(s, c) && spare():
 		if s.box.n >= r.cfg.Mailbox || r.queued >= r.limits[Emergency] {
 			r.stats.Overflows++
 		}
-		r.push(s, c, e)
+		r.accept(key, c, e)
 		r.mu.Unlock()
 		return nil
 	case c.neverShed():
@@ -55,7 +56,7 @@ func (r *Router[E]) offer(key uint64, c Class, e E, wait time.Duration, spare fu
 		r.mu.Unlock()
 		return ErrShed
 	}
-	o := &offer[E]{shard: s, class: c, event: e, done: make(chan error, 1)}
+	o := &offer[E]{key: key, shard: s, class: c, event: e, done: make(chan error, 1)}
 	r.enqueue(o)
 	r.mu.Unlock()
 
@@ -71,17 +72,34 @@ func (r *Router[E]) offer(key uint64, c Class, e E, wait time.Duration, spare fu
 
 // admits reports whether one more event of a class may wait in a shard.
 func (r *Router[E]) admits(s *shard[E], c Class) bool {
-	return r.queued < r.limits[c] && (c.neverShed() || s.box.n < r.cfg.Mailbox && !r.tooSlow(c))
+	return r.hasRoom(c) && (c.neverShed() || s.box.n < r.cfg.Mailbox && !r.tooSlow(c))
+}
+
+// hasRoom reports whether a class is below its limit. The intake takes no room from those that pass it.
+func (r *Router[E]) hasRoom(c Class) bool {
+	if c < ReRegister {
+		return r.queued < r.limits[c]
+	}
+	return r.queued+r.intake.events < r.limits[c]
+}
+
+// maySpare reports whether an event that would be shed can be taken, and run before it is repeated.
+func (r *Router[E]) maySpare(s *shard[E], c Class) bool {
+	return r.queued+r.intake.events < r.cfg.HardLimit/2 && s.box.n < r.cfg.Mailbox && r.longestWait(c) < patience[Invite]
 }
 
 // tooSlow reports whether events wait longer than one of a class is worth.
 func (r *Router[E]) tooSlow(c Class) bool {
-	if patience[c] == 0 || r.delay <= c.strictly() || r.queued == 0 {
+	return patience[c] > 0 && (r.queued > 0 && r.exceeds(&r.delay, c) || r.exceeds(&r.intake.delays[c], c))
+}
+
+func (r *Router[E]) exceeds(d *queueDelay, c Class) bool {
+	if d.mean <= c.strictly() {
 		return false
 	}
 	now := r.now()
-	stands := c > ReRegister && now-r.slow > 2*patience[c]
-	return now < r.strict[c] || r.overloaded() && (r.delay > patience[c] || stands)
+	stands := c > ReRegister && now-d.slow > 2*patience[c]
+	return now < r.strict[c] || d.overloaded(now) && (d.mean > patience[c] || stands)
 }
 
 // shed takes note of a refusal.
@@ -99,14 +117,12 @@ func (r *Router[E]) Refusing() (all Classes) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for c := Emergency; c < NumClasses; c++ {
-		if r.queued >= r.limits[c] || r.tooSlow(c) {
+		if !r.hasRoom(c) || r.tooSlow(c) {
 			all = all.With(c)
 		}
 	}
 	return all
 }
-
-func (r *Router[E]) overloaded() bool { return r.slow > 0 && r.now()-r.slow >= overloadFor }
 
 // maxLoss leaves something, by which a peer notices that it is over.
 const maxLoss = 90
@@ -123,8 +139,10 @@ func (r *Router[E]) Loss() int {
 	if r.now() < r.strict[Subscribe] {
 		loss = strictLoss
 	}
-	if r.overloaded() {
-		loss = max(loss, min(maxLoss, int(100-100*overloadAt/r.delay)))
+	for _, d := range []queueDelay{r.delay, r.intake.delays[Invite], r.intake.delays[Message]} {
+		if d.overloaded(r.now()) {
+			loss = max(loss, min(maxLoss, int(100-100*overloadAt/d.mean)))
+		}
 	}
 	return loss
 }
@@ -160,7 +178,7 @@ func (r *Router[E]) serveOffers() {
 			continue
 		}
 		r.offers = slices.Delete(r.offers, i, i+1)
-		r.push(o.shard, o.class, o.event)
+		r.accept(o.key, o.class, o.event)
 		o.settle(nil)
 	}
 }

@@ -25,10 +25,14 @@ var _ transaction.Keeper = keepingEnv{}
 // the disk.
 func (v keepingEnv) Keep(key string, record []byte, until time.Time, done func(error)) {
 	e := v.e
+	if done != nil {
+		e.p.router.Expect()
+	}
 	e.store().PutVolatile(e.group.ID, pendingPrefix+key, record, until, func(err error) {
-		switch {
-		case done == nil:
+		if done == nil {
 			return
+		}
+		switch e.p.router.Arrived(); {
 		case errors.Is(err, ha.ErrNotServing):
 			err = transaction.ErrDeposed
 		case err != nil:

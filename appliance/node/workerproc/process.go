@@ -181,6 +181,7 @@ type Process struct {
 const (
 	maxCalling = 4096 // proposals and reservations under way; more wait
 
+	routerWindow   = 16       // activities under way, beyond which new requests wait
 	maxRegistering = 8192     // registrations in progress; about 10 kB each
 	maxRefusals    = 16384    // refused requests whose repeats get the same answer; about 1 kB each
 	maxWaiting     = 64 << 20 // bytes of the requests from the wire that are in progress; each hop has as much
@@ -278,7 +279,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		Self: cfg.Node.Name, Process: p.instance, Cluster: o.ClusterID, Send: p.sendPair, Idle: p.partners.idle, Commit: p.commitSynced, Log: o.Log,
 		Overruled: p.overruled, Outdated: p.reconcileSoon,
 	})
-	p.router = eventrouter.New(eventrouter.Config{OnPanic: p.broke}, handle)
+	p.router = eventrouter.New(eventrouter.Config{Window: size.Scale(routerWindow), OnPanic: p.broke}, handle)
 	return p, nil
 }
 
