@@ -2,9 +2,9 @@ package api
 
 import "fmt"
 
-// Backlog is the registrations that wait to be admitted.
+// Backlog is the registrations and subscriptions that wait to be admitted.
 type Backlog struct {
-	Waiting   int   `json:"waiting"`    // REGISTER requests
+	Waiting   int   `json:"waiting"`    // requests
 	LongestMS int64 `json:"longest_ms"` // that one of them has waited so far
 }
 
@@ -21,5 +21,5 @@ func (b *Backlog) With(other *Backlog) *Backlog {
 
 // String describes the backlog in one line.
 func (b *Backlog) String() string {
-	return fmt.Sprintf("%d waiting to register, for up to %d s", b.Waiting, b.LongestMS/1000)
+	return fmt.Sprintf("%d wait to register or subscribe, up to %d s", b.Waiting, b.LongestMS/1000)
 }

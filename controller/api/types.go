@@ -45,7 +45,7 @@ type Status struct {
 	Rates   Rates   `json:"rates"`
 	// Spread is set while users have yet to move to new workers.
 	Spread *Spread `json:"spread,omitempty"`
-	// Backlog is set while registrations wait for more than a second.
+	// Backlog is set while registrations or subscriptions wait for more than a second.
 	Backlog *Backlog `json:"backlog,omitempty"`
 	// Incidents counts those of the last 24 hours.
 	Incidents int `json:"incidents,omitempty"`

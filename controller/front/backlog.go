@@ -8,14 +8,17 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// origin is where a REGISTER that waits has come in.
+// origin is where a request that waits has come in.
 type origin struct {
 	at     *listener
 	stream *stream // nil for a datagram
 }
 
-// admitRegister reports whether the REGISTER in hand goes on now. Else it waits, or is refused.
-func (r *receiver) admitRegister(raw []byte) bool {
+// passBacklog reports whether the request in hand goes on now. Else it waits, or is refused.
+func (r *receiver) passBacklog(raw []byte) bool {
+	if !backlog.Takes(&r.msg, r.from.Flow != 0) {
+		return true
+	}
 	req := backlog.Request[origin]{Raw: raw, Flow: r.flow, Limited: r.guard.Limits(r.from, r.now), Owner: origin{r.at, r.stream}}
 	if k, ok := r.flowKey(r.flow); ok && r.from.Flow != 0 {
 		_, req.Expires, _ = r.flows.entry(k, r.now)
@@ -25,21 +28,23 @@ func (r *receiver) admitRegister(raw []byte) bool {
 	}
 	verdict := r.backlog.Offer(&r.msg, req, r.now)
 	if verdict == backlog.Full {
-		r.refuseRegister()
+		r.refuseWaiting()
 	}
 	return verdict == backlog.Admitted
 }
 
-func (r *receiver) refuseRegister() {
+func (r *receiver) refuseWaiting() {
 	class := eventrouter.Register
-	if r.from.Flow != 0 {
+	if r.msg.Method() == "SUBSCRIBE" {
+		class = eventrouter.Subscribe
+	} else if r.from.Flow != 0 {
 		class = eventrouter.ReRegister
 	}
 	r.count.shed[class].Add(1)
 	r.refuse(0)
 }
 
-// serveBacklog goes on with the REGISTERs that have waited, until the front closes.
+// serveBacklog goes on with the requests that have waited, until the front closes.
 func (f *Front) serveBacklog() {
 	ready := func() bool { _, ok := f.takes(); return ok }
 	f.backlog.Run(f.ctx, ready, func(admitted, overdue []backlog.Request[origin]) {
@@ -56,7 +61,7 @@ func (f *Front) serveBacklog() {
 		}
 		for _, req := range overdue {
 			if r.resume(req) {
-				r.refuseRegister()
+				r.refuseWaiting()
 			}
 		}
 	})
@@ -86,13 +91,11 @@ func (r *receiver) finish(l loss, flow sipmsg.Flow) {
 		return
 	}
 	r.count.lose(l)
-	if r.msg.Method() == "REGISTER" {
-		r.backlog.Lost(&r.msg, flow)
-	}
+	r.backlog.Lost(&r.msg, flow)
 	if r.stream != nil && l.passing() && r.msg.IsRequest() && r.msg.Method() != "ACK" {
 		r.reply(503, "Service Unavailable", flow)
 	}
 }
 
-// Backlog returns the figures of the registrations that wait or are in progress.
+// Backlog returns the figures of the registrations and subscriptions that wait or are in progress.
 func (f *Front) Backlog() backlog.Stats { return f.backlog.Stats(time.Now()) }

@@ -11,7 +11,7 @@
 //
 // Invariants: a reader of a UDP socket waits for nothing but the socket, and
 // for 20 ms for a link that is slow; datagrams of one source, and messages of one connection, reach a
-// worker in their order, but for a REGISTER that waits in the backlog; everything that outsiders can make grow is bounded,
+// worker in their order, but for a request that waits in the backlog; everything that outsiders can make grow is bounded,
 // and what exceeds a bound is dropped and counted; nothing leaves in the name
 // of a group whose epoch is past.
 //

@@ -199,7 +199,7 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 		return loss{}
 	}
 	if r.msg.IsRequest() && (d.Verdict == dispatch.To || d.Verdict == dispatch.Reserve) {
-		if r.msg.Method() == "REGISTER" && !r.again && !r.admitRegister(raw) {
+		if !r.again && !r.passBacklog(raw) {
 			return loss{}
 		}
 		if ok, l := r.admit(d); !ok {

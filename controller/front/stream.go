@@ -579,9 +579,7 @@ func (f *Front) unavailable(frame *link.SIP) {
 	if err != nil {
 		return
 	}
-	if m.Method() == "REGISTER" {
-		f.backlog.Lost(m, frame.Flow)
-	}
+	f.backlog.Lost(m, frame.Flow)
 	s := f.streams.get(frame.Flow.Conn)
 	if s == nil || !frame.Flow.Transport.Reliable() || !m.Answerable() {
 		return

@@ -10,13 +10,13 @@ import (
 )
 
 var (
-	descBacklog        = prometheus.NewDesc("bellwether_registration_backlog", "REGISTER requests that wait to be admitted at this node.", nil, nil)
-	descBacklogBytes   = prometheus.NewDesc("bellwether_registration_backlog_bytes", "Memory of the REGISTER requests that wait.", nil, nil)
-	descBacklogWait    = prometheus.NewDesc("bellwether_registration_backlog_wait_seconds", "How long the oldest of them has waited.", nil, nil)
-	descBacklogDelayed = prometheus.NewDesc("bellwether_registration_backlog_delayed_total", "REGISTER requests that had to wait.", nil, nil)
-	descBacklogRefused = prometheus.NewDesc("bellwether_registration_backlog_refused_total", "REGISTER requests answered 503, because they found no room or waited for too long.", nil, nil)
-	descRegistering    = prometheus.NewDesc("bellwether_registration_window_used", "Registrations in progress that this node has admitted.", nil, nil)
-	descWindow         = prometheus.NewDesc("bellwether_registration_window", "How many registrations this node lets be in progress now.", nil, nil)
+	descBacklog        = prometheus.NewDesc("bellwether_backlog_requests", "REGISTER and SUBSCRIBE requests that wait to be admitted at this node.", nil, nil)
+	descBacklogBytes   = prometheus.NewDesc("bellwether_backlog_bytes", "Memory of the requests in the backlog.", nil, nil)
+	descBacklogWait    = prometheus.NewDesc("bellwether_backlog_wait_seconds", "How long the oldest request in the backlog has waited.", nil, nil)
+	descBacklogDelayed = prometheus.NewDesc("bellwether_backlog_delayed_total", "Requests that had to wait in the backlog.", nil, nil)
+	descBacklogRefused = prometheus.NewDesc("bellwether_backlog_refused_total", "Requests answered 503, because they found no room in the backlog or waited for too long.", nil, nil)
+	descWindowUsed     = prometheus.NewDesc("bellwether_backlog_window_used", "Registrations and subscriptions in progress that this node has admitted.", nil, nil)
+	descWindow         = prometheus.NewDesc("bellwether_backlog_window", "How many registrations and subscriptions this node lets be in progress now.", nil, nil)
 )
 
 func collectBacklog(s sink, b backlog.Stats) {
@@ -25,7 +25,7 @@ func collectBacklog(s sink, b backlog.Stats) {
 	s.gauge(descBacklogWait, b.Longest.Seconds())
 	s.counter(descBacklogDelayed, b.Delayed)
 	s.counter(descBacklogRefused, b.Refused)
-	s.gauge(descRegistering, float64(b.InProgress))
+	s.gauge(descWindowUsed, float64(b.InProgress))
 	s.gauge(descWindow, float64(b.Window))
 }
 

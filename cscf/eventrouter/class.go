@@ -12,9 +12,9 @@ const (
 	Emergency               // initial emergency requests
 	ReRegister              // a request that was let in before, here or by another worker
 	Invite                  // initial INVITE
-	Register                // REGISTER; fronts bound those in progress, so none is shed for delay
+	Register                // REGISTER, and a phone's first SUBSCRIBE; fronts bound these, so none is shed for delay
 	Message                 // MESSAGE
-	Subscribe               // SUBSCRIBE, PUBLISH
+	Subscribe               // other SUBSCRIBEs, PUBLISH
 	NumClasses = iota
 )
 

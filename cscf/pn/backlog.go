@@ -9,12 +9,15 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// waitingRegister needs nothing beside its flow.
-type waitingRegister = backlog.Request[struct{}]
+// waitingRequest needs nothing beside its flow.
+type waitingRequest = backlog.Request[struct{}]
 
-// admitRegister reports whether a REGISTER goes on now. Else it waits, or is refused.
-func (s *sockets) admitRegister(m *sipmsg.Message, raw []byte, f sipmsg.Flow, source guard.Source, now time.Time) bool {
-	r := waitingRegister{Raw: raw, Flow: f, Limited: s.pn.guard.Limits(source, now)}
+// passBacklog reports whether a request goes on now. Else it waits, or is refused.
+func (s *sockets) passBacklog(m *sipmsg.Message, raw []byte, f sipmsg.Flow, source guard.Source, now time.Time) bool {
+	if !backlog.Takes(m, source.Flow != 0) {
+		return true
+	}
+	r := waitingRequest{Raw: raw, Flow: f, Limited: s.pn.guard.Limits(source, now)}
 	s.mu.Lock()
 	if known := s.flows[f]; known != nil && source.Flow != 0 {
 		r.Expires = known.until
@@ -22,20 +25,20 @@ func (s *sockets) admitRegister(m *sipmsg.Message, raw []byte, f sipmsg.Flow, so
 	s.mu.Unlock()
 	verdict := s.backlog.Offer(m, r, now)
 	if verdict == backlog.Full {
-		s.refuseRegister(m, f)
+		s.refuseWaiting(m, f)
 	}
 	return verdict == backlog.Admitted
 }
 
-func (s *sockets) refuseRegister(m *sipmsg.Message, f sipmsg.Flow) {
+func (s *sockets) refuseWaiting(m *sipmsg.Message, f sipmsg.Flow) {
 	resp := m.Response(503, "", rand.Text()[:8])
 	resp.RetryLater()
 	s.send(f, resp.Bytes())
 }
 
-// serveBacklog goes on with the REGISTERs that have waited, until the PN closes.
+// serveBacklog goes on with the requests that have waited, until the PN closes.
 func (s *sockets) serveBacklog() {
-	s.backlog.Run(s.pn.ctx, func() bool { return true }, func(admitted, overdue []waitingRegister) {
+	s.backlog.Run(s.pn.ctx, func() bool { return true }, func(admitted, overdue []waitingRequest) {
 		for _, r := range admitted {
 			m, _ := sipmsg.Parse(r.Raw) // it has been parsed before
 			if s.has(r.Flow) {
@@ -46,10 +49,10 @@ func (s *sockets) serveBacklog() {
 		}
 		for _, r := range overdue {
 			m, _ := sipmsg.Parse(r.Raw) // likewise
-			s.refuseRegister(m, r.Flow)
+			s.refuseWaiting(m, r.Flow)
 		}
 	})
 }
 
-// Backlog returns the figures of the registrations that wait or are in progress.
+// Backlog returns the figures of the registrations and subscriptions that wait or are in progress.
 func (p *PN) Backlog() backlog.Stats { return p.sockets.backlog.Stats(time.Now()) }

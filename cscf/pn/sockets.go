@@ -183,7 +183,7 @@ func (s *sockets) receive(f sipmsg.Flow, raw []byte) {
 			return
 		}
 	}
-	if m.Method() != "REGISTER" || s.admitRegister(m, raw, f, source, now) {
+	if s.passBacklog(m, raw, f, source, now) {
 		s.handle(m, raw, f, source.Trunk)
 	}
 }

@@ -127,7 +127,7 @@ func (o *Options) makeCgroups() error {
 // limit holds each node to its cores from now on.
 func (o *Options) limit(c *localcluster.Cluster) error {
 	for i, dir := range o.cgroups {
-		for _, pid := range localcluster.Group(c.Nodes[i].PID()) {
+		for _, pid := range append(c.Nodes[i].Processes(""), c.Nodes[i].PID()) {
 			if err := quota.Add(dir, pid); err != nil {
 				return err
 			}

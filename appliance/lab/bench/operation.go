@@ -134,7 +134,7 @@ func (o *operation) response(g *generator, m *sipmsg.Message) {
 		o.send(g, refusalAck.fill(&o.v))
 	}
 	switch {
-	case status == 401 && o.cseq == 1 && method == "REGISTER":
+	case status == 401 && (o.cseq == 1 || o.cseq == 2 && stale(m)) && method == "REGISTER":
 		o.authenticate(g, m, registerRequest, "sip:"+Domain)
 	case status == 407 && o.cseq == 1 && method == "INVITE":
 		o.authenticate(g, m, inviteRequest, "sip:"+o.peer.impi())

@@ -66,3 +66,11 @@ func (p *phone) answer(m *sipmsg.Message, uri string) string {
 	}
 	return ""
 }
+
+// stale reports whether a challenge refuses only the nonce, as after a failover (RFC 7616 §3.3).
+func stale(m *sipmsg.Message) bool {
+	challenge, _ := m.Value(sipmsg.WWWAuthenticate)
+	_, params, _ := sipmsg.ParseAuth(challenge)
+	value, _ := params.Value("stale")
+	return strings.EqualFold(value, "true")
+}

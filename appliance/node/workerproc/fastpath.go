@@ -16,6 +16,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/eventrouter/admission/backlog"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -53,7 +54,7 @@ func (f *fastPath) take(raw []byte, local, remote netip.AddrPort) (group uint32,
 	}
 	key := eventrouter.Key(orderKey(m))
 	in := dispatch.Input{Message: m, Entry: e.entry, Flow: flow, State: st, Sealer: p.tables.sealer.Load(), Tables: p.tables, Home: f.home}
-	if shard := p.router.Shard(key); !f.Open(shard) || !e.speaks() || !dispatch.Stays(in, e.group.ID) {
+	if shard := p.router.Shard(key); !f.Open(shard) || !e.speaks() || backlog.Takes(m, true) || !dispatch.Stays(in, e.group.ID) {
 		f.Slow(shard)
 		return 0, false
 	}

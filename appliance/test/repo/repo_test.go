@@ -60,7 +60,7 @@ var imports = map[string][]string{
 	// The worker process knows kinds only through cscf/role.
 	"appliance/node/workerproc": {
 		"appliance/config", "appliance/sys/...", "controller/...", "ha/...", "cscf/ipsec", "cscf/role", "media/codec/amr",
-		"cscf/eventrouter/admission", "cscf/report/cdr/...", "cscf/eventrouter", "cscf/report/failure", "cscf/routing/home", "cscf/sipmsg", "cscf/eventrouter/timers", "cscf/routing/token", "cscf/report/trace", "cscf/transaction",
+		"cscf/eventrouter/admission/...", "cscf/report/cdr/...", "cscf/eventrouter", "cscf/report/failure", "cscf/routing/home", "cscf/sipmsg", "cscf/eventrouter/timers", "cscf/routing/token", "cscf/report/trace", "cscf/transaction",
 	},
 
 	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
@@ -97,7 +97,7 @@ var imports = map[string][]string{
 	"cscf/cx/...":          role("cscf/cx/...", "cscf/diameter", "cscf/icscf", "controller/api"),
 	"cscf/diameter/...":    {},
 	"cscf/encoding/...":    {"cscf/sipmsg"},
-	"cscf/eventrouter/...": {"cscf/eventrouter", "cscf/service/dialplan", "cscf/service/registration", "cscf/sipmsg", "controller/machine/cadence", "controller/state"},
+	"cscf/eventrouter/...": {"cscf/eventrouter", "cscf/eventrouter/admission/backlog", "cscf/service/dialplan", "cscf/service/registration", "cscf/sipmsg", "controller/machine/cadence", "controller/state"},
 	"cscf/hss/...":         sip("cscf/hss/...", "cscf/routing/home"),
 	"cscf/ipsec":           {"cscf/sipmsg"},
 	"cscf/pn":              role("cscf/eventrouter/timers", "cscf/eventrouter/admission/backlog", "controller/front/handshake", "controller/api", "controller/backend/callreport", "controller/link/rpc", "controller/front/guard", "controller/front/stun", "controller/front/trunktls", "controller/front/websocket", "controller/machine/...", "ha/chord/...", "media/mediaserver/...", "media/relay/...", "media/stream"),

@@ -62,7 +62,8 @@ type Datagram struct {
 }
 
 // NeedsFront reports whether a message has to leave by the front: a refusal that the guard
-// charges for, or the response to a REGISTER, which must not overtake the binding of its flow.
+// charges for, or a response that frees a place in the backlog. That to a REGISTER must not
+// overtake the binding of its flow either.
 func NeedsFront(raw []byte) bool {
 	status, response := bytes.CutPrefix(raw, []byte("SIP/2.0 "))
 	if !response {
@@ -70,5 +71,6 @@ func NeedsFront(raw []byte) bool {
 	}
 	_, cseq, found := bytes.Cut(status, []byte("\nCSeq:")) // any other spelling takes the slow path
 	cseq, _, _ = bytes.Cut(cseq, []byte("\n"))
-	return !found || bytes.Contains(cseq, []byte("REGISTER")) || bytes.HasPrefix(status, []byte("403")) || bytes.HasPrefix(status, []byte("404"))
+	return !found || bytes.Contains(cseq, []byte("REGISTER")) || bytes.Contains(cseq, []byte("SUBSCRIBE")) ||
+		bytes.HasPrefix(status, []byte("403")) || bytes.HasPrefix(status, []byte("404"))
 }

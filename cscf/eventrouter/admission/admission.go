@@ -15,6 +15,7 @@ package admission
 import (
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
+	"bellwether/cscf/eventrouter/admission/backlog"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 )
@@ -39,7 +40,7 @@ func ClassOf(m *sipmsg.Message, p Proof) eventrouter.Class {
 	switch method := m.Method(); {
 	case !m.IsRequest():
 		return eventrouter.Dialog
-	case method == "REGISTER": // see package backlog
+	case backlog.Takes(m, p.Bound):
 		return eventrouter.Register
 	case (method == "ACK" || method == "CANCEL") && (p.Bound || p.Token || p.Trunk): // routed like their INVITE
 		return eventrouter.Dialog

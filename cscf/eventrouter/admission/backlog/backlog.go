@@ -1,15 +1,16 @@
 // Package backlog admits whole registrations, from the first REGISTER to the result, and has the
-// others wait. Fronts and PNs use it, for every transport.
+// others wait. So it does with the subscriptions that follow them. Fronts and PNs use it, for
+// every transport.
 //
-// A registration in progress has a place in a window, whose size follows the delay behind it.
-// The others wait in three queues: emergency registrations and late answers to challenges,
-// registered phones, and new ones. In each, senders take turns.
+// A request in progress has a place in a window, whose size follows the delay behind it. The
+// others wait in four queues: emergency registrations and late answers to challenges, registered
+// phones, new phones, and subscriptions. In each, senders take turns.
 //
 // It sends nothing and verifies nothing; its owner tells it the responses.
 //
 // Invariants: memory is bounded by MaxBytes; no request waits for longer than MaxWait and a
-// second, while the owner is ready; no sender has more than half of the window, and new
-// registrations leave a quarter of it to the others.
+// second, while the owner is ready; no sender has more than half of the window, nor have all
+// subscriptions; these and new phones leave a quarter of it to the others.
 //
 // Failure mode: a request whose response is lost keeps its place for 4 s. Senders with forged
 // addresses count as many, and take their turns.
@@ -32,15 +33,16 @@ import (
 const (
 	// MaxWait leaves a quarter of Timer F (RFC 3261 §17.1.2.2) to the registration.
 	MaxWait = 24 * time.Second
-	// MaxBytes is what the three queues hold together.
-	MaxBytes = urgentBytes + 2*queueBytes
+	// MaxBytes is what the queues hold together.
+	MaxBytes = urgentBytes + 2*queueBytes + subscriptionBytes
 
-	urgentBytes = 4 << 20
-	queueBytes  = 30 << 20
+	urgentBytes       = 4 << 20
+	queueBytes        = 30 << 20
+	subscriptionBytes = 16 << 20
 
 	responseWithin = 4 * time.Second        // or the place goes to the next phone
 	answerWithin   = 250 * time.Millisecond // the same after a challenge
-	// maxRequests is how many REGISTERs one place lets pass, retransmissions included.
+	// maxRequests is how many requests one place lets pass, retransmissions included.
 	maxRequests = 8
 	// maxInterrupted bounds each of two generations of Backlog.interrupted.
 	maxInterrupted = 1 << 15
@@ -49,7 +51,13 @@ const (
 	period = 25 * time.Millisecond
 )
 
-// Request is a REGISTER, with what its owner needs to go on with it.
+// Takes reports whether a request is for a Backlog: a REGISTER, or the initial SUBSCRIBE of a
+// registered phone.
+func Takes(m *sipmsg.Message, registered bool) bool {
+	return m.Method() == "REGISTER" || registered && m.Method() == "SUBSCRIBE" && m.ToTag() == ""
+}
+
+// Request is one that a Backlog takes, with what its owner needs to go on with it.
 type Request[T any] struct {
 	Raw  []byte
 	Flow sipmsg.Flow
@@ -83,7 +91,7 @@ type Backlog[T any] struct {
 	mu      sync.Mutex
 	window  window
 	places  map[uint64]place       // by key
-	fresh   int                    // those of them that have class newcomer
+	used    [classes]int           // those of them by class
 	held    map[netip.AddrPort]int // and by sender
 	queues  [classes]queue[T]
 	waiting map[uint64]struct{} // by hash, for retransmissions
@@ -96,12 +104,13 @@ type Backlog[T any] struct {
 	rotated     time.Time
 }
 
-// class is a queue. The lower one goes first.
+// class is a queue. The lower one is served first; see share.
 type class uint8
 
 const (
 	urgent class = iota
 	registered
+	subscription
 	newcomer
 	classes
 )
@@ -121,7 +130,9 @@ type place struct {
 func New[T any](budget func(now time.Time) bool) *Backlog[T] {
 	b := &Backlog[T]{budget: budget, seed: maphash.MakeSeed(), wake: make(chan struct{}, 1), places: map[uint64]place{}, held: map[netip.AddrPort]int{}}
 	b.window.reset(time.Now())
-	b.queues[urgent].limit, b.queues[registered].limit, b.queues[newcomer].limit = urgentBytes, queueBytes, queueBytes
+	for c, limit := range [classes]int{urgent: urgentBytes, registered: queueBytes, subscription: subscriptionBytes, newcomer: queueBytes} {
+		b.queues[c].limit = limit
+	}
 	return b
 }
 
@@ -139,7 +150,7 @@ func (b *Backlog[T]) Crowded() bool { return b.length.Load() > maxWindow }
 
 // Repeats reports whether a datagram is the retransmission of a request that waits.
 func (b *Backlog[T]) Repeats(raw []byte, flow sipmsg.Flow) bool {
-	if b.length.Load() == 0 || !bytes.HasPrefix(raw, []byte("REGISTER ")) {
+	if b.length.Load() == 0 || !bytes.HasPrefix(raw, []byte("REGISTER ")) && !bytes.HasPrefix(raw, []byte("SUBSCRIBE ")) {
 		return false
 	}
 	hash := b.hash(raw, flow)
@@ -149,7 +160,7 @@ func (b *Backlog[T]) Repeats(raw []byte, flow sipmsg.Flow) bool {
 	return ok
 }
 
-// Offer decides about a REGISTER, which m has parsed. It copies r.Raw if the request waits.
+// Offer decides about a request, which m has parsed. It copies r.Raw if the request waits.
 func (b *Backlog[T]) Offer(m *sipmsg.Message, r Request[T], now time.Time) Verdict {
 	w := waiter[T]{Request: r, sender: senderOf(r), key: b.key(m, r.Flow), since: now, due: now.Add(MaxWait)}
 	w.cseq, _ = m.CSeq()
@@ -185,7 +196,7 @@ func (b *Backlog[T]) Offer(m *sipmsg.Message, r Request[T], now time.Time) Verdi
 	return Waits
 }
 
-// goesOn lets a REGISTER pass on the place that its registration has.
+// goesOn lets a request pass on the place that an earlier one of its Call-ID has.
 func (b *Backlog[T]) goesOn(key uint64, cseq uint32, now time.Time) bool {
 	p, ok := b.places[key]
 	if !ok || p.requests == maxRequests {
@@ -200,6 +211,9 @@ func (b *Backlog[T]) goesOn(key uint64, cseq uint32, now time.Time) bool {
 
 // classify finds a request's queue, and brings its deadline forward if it has an earlier one.
 func (b *Backlog[T]) classify(m *sipmsg.Message, w *waiter[T], now time.Time) class {
+	if m.Method() == "SUBSCRIBE" {
+		return subscription
+	}
 	for contact := range m.Elements(sipmsg.Contact) {
 		if a, err := sipmsg.ParseNameAddr(contact); err == nil && registration.EmergencyURI(a.URI) {
 			w.due = now
@@ -238,7 +252,7 @@ func senderOf[T any](r Request[T]) netip.AddrPort {
 func (b *Backlog[T]) admit(c class, w *waiter[T], now time.Time) outcome {
 	_, has := b.places[w.key]
 	switch size := b.window.size; {
-	case len(b.places) >= size || c == newcomer && b.fresh >= size-size/4:
+	case len(b.places) >= size, c > registered && b.used[subscription]+b.used[newcomer] >= size-size/4, c == subscription && b.used[c] >= size/2:
 		b.window.filled = true
 		return closed
 	case b.held[w.sender] >= size/2:
@@ -247,12 +261,12 @@ func (b *Backlog[T]) admit(c class, w *waiter[T], now time.Time) outcome {
 	case has:
 		return skipped
 	}
-	if c == newcomer {
-		if paid := !w.Limited || b.budget(now); !paid {
+	if c == newcomer && w.Limited {
+		if paid := b.budget(now); !paid {
 			return closed
 		}
-		b.fresh++
 	}
+	b.used[c]++
 	b.places[w.key] = place{sender: w.sender, class: c, requests: 1, cseq: w.cseq, sent: now, until: now.Add(responseWithin)}
 	b.held[w.sender]++
 	b.anyPlace.Store(true)
@@ -262,9 +276,7 @@ func (b *Backlog[T]) admit(c class, w *waiter[T], now time.Time) outcome {
 
 func (b *Backlog[T]) free(key uint64) {
 	p := b.places[key]
-	if p.class == newcomer {
-		b.fresh--
-	}
+	b.used[p.class]--
 	if b.held[p.sender]--; b.held[p.sender] == 0 {
 		delete(b.held, p.sender)
 	}
@@ -290,26 +302,26 @@ func (b *Backlog[T]) expire(now time.Time) {
 	}
 }
 
-// Sent takes any message that leaves for a flow. A final response to a REGISTER frees its place,
+// Sent takes any message that leaves for a flow. A final response frees the place of its request,
 // except for a challenge.
 func (b *Backlog[T]) Sent(raw []byte, flow sipmsg.Flow) {
-	if !b.anyPlace.Load() || !bytes.HasPrefix(raw, []byte("SIP/2.0 ")) || !bytes.Contains(raw, []byte("REGISTER")) {
+	if !b.anyPlace.Load() || !bytes.HasPrefix(raw, []byte("SIP/2.0 ")) {
 		return
 	}
 	m, err := sipmsg.Parse(raw)
 	if err != nil {
 		return
 	}
-	cseq, method := m.CSeq()
+	cseq, _ := m.CSeq()
 	key, now := b.key(m, flow), time.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	p, ok := b.places[key]
-	if !ok || method != "REGISTER" || cseq != p.cseq || m.Status() < 200 || p.sent.IsZero() {
+	if !ok || cseq != p.cseq || m.Status() < 200 || p.sent.IsZero() {
 		return
 	}
 	b.window.measure(now.Sub(p.sent), now)
-	if m.Status() != 401 {
+	if m.Status() != 401 && m.Status() != 407 {
 		b.free(key)
 		return
 	}
@@ -317,7 +329,8 @@ func (b *Backlog[T]) Sent(raw []byte, flow sipmsg.Flow) {
 	b.places[key] = p
 }
 
-// Lost frees the place of a REGISTER that its owner has dropped. The retransmission is urgent.
+// Lost frees the place of a request that its owner has dropped, if it has one. The retransmission
+// of a REGISTER is urgent.
 func (b *Backlog[T]) Lost(m *sipmsg.Message, flow sipmsg.Flow) {
 	key := b.key(m, flow)
 	b.mu.Lock()
@@ -379,13 +392,7 @@ func (b *Backlog[T]) next(now time.Time) (admitted, overdue []Request[T]) {
 	for had := -1; room >= b.window.size/8 && len(admitted) > had; {
 		had = len(admitted)
 		for c := range classes {
-			turn, most := max(1, room/8), room
-			switch c {
-			case urgent: // anybody can claim to be
-				most = room - room/4
-			case newcomer:
-				turn = 1
-			}
+			turn, most := b.share(c, room)
 			b.queues[c].serve(turn, most, now.Add(MaxWait), func(w *waiter[T]) outcome {
 				result := b.admit(c, w, now)
 				if result == taken {
@@ -403,12 +410,27 @@ func (b *Backlog[T]) next(now time.Time) (admitted, overdue []Request[T]) {
 	return admitted, overdue
 }
 
+// share says how many of the free places one sender, and one queue, may have before the next
+// queue is served.
+func (b *Backlog[T]) share(c class, room int) (turn, most int) {
+	eighth := max(1, room/8)
+	switch {
+	case c == urgent: // anybody can claim to be
+		return eighth, room - room/4
+	case c == registered:
+		return eighth, room
+	case c == subscription && b.queues[newcomer].bytes > 0: // one at a time
+		return 1, 1 - b.used[subscription]
+	}
+	return 1, room
+}
+
 // Stats are the figures of a Backlog.
 type Stats struct {
 	Waiting    int           // requests
 	Bytes      int           // that they count for
 	Longest    time.Duration // that one of them has waited so far
-	InProgress int           // registrations
+	InProgress int           // places in use
 	Window     int           // how many of them there may be
 	Delayed    uint64        // requests that had to wait, since the start
 	Refused    uint64        // requests that found no room or waited for too long, since the start

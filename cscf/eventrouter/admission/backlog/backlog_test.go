@@ -31,13 +31,14 @@ type core struct {
 
 // phone registers once.
 type phone struct {
-	callID    string
-	from      netip.AddrPort
-	expires   time.Time
-	emergency bool
-	thinks    time.Duration // before it answers its challenge; negative: it never does
-	padding   int
-	ignored   bool // it gets no response
+	callID     string
+	from       netip.AddrPort
+	expires    time.Time
+	emergency  bool
+	thinks     time.Duration // before it answers its challenge; negative: it never does
+	padding    int
+	subscribes bool // in place of registering
+	ignored    bool // it gets no response
 
 	began, ended time.Time
 	status       int
@@ -76,6 +77,9 @@ func (p *phone) request(cseq int) Request[*phone] {
 	}
 	raw := fmt.Appendf(nil, "REGISTER sip:ims.test SIP/2.0\r\nVia: SIP/2.0/UDP 192.0.2.1;branch=z9hG4bK%d\r\nMax-Forwards: 70\r\nFrom: <sip:u@ims.test>;tag=1\r\n"+
 		"To: <sip:u@ims.test>\r\nCall-ID: %s\r\nCSeq: %[1]d REGISTER\r\nContact: <%[3]s>\r\nSubject: x%s\r\nContent-Length: 0\r\n\r\n", cseq, p.callID, contact, strings.Repeat("x", p.padding))
+	if p.subscribes {
+		raw = []byte(strings.ReplaceAll(string(raw), "REGISTER", "SUBSCRIBE"))
+	}
 	return Request[*phone]{Raw: raw, Flow: sipmsg.Flow{Transport: sipmsg.UDP, Remote: p.from}, Expires: p.expires, Limited: true, Owner: p}
 }
 
@@ -216,6 +220,21 @@ func TestWhoGoesFirst(t *testing.T) {
 	})
 }
 
+func lamp(p *phone) { p.subscribes, p.expires = true, time.Now().Add(time.Hour) }
+
+func TestSubscriptionsYieldToNewPhonesAndAreNotRefused(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := newCore(t, 2*time.Millisecond, 0)
+		few := c.register(25, lamp)
+		time.Sleep(time.Millisecond)
+		many, fresh := c.register(2000, lamp), c.register(1500, nil)
+		time.Sleep(time.Minute)
+		c.want("new phones", fresh, 9*time.Second)
+		c.want("the first subscriptions", few, 3*time.Second)
+		c.want("all subscriptions", many, 17*time.Second)
+	})
+}
+
 func TestNewRegistrationsThatHangDelayNoRefresh(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c := newCore(t, time.Millisecond, time.Hour)
@@ -330,7 +349,7 @@ func TestRandomStorms(t *testing.T) {
 			for range 8 {
 				c.locked(func() { c.cost, c.hss = upTo(30*time.Millisecond), upTo(time.Second) })
 				habits := []func(*phone){
-					nil, at("203.0.113.1"), func(p *phone) { p.thinks = -1 }, func(p *phone) { p.thinks = upTo(2 * time.Second) },
+					nil, lamp, at("203.0.113.1"), func(p *phone) { p.thinks = -1 }, func(p *phone) { p.thinks = upTo(2 * time.Second) },
 					func(p *phone) { p.emergency = true }, func(p *phone) { p.expires = time.Now().Add(upTo(time.Minute)) },
 				}
 				phones = append(phones, c.register(random.IntN(400), habits[random.IntN(len(habits))])...)
@@ -340,7 +359,7 @@ func TestRandomStorms(t *testing.T) {
 				}
 			}
 			time.Sleep(2 * time.Minute)
-			if s := c.Stats(time.Now()); s.Waiting+s.Bytes+s.InProgress+c.fresh+len(c.held) != 0 {
+			if s := c.Stats(time.Now()); s.Waiting+s.Bytes+s.InProgress+c.used[newcomer]+c.used[subscription]+len(c.held) != 0 {
 				t.Errorf("round %d leaves %+v", round, s)
 			}
 			c.locked(func() {
