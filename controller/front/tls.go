@@ -32,7 +32,7 @@ func (in *inbound) readTLS(c *tls.Conn) Ending {
 	if !f.await(in.stream) {
 		return Handshake
 	}
-	if err := f.streams.handshakes.Do(c); err != nil {
+	if err := f.streams.handshakes.Do(c, time.Now().Add(f.streams.First)); err != nil {
 		if plain, ok := errors.AsType[tls.RecordHeaderError](err); ok && plain.Conn != nil && in.ws != nil {
 			_, _ = plain.Conn.Write(websocket.NeedsTLS()) // the connection ends either way
 		}

@@ -82,7 +82,7 @@ func (c *CSCF) register(r *transaction.Request) {
 		Any:      &reg,
 		Lost: func(err error) {
 			c.log.Warn("route a registration", "user", reg.aor, "err", err)
-			r.Reply(504, "", nil)
+			r.Reply(504, "", (*sipmsg.Message).RetryLater)
 		},
 	})
 }
@@ -98,6 +98,10 @@ func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipm
 	}
 	withoutKeys(m)
 	digest.EndWithMD5(m, sipmsg.WWWAuthenticate, r.From.Flow)
+	// Without one, phones wait for a minute or more (RFC 5626 §4.5).
+	if _, later := m.Value(sipmsg.RetryAfter); !later && (m.Status() == 500 || m.Status() == 504) {
+		m.RetryLater()
+	}
 	if m.Status() != 200 {
 		return transaction.Pass
 	}
@@ -142,7 +146,7 @@ func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipm
 				return
 			}
 			c.log.Error("store a registration", "user", reg.aor, "err", err)
-			r.Reply(500, "Registration Could Not Be Stored", nil)
+			r.Reply(500, "Registration Could Not Be Stored", (*sipmsg.Message).RetryLater)
 		})
 	})
 	c.registeredForBearers(&reg)

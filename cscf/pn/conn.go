@@ -14,10 +14,11 @@ import (
 
 const (
 	// maxStrangers is how many connections without a registration are kept; one more ends the oldest.
-	maxStrangers = 4096
-	maxPerSource = 2048 // connections of one address
-	maxUnsent    = 64   // messages; a phone that reads no more is disconnected
-	writeTimeout = 10 * time.Second
+	maxStrangers     = 4096
+	maxPerSource     = 2048 // connections of one address
+	maxUnsent        = 64   // messages; a phone that reads no more is disconnected
+	writeTimeout     = 10 * time.Second
+	handshakeTimeout = 20 * time.Second
 )
 
 // conn is a phone's connection.
@@ -82,7 +83,7 @@ func (s *sockets) serveConn(f sipmsg.Flow, c *conn) {
 	stream := c.tcp
 	if f.Transport.Secure() {
 		secured := handshake.Server(c.tcp, s.pn.cfg.TLS)
-		stream, _ = secured, s.handshakes.Do(secured) // the first read returns its error
+		stream, _ = secured, s.handshakes.Do(secured, time.Now().Add(handshakeTimeout)) // the first read returns its error
 	}
 	s.wg.Go(func() {
 		for raw := range c.unsent {

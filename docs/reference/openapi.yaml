@@ -3165,6 +3165,18 @@ components:
       required:
         - entries
       type: object
+    Backlog:
+      properties:
+        longest_ms:
+          format: int64
+          type: integer
+        waiting:
+          format: int64
+          type: integer
+      required:
+        - waiting
+        - longest_ms
+      type: object
     Backup:
       properties:
         bytes:
@@ -6386,6 +6398,8 @@ components:
             $ref: '#/components/schemas/Alarm'
           nullable: true
           type: array
+        backlog:
+          $ref: '#/components/schemas/Backlog'
         bans:
           description: Sources that this node bans automatically now.
           format: int64

@@ -173,6 +173,14 @@ func TestTheProgressOfASpreadIsShown(t *testing.T) {
 	}
 }
 
+func TestABacklogIsShown(t *testing.T) {
+	c := viewtest.Small()
+	c.Status.Backlog = (&api.Backlog{Waiting: 1000, LongestMS: 6400}).With(&api.Backlog{Waiting: 200, LongestMS: 1500})
+	if got := text(New(nil), c); !strings.Contains(got, "1200 wait to register or subscribe, up to 6 s") {
+		t.Errorf("the overview lacks the backlog:\n%s", got)
+	}
+}
+
 func TestACardNamesTheFaultOfItsNode(t *testing.T) {
 	c := viewtest.Small()
 	c.Width, c.Height = 80, 24

@@ -241,8 +241,8 @@ func TestBadInputRegisterFlood(t *testing.T) {
 		}
 	})
 	s.unchanged(t, state)
-	if s.refusals(t, "stranger-limited") == 0 {
-		t.Error("no REGISTER was refused")
+	if figure(t, s.n, "bellwether_backlog_delayed_total") == 0 {
+		t.Error("no REGISTER had to wait")
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 var (
 	idleNodes = flag.Int("idle-nodes", 16, "size of the larger cluster of BenchmarkIdleBySize")
 	callRate  = flag.Int("call-rate", 200, "calls a second of BenchmarkCallBySize")
+	nodeCores = flag.Float64("node-cores", 0.3, "part of a core for each node of BenchmarkCapacityByNodes")
 	nodeUsers = flag.Int("node-users", 1_000_000, "registered users of BenchmarkRestart")
 )
 
@@ -109,6 +110,33 @@ func callAtSize(b *testing.B, size, rate int) (microseconds float64) {
 	}
 	b.ReportMetric(r.CPU, fmt.Sprintf("µs-at-%dx%d/s", size, rate/size))
 	return r.CPU
+}
+
+// BenchmarkCapacityByNodes gives each node the same part of a core, and keeps it busy: with 24
+// calls that are being set up or ended, or with 96 first registrations.
+func BenchmarkCapacityByNodes(b *testing.B) {
+	const leastOfThree = 1.25 // times what one node carries
+	for _, load := range []bench.Options{{Kind: bench.Call, AtOnce: 24, Users: 1000}, {Kind: bench.Register, AtOnce: 96, Users: 20_000}} {
+		b.Run(string(load.Kind), func(b *testing.B) {
+			for b.Loop() {
+				done := map[int]float64{}
+				for _, nodes := range []int{1, 2, 3, 5} {
+					o := load
+					o.Binary, o.Host, o.Err = e2e.Binary(b), freshNet(), io.Discard
+					o.Nodes, o.AtOnce, o.Cores, o.For = nodes, nodes*load.AtOnce, *nodeCores, 10*time.Second
+					r, err := bench.Run(b.Context(), o)
+					if err != nil || r.Done < r.Offered {
+						b.Fatalf("%d nodes: %v; failed: %v", nodes, err, r.Failed)
+					}
+					done[nodes] = r.Goodput
+					b.ReportMetric(r.Goodput, fmt.Sprintf("/s-at-%d", nodes))
+				}
+				if done[3] < leastOfThree*done[1] {
+					b.Errorf("three nodes carry less than %v times what one does: %v", leastOfThree, done)
+				}
+			}
+		})
+	}
 }
 
 // BenchmarkTokenToServing is the time from the request for a token until a phone has registered

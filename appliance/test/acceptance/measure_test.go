@@ -43,6 +43,22 @@ func TestBench(t *testing.T) {
 	}
 }
 
+// TestBenchStorm has more phones register than one window takes, and kills the leader meanwhile.
+//
+//test:soak
+func TestBenchStorm(t *testing.T) {
+	const phones = 600
+	r, err := bench.Storm{Lamps: 1, Kill: true, Options: bench.Options{
+		Binary: e2e.Binary(t), Nodes: 3, Users: phones, Rate: 2, For: 3 * time.Minute, Host: freshNet(), Err: t.Output(),
+	}}.Run(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r.Registered != phones || r.Subscribed != phones || r.Lost > 0 || r.Failovers == 0 || r.Emergency.Number == 0 || r.Emergency.Failed+r.Calls.Failed+r.Byes.Failed > 0 {
+		t.Errorf("%+v", r)
+	}
+}
+
 // TestBenchFront fails where a message does not come back through either process.
 //
 //test:soak

@@ -3,13 +3,15 @@
 // calls and leases a thousandth of the time each.
 //
 // A handshake has no turn while it waits for its peer, and one that has begun does not wait
-// behind those that have not. The package sets no deadline.
+// behind those that have not. One that has waited for too long fails, and costs nothing more.
 package handshake
 
 import (
 	"crypto/tls"
 	"net"
+	"os"
 	"runtime"
+	"time"
 )
 
 // Turns are those of one process. They are safe for concurrent use.
@@ -24,10 +26,11 @@ func NewTurns() Turns {
 // Server is tls.Server for a connection whose handshake is run by Do.
 func Server(c net.Conn, cfg *tls.Config) *tls.Conn { return tls.Server(&conn{Conn: c}, cfg) }
 
-// Do runs the handshake of a connection. One that is not from Server takes no turns.
-func (t Turns) Do(c *tls.Conn) error {
+// Do runs the handshake of a connection, which takes no turn after a deadline. One that is not
+// from Server needs none.
+func (t Turns) Do(c *tls.Conn, deadline time.Time) error {
 	if under, ok := c.NetConn().(*conn); ok {
-		under.next, under.then = t.hello, t.finish
+		under.next, under.then, under.deadline = t.hello, t.finish, deadline
 		defer func() {
 			under.pass()
 			under.next, under.then = nil, nil
@@ -42,6 +45,7 @@ type conn struct {
 	net.Conn
 	next, then chan struct{} // for the next turn, and for those after a write
 	held       chan struct{}
+	deadline   time.Time
 }
 
 func (c *conn) pass() {
@@ -56,7 +60,9 @@ func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if c.next != nil && err == nil {
 		c.next <- struct{}{}
-		c.held = c.next
+		if c.held = c.next; time.Now().After(c.deadline) {
+			return 0, os.ErrDeadlineExceeded
+		}
 	}
 	return n, err
 }
