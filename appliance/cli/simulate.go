@@ -52,6 +52,7 @@ func (a *app) capacity() *cobra.Command {
 				return a.print(plans)
 			}
 			fmt.Fprintf(a.out, "Nodes of %g cores and %d GB; CPU of a call %v, of a registration %v.\n", machine.Cores, memory, costs.Call, costs.Registration)
+			fmt.Fprintln(a.out, simulate.Scaling())
 			fmt.Fprintf(a.out, "A subscriber: %g calls and %g registrations an hour, at the peak %g times that.\n\n", load.Calls, load.Registrations, load.Peak)
 			t := a.table(a.out, "SUBSCRIBERS", "CALLS/S", "REGISTRATIONS/S", "CLUSTERS", "NODES EACH", "FIRST LIMIT OF A CLUSTER")
 			for _, p := range plans {

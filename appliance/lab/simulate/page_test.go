@@ -79,7 +79,7 @@ func costRows() [][]string {
 	core := func(share float64) string { return percent(share) + " of a core" }
 	return [][]string{
 		{"cost", "default", "source", "flag"},
-		{"signalling of a call; a registration", millis(c.Call) + "; " + millis(c.Registration), "[measured](#larger-clusters) at nine nodes, with a margin", "`--call-cpu`, `--registration-cpu`"},
+		{"signalling of a call; a registration", millis(c.Call) + "; " + millis(c.Registration), "[measured](benchmarks.md#capacity-by-nodes) at five nodes", "`--call-cpu`, `--registration-cpu`"},
 		{"a trunk call at the IBCF", millis(c.Trunk), "assumed: as a [call on one node](benchmarks.md#signalling)", "`--trunk-cpu`"},
 		{"a relayed call: in Go; in the kernel", percent(c.Media.Go) + "; " + core(c.Media.Kernel), "[measured](benchmarks.md#the-media-relay), without a network card", "`--relay-cpu`, `--kernel-cpu`"},
 		{"its transcoding", core(c.Media.Transcoded), "[measured](benchmarks.md#transcoding): Opus with G.711", "`--transcoding-cpu`"},

@@ -58,11 +58,11 @@ var (
 		Traffic: Traffic{Talk: 3 * time.Minute, Voicemail: 0.1, Trunk: 0.3, Relayed: 1, Transcoded: 0.02, Messages: 0.25}}
 	// Small is a cheap machine.
 	Small = Machine{Cores: 4, Memory: 16 << 30, Use: 0.8, Mbit: 1000, Ports: 10_000}
-	// Measured are the costs in a cluster of nine nodes; a smaller one needs less CPU.
+	// Measured are the costs in a cluster.
 	// After a change, this package's tests with -update write the tables of limits.md.
 	Measured = Costs{
-		Registration: 2800 * time.Microsecond, // bellwether bench register --nodes 9 --rate 400
-		Call:         4300 * time.Microsecond, // bellwether bench call --nodes 9 --rate 200
+		Registration: largest.cost(largest.Registrations),
+		Call:         largest.cost(largest.Calls),
 		Peer:         0.004,                   // BenchmarkIdleBySize: what each node adds at the leader
 		Trunk:        2400 * time.Microsecond, // not measured: that of bellwether bench call on one node
 
