@@ -25,8 +25,8 @@ func (a *app) benchStorm() *cobra.Command {
 		Annotations: runs(onNode | onPN),
 		Long: "Measure calls while all phones register at once, as after a power cut.\n\n" +
 			"Start a temporary cluster with the default limits on 127.0.1.1 and up. Its phones begin to register\n" +
-			"within a second, on UDP, and try until they succeed. Meanwhile other phones make calls, and two\n" +
-			"emergency calls a second to a provider that this command plays. Print when all were registered, the\n" +
+			"within a second, on UDP, and try until they succeed. Meanwhile 410 further phones make calls, and\n" +
+			"two emergency calls a second to a provider that this command plays. Print when all were registered, the\n" +
 			"slowest call, and what failed. No call leaves this machine, and a running node is not touched.",
 		Example: "  bellwether bench storm\n  bellwether bench storm --phones 5000 --rebooted --lamps 4\n  sudo bellwether bench storm --cores 0.35 --kill --json",
 		RunE: func(c *cobra.Command, _ []string) (err error) {
@@ -70,6 +70,8 @@ func checkStorm(o bench.Storm) error {
 		return usagef("--nodes is %d; write 1 to %d", o.Nodes, simulate.MaxNodes)
 	case o.Cores != 0 && !(o.Cores >= 0.1 && o.Cores <= 1024):
 		return usagef("--cores is %g; write 0.1 to 1024, or leave it out", o.Cores)
+	case o.Cores != 0 && os.Geteuid() != 0:
+		return usagef("--cores needs root; run it with sudo, or leave the flag out")
 	case o.Kill && o.Nodes < 3:
 		return usagef("--kill needs at least 3 --nodes, so that a quorum is left")
 	case o.For < time.Second:

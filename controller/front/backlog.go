@@ -37,8 +37,6 @@ func (r *receiver) refuseWaiting() {
 	class := eventrouter.Register
 	if r.msg.Method() == "SUBSCRIBE" {
 		class = eventrouter.Subscribe
-	} else if r.from.Flow != 0 {
-		class = eventrouter.ReRegister
 	}
 	r.count.shed[class].Add(1)
 	r.refuse(0)
@@ -48,7 +46,7 @@ func (r *receiver) refuseWaiting() {
 func (f *Front) serveBacklog() {
 	ready := func() bool { _, ok := f.takes(); return ok }
 	f.backlog.Run(f.ctx, ready, func(admitted, overdue []backlog.Request[origin]) {
-		r := &receiver{Front: f, again: true, impatient: true}
+		r := &receiver{Front: f, again: true, admitted: true, impatient: true}
 		r.refresh()
 		f.Begin()
 		defer f.End()
@@ -67,14 +65,15 @@ func (f *Front) serveBacklog() {
 	})
 }
 
-// resume makes a request that has waited the one in hand. It reports false if its sender can no
-// longer be answered from here.
+// resume makes a request that has waited the one in hand. It reports false if its sender has been
+// barred meanwhile, or can no longer be answered from here.
 func (r *receiver) resume(req backlog.Request[origin]) bool {
 	_ = r.msg.Parse(req.Raw) // it has been parsed before
 	r.at, r.stream, r.socket = req.Owner.at, req.Owner.stream, req.Owner.at.toward(req.Flow.Remote)
 	r.flow, r.from = req.Flow, r.source(req.Flow, r.now)
 	switch {
-	case r.places.at(r.at.addr) != r.at:
+	case r.guard.Barred(r.from, r.now):
+	case r.places.at(r.at.addr) != r.at && r.standing.at(r.at.addr) != r.at:
 		r.count.drop(NoSocket)
 	case r.stream != nil && r.stream.over():
 		r.count.drop(NoStream)

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"bellwether/controller/front/guard"
 	"bellwether/controller/link"
+	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter/admission/backlog"
 	"bellwether/cscf/ipsec"
 	"bellwether/cscf/sipmsg"
@@ -105,5 +107,84 @@ func TestARegisterThatTheFrontDropsFreesItsPlace(t *testing.T) {
 		if dropped := f.Stats().Dropped["reserve-failed"]; dropped != 1 || f.Backlog().InProgress != 0 {
 			t.Errorf("%d are dropped; %+v", dropped, f.Backlog())
 		}
+	})
+}
+
+func TestRegistersOverTCPKeepToTheWindowWhileTheirWorkerIsAway(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, _ := newStreamFront(t, Streams{})
+		time.Sleep(pacedAfterOpen)
+		for i := range 200 {
+			dialFront(t, f.Addr('p')).write(registerOf(i))
+		}
+		time.Sleep(500 * time.Millisecond)
+		w := connect(t, f, p1, p2)
+		time.Sleep(time.Second)
+		if s := f.Backlog(); len(w.got) == 0 || s.InProgress+s.Waiting != 200 || s.Waiting < 150 {
+			t.Errorf("the worker got %d; %+v", len(w.got), s)
+		}
+	})
+}
+
+func TestABanStopsWhatWaits(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := newFront(t, newCluster(t))
+		w, ph := connect(t, f, p1, p2), newPhone(t)
+		for i := range 30 {
+			ph.send(f.Addr('p'), registerOf(i))
+		}
+		time.Sleep(100 * time.Millisecond)
+		f.guard.SetRules([]guard.Rule{{Prefix: netip.PrefixFrom(ph.addr.Addr(), 32)}}, nil)
+		passed := len(w.got)
+		answerAll(t, f, w, passed)
+		time.Sleep(time.Second)
+		if banned := f.Stats().Refused["banned"]; len(w.got) > 0 || banned == 0 || f.Backlog().Waiting > 0 {
+			t.Errorf("%d have passed before the ban, and %d after it; %d are refused", passed, len(w.got), banned)
+		}
+	})
+}
+
+func TestARefreshOvertakesNewPhonesAndSubscriptionsWait(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := newFront(t, newCluster(t))
+		w, r, known := connect(t, f, p1, p2), settled(f), newPhone(t)
+		r.at = f.places.entry('p')
+		f.Bind(known.flow(f, 'p'), p1, time.Now().Add(time.Minute))
+		for i := range byte(30) {
+			r.datagram([]byte(registerOf(i)), netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 1, 1 + i}), 5060))
+		}
+		time.Sleep(100 * time.Millisecond)
+		for len(w.got) > 0 {
+			w.next(t)
+		}
+		known.send(f.Addr('p'), message("SUBSCRIBE sip:bob@ims.test SIP/2.0", "Call-ID: lamp"))
+		known.send(f.Addr('p'), registerOf("refresh"))
+		time.Sleep(200 * time.Millisecond)
+		if got := w.next(t); !strings.Contains(string(got.Raw), "Call-ID: refresh") || len(w.got) > 0 {
+			t.Errorf("the worker got this, and %d more:\n%s", len(w.got), got.Raw)
+		}
+	})
+}
+
+func TestAccountsThatHaveWaitedShareTheReservationOfTheirConnection(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, _ := newStreamFront(t, Streams{})
+		f.cluster.(*cluster).reserve = func(context.Context, state.Kind, string) (state.GroupID, error) {
+			time.Sleep(10 * time.Millisecond)
+			return p1, nil
+		}
+		w := connect(t, f, p1, p2)
+		time.Sleep(pacedAfterOpen)
+		c := dialFront(t, f.Addr('p'))
+		for i := range 16 {
+			c.write(registerOf(i))
+		}
+		time.Sleep(time.Millisecond)
+		c = dialFront(t, f.Addr('p'))
+		for i := range 16 {
+			c.write(message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>", fmt.Sprint("Call-ID: gateway", i)))
+		}
+		time.Sleep(time.Millisecond)
+		answerAll(t, f, w, 32)
 	})
 }

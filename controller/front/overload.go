@@ -164,6 +164,7 @@ func (r *receiver) refuse(loss int) {
 	if asked.OffersLoss() && loss > 0 {
 		via, _ := resp.TopVia()
 		resp.ReplaceTop(sipmsg.ViaHeader, via.WithLoss(loss, r.now).String())
+		resp.Remove(sipmsg.RetryAfter)
 	} else {
 		resp.RetryLater()
 	}

@@ -34,6 +34,7 @@ type receiver struct {
 	from       guard.Source
 	flow       sipmsg.Flow // of the message
 	again      bool        // the message was handled before, and was lost or has waited
+	admitted   bool        // by the backlog
 	newFlow    bool        // the message is a REGISTER over a flow that goes nowhere yet
 	impatient  bool        // a message over TCP cannot wait in its connection
 
@@ -188,7 +189,7 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 	if !r.limitPasswords() {
 		return loss{}
 	}
-	r.newFlow, r.flow = false, flow
+	r.newFlow, r.flow, r.admitted = false, flow, r.admitted && r.again
 	d := dispatch.Decide(dispatch.Input{
 		Message: &r.msg, Entry: r.at.kind, Flow: flow, State: r.state, Sealer: r.tokens(r.state), Tables: r, Home: r.home,
 	})
@@ -199,7 +200,7 @@ func (r *receiver) message(raw []byte, flow sipmsg.Flow) loss {
 		return loss{}
 	}
 	if r.msg.IsRequest() && (d.Verdict == dispatch.To || d.Verdict == dispatch.Reserve) {
-		if !r.again && !r.passBacklog(raw) {
+		if r.admitted = r.admitted || r.passBacklog(raw); !r.admitted {
 			return loss{}
 		}
 		if ok, l := r.admit(d); !ok {
@@ -398,6 +399,9 @@ func (f *Front) answer(m *sipmsg.Message, status int, reason string, remote neti
 		return nil, to, false
 	}
 	resp = m.Response(status, reason, f.tag(m))
+	if status == 503 && m.Method() == "REGISTER" {
+		resp.RetryLater()
+	}
 	via, to = via.WithoutOverload(), remote
 	// RFC 3261 §18.2.1, §18.2.2 and RFC 3581 §4. No header can carry a zone.
 	source := remote.Addr().WithZone("")

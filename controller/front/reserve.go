@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxWaiting      = 8        // datagrams that wait for one reservation
+	maxWaiting      = 512      // datagrams that wait for one reservation
 	maxWaitingBytes = 16 << 20 // that wait for all of them
 )
 

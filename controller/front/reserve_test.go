@@ -26,7 +26,7 @@ func TestDatagramsShareAReservationInOrder(t *testing.T) {
 		f := newFront(t, cl)
 		w := connect(t, f, p1)
 		ph := newPhone(t)
-		const datagrams = maxWaiting
+		const datagrams = 8 // one place of the backlog lets them pass
 		for i := range datagrams {
 			ph.send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>", fmt.Sprintf("CSeq: %d REGISTER", i+1)))
 		}
@@ -34,7 +34,11 @@ func TestDatagramsShareAReservationInOrder(t *testing.T) {
 			t.Errorf("reservation for %q", u)
 		}
 		// The reader goes on meanwhile, and one more datagram is one too many.
-		ph.send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>", "CSeq: 99 REGISTER"))
+		time.Sleep(time.Millisecond)
+		for range maxWaiting - datagrams {
+			f.reserve("sip:dora@ims.test", link.SIP{Raw: []byte("x")})
+		}
+		ph.send(f.Addr('p'), message("REGISTER sip:ims.test SIP/2.0", "To: <sip:dora@ims.test>", "Call-ID: surplus"))
 		eventually.True(t, pollTimeout, "the surplus datagram is dropped", func() bool { return f.Stats().Dropped["reserve-full"] == 1 })
 		if n := f.Stats().Reserving; n != 1 {
 			t.Errorf("%d reservations under way, want 1", n)

@@ -123,6 +123,7 @@ func bound(t testing.TB, f *Front, w *process) (*caller, sipmsg.Flow) {
 	c.write(message("REGISTER sip:ims.test SIP/2.0", "To: <sip:stranger@ims.test>"))
 	s := w.next(t)
 	f.Bind(s.Flow, p1, time.Now().Add(time.Hour))
+	f.backlog.Sent([]byte(message("SIP/2.0 200 OK", "CSeq: 1 REGISTER")), s.Flow) // the test's phone need not read it
 	return c, s.Flow
 }
 

@@ -21,7 +21,7 @@ type Streams struct {
 	// Connections, at most 8,192. Beyond it the oldest one is closed.
 	Unbound int
 	// PerSource is how many unbound ones an IPv4 address or an IPv6 /64 may
-	// have; an eighth of Unbound, at least 16. Beyond it new ones are refused.
+	// have; a quarter of Unbound, at least 16. Beyond it new ones are refused.
 	PerSource int
 	// First is how long the first message may take; 10 s.
 	First time.Duration
@@ -67,7 +67,7 @@ func (s *Streams) complete() {
 		s.Unbound = min(s.Connections/2, 8192)
 	}
 	if s.PerSource <= 0 {
-		s.PerSource = max(s.Unbound/8, 16)
+		s.PerSource = max(s.Unbound/4, 16)
 	}
 }
 

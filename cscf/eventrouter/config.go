@@ -28,9 +28,12 @@ type Config struct {
 	Mailbox   int // waiting events at which one shard is full; default 256
 	HardLimit int // waiting events at which Offer refuses even what is never shed; default and least 4 × Cap × Queue
 
-	// Window is how many shards may be ready, or events expected, for offered events from the class
-	// ReRegister on to enter their shards. The others wait in the intake. 0: none waits.
+	// Window is how many shards may be ready for offered events from the class ReRegister on to
+	// enter theirs. The others wait in the intake. 0: none waits.
 	Window int
+	// Elsewhere returns how many activities wait outside the router, as for a standby; they count
+	// towards Window. Each posts an event when it goes on. It must not use the router, and may be nil.
+	Elsewhere func() int
 
 	// Settle is for how long occupancy must be low before executors end; default 30 s.
 	Settle time.Duration

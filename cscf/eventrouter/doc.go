@@ -26,6 +26,12 @@
 // deficit round-robin with one turn as the unit, so no class starves. A turn is
 // an event and up to 15 of the class Dialog behind it, as those that it posts.
 //
+// # Intake
+//
+// With a Config.Window, offered events that bring new work enter their shards only as
+// fast as the work before them ends. So the queues that know no classes, in the router
+// and behind it, stay short.
+//
 // # Growth
 //
 // Occupancy counts only events that another executor could start: those

@@ -1,17 +1,9 @@
 package eventrouter
 
-import (
-	"sync/atomic"
-	"time"
-)
+import "time"
 
-const (
-	// admitAnyway is after how long one event leaves the intake of a router that stays busy.
-	admitAnyway = 50 * time.Millisecond
-	// stalledAfter is after how long without progress the events of Expect count no more: what
-	// they wait for is down, not behind.
-	stalledAfter = 200 * time.Millisecond
-)
+// admitAnyway is after how long one event leaves the intake of a router that stays busy.
+const admitAnyway = 50 * time.Millisecond
 
 // intakeQuanta are the events of a class that leave the intake in its turn. One new call brings
 // several requests that other workers have admitted.
@@ -27,9 +19,6 @@ type intake[E any] struct {
 	turn    Class
 	deficit int
 	last    time.Duration // when an activity left
-
-	expected atomic.Int64 // see Expect
-	progress atomic.Int64 // when one of those came, or the first was announced
 }
 
 // activity is the events of one key in the intake, in their order. It has none once it has left.
@@ -38,27 +27,9 @@ type activity[E any] struct {
 	items []item[E]
 }
 
-// Expect tells that work goes on elsewhere, such as at a standby, and will post an event. It
-// counts towards Config.Window until Arrived is called, which must be before that Post.
-func (r *Router[E]) Expect() {
-	if r.intake.expected.Add(1) == 1 {
-		r.intake.progress.Store(int64(r.now()))
-	}
-}
-
-// Arrived ends one Expect.
-func (r *Router[E]) Arrived() {
-	r.intake.expected.Add(-1)
-	r.intake.progress.Store(int64(r.now()))
-}
-
 // windowFull reports whether as much is under way as may be.
 func (r *Router[E]) windowFull() bool {
-	busy := r.ready
-	if n := r.intake.expected.Load(); n > 0 && r.now()-time.Duration(r.intake.progress.Load()) < stalledAfter {
-		busy += int(n)
-	}
-	return busy >= r.cfg.Window
+	return r.ready >= r.cfg.Window || r.cfg.Elsewhere != nil && r.ready+r.cfg.Elsewhere() >= r.cfg.Window
 }
 
 // accept puts an offered event into its shard or into the intake. It stays behind the earlier

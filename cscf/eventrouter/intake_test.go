@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -74,10 +75,11 @@ func TestEventsOfAKeyKeepTheirOrderThroughTheIntake(t *testing.T) {
 	})
 }
 
-func TestNewCallsWaitForAStandbyThatIsBehindButNotForOneThatIsDown(t *testing.T) {
+func TestNewCallsWaitForAStandbyThatIsBehind(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		ran := make(chan Class, 10)
-		r := New(Config{Window: 2}, func(_ int, c Class) { ran <- c })
+		var elsewhere atomic.Int32
+		r := New(Config{Window: 2, Elsewhere: func() int { return int(elsewhere.Load()) }}, func(_ int, c Class) { ran <- c })
 		defer r.Close()
 		want := func(when string, classes ...Class) {
 			t.Helper()
@@ -95,18 +97,12 @@ func TestNewCallsWaitForAStandbyThatIsBehindButNotForOneThatIsDown(t *testing.T)
 				t.Fatal(err)
 			}
 		}
-		r.Expect()
-		r.Expect()
+		elsewhere.Store(2)
 		offer(1, Invite)
 		offer(2, Emergency)
 		want("the standby is behind", Emergency)
-		r.Arrived()
+		elsewhere.Store(1)
 		r.Post(3, Dialog)
 		want("it has answered", Dialog, Invite)
-		r.Expect()
-		time.Sleep(stalledAfter)
-		offer(4, Message)
-		offer(5, Message)
-		want("it is silent", Message, Message)
 	})
 }

@@ -41,7 +41,7 @@ func (s *sockets) serveBacklog() {
 	s.backlog.Run(s.pn.ctx, func() bool { return true }, func(admitted, overdue []waitingRequest) {
 		for _, r := range admitted {
 			m, _ := sipmsg.Parse(r.Raw) // it has been parsed before
-			if s.has(r.Flow) {
+			if now := time.Now(); s.has(r.Flow) && !s.pn.guard.Barred(s.sourceOf(r.Flow, now), now) {
 				s.handle(m, r.Raw, r.Flow, false)
 			} else {
 				s.backlog.Lost(m, r.Flow)

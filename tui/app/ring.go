@@ -2,6 +2,7 @@ package app
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -73,6 +74,9 @@ func (m Model) pnHeader() string {
 		state := m.aged(ringHealth(s))
 		parts = append(parts, draw.Part{Text: state.Style.Badge(state.Text), Spare: 1}, draw.Part{Text: alarmCount(s.Alarms), Spare: 3},
 			draw.Part{Text: count(draw.Strong, s.Users, "user"), Spare: 5}, draw.Part{Text: count(draw.Strong, s.Calls, "call"), Spare: 4})
+		if b := s.Backlog; b != nil {
+			parts = append(parts, draw.Part{Text: draw.Warn.In("backlog " + strconv.Itoa(b.Waiting)), Spare: 1})
+		}
 	}
 	if m.beside != "" {
 		parts = append(parts, draw.Part{Text: draw.Clean(m.beside)})

@@ -114,7 +114,7 @@ func (a audit) panel(c *view.Context, w, h int) []string {
 		events = append(events, view.Event{At: c.At, Cell: draw.Text("→ users: " + s.String())})
 	}
 	if b := c.Status.Backlog; b != nil {
-		events = append(events, view.Event{At: c.At, Cell: draw.Cell{Text: "→ backlog: " + b.String(), Style: draw.Warn}})
+		events = append(events, view.Event{At: c.At, Cell: draw.Cell{Text: fmt.Sprintf("→ backlog: %d wait, up to %d s", b.Waiting, b.LongestMS/1000), Style: draw.Warn}})
 	}
 	var lines []string
 	for _, e := range events[max(0, len(events)-max(0, h-2)):] {

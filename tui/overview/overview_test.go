@@ -175,8 +175,9 @@ func TestTheProgressOfASpreadIsShown(t *testing.T) {
 
 func TestABacklogIsShown(t *testing.T) {
 	c := viewtest.Small()
+	c.Width, c.Height = 80, 24
 	c.Status.Backlog = (&api.Backlog{Waiting: 1000, LongestMS: 6400}).With(&api.Backlog{Waiting: 200, LongestMS: 1500})
-	if got := text(New(nil), c); !strings.Contains(got, "1200 wait to register or subscribe, up to 6 s") {
+	if got := text(New(nil), c); !strings.Contains(got, "backlog: 1200 wait, up to 6 s") {
 		t.Errorf("the overview lacks the backlog:\n%s", got)
 	}
 }

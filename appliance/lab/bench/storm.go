@@ -71,7 +71,7 @@ func (o Storm) Run(ctx context.Context) (r StormResult, err error) {
 	r = l.result
 	r.Failovers, r.Elections, r.LapsedLeases = after.epochs-before.epochs, after.term-before.term, after.lapses-before.lapses
 	r.Memory = look(c).memory
-	if o.Kill {
+	if o.Kill && r.Registered >= r.Phones/2 {
 		r.Killed = leader.Name
 		r.Lost, err = o.unreachable(ctx, g, l)
 	}

@@ -52,7 +52,19 @@ func (l *stormLoad) start(g *generator, now time.Time) {
 	}
 }
 
-func (l *stormLoad) over(g *generator) bool { return l.left.Load() == 0 || g.now.Sub(l.began) > l.For }
+// over gives up the phones of the storm when its time is over. The calls go on to their end.
+func (l *stormLoad) over(g *generator) bool {
+	if late := g.now.Sub(l.began) > l.For; late && l.left.Load() > 0 {
+		l.left.Store(0)
+		for number, o := range g.under {
+			if o.kind != Call {
+				o.ended = true
+				delete(g.under, number)
+			}
+		}
+	}
+	return l.left.Load() == 0
+}
 
 // next puts the calls first: the phones of the storm must not make them late.
 func (l *stormLoad) next(g *generator) (*operation, time.Time) {

@@ -27,6 +27,8 @@ const maxPerShard = 256
 type engine struct {
 	setsLost atomic.Bool // a full link has dropped a security association
 
+	unacknowledged unacknowledged
+
 	p        *Process
 	group    state.Group // as it was at the start
 	began    time.Time

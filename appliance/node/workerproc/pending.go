@@ -26,13 +26,13 @@ var _ transaction.Keeper = keepingEnv{}
 func (v keepingEnv) Keep(key string, record []byte, until time.Time, done func(error)) {
 	e := v.e
 	if done != nil {
-		e.p.router.Expect()
+		e.unacknowledged.add(e.p.clock())
 	}
 	e.store().PutVolatile(e.group.ID, pendingPrefix+key, record, until, func(err error) {
 		if done == nil {
 			return
 		}
-		switch e.p.router.Arrived(); {
+		switch e.unacknowledged.remove(e.p.clock()); {
 		case errors.Is(err, ha.ErrNotServing):
 			err = transaction.ErrDeposed
 		case err != nil:

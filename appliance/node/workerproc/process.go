@@ -279,7 +279,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 		Self: cfg.Node.Name, Process: p.instance, Cluster: o.ClusterID, Send: p.sendPair, Idle: p.partners.idle, Commit: p.commitSynced, Log: o.Log,
 		Overruled: p.overruled, Outdated: p.reconcileSoon,
 	})
-	p.router = eventrouter.New(eventrouter.Config{Window: size.Scale(routerWindow), OnPanic: p.broke}, handle)
+	p.router = eventrouter.New(eventrouter.Config{Window: size.Scale(routerWindow), Elsewhere: p.awaitingStandby, OnPanic: p.broke}, handle)
 	return p, nil
 }
 

@@ -193,6 +193,7 @@ func TestWhatLeavesByTheFront(t *testing.T) {
 		for text, want := range map[string]bool{
 			"SIP/2.0 403 x\r\nCSeq: 1 BYE": false, "SIP/2.0 404 x\r\nCSeq: 1 BYE": false,
 			"SIP/2.0 200 OK\r\ncseq: 1 REGISTER\r\n": false, "SIP/2.0 200 OK\r\nCSeq: 1 REGISTER\r\n": false,
+			"SIP/2.0 200 OK\r\nCSeq: 1 SUBSCRIBE\r\n":                         false,
 			"SIP/2.0 200 OK\r\nCSeq: 1 INVITE\r\nAllow: INVITE, REGISTER\r\n": true,
 		} {
 			if n.Send(0, []byte(text), entry, phone) != want {

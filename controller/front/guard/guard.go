@@ -249,6 +249,24 @@ func (g *Guard) Admit(s Source, now time.Time) Verdict {
 	})
 }
 
+// Barred reports whether a source is banned, or beyond its limit of failures. It is for a message
+// that has waited since Admit, and counts it only if so.
+func (g *Guard) Barred(s Source, now time.Time) bool {
+	if v := g.ruled(s.Addr, now); v != Pass || s.Trunk || s.Flow != 0 {
+		return !v.Passes()
+	}
+	k := keyOf(s.Addr)
+	switch {
+	case g.isBanned(k, now):
+		g.refuse(AutoBanned)
+	case !g.limits.Load().failures.has(g.look(k).failures, g.since(now)):
+		g.refuse(FailureLimited)
+	default:
+		return false
+	}
+	return true
+}
+
 // Spend counts a message of a registered phone that was let in elsewhere, and reports
 // whether Admit would have agreed. If not, the flow's next messages make up for it.
 func (g *Guard) Spend(s Source, now time.Time) bool {
@@ -305,7 +323,7 @@ func (g *Guard) Stranger(s Source, urgent bool, now time.Time) Verdict {
 		budget = &g.urgent
 	}
 	left := 1 - l.strangers.owed(budget.Load(), at)
-	if l.messages.owed(g.look(keyOf(s.Addr))-l.messages.every, at) > left || !l.strangers.takeShared(budget, at) {
+	if l.messages.owed(g.look(keyOf(s.Addr)).messages-l.messages.every, at) > left || !l.strangers.takeShared(budget, at) {
 		return g.refuse(StrangerLimited)
 	}
 	return Pass
@@ -373,17 +391,17 @@ func (s *set) find(k key, at int64) *source {
 	return least
 }
 
-// look returns what a source owes in messages.
-func (g *Guard) look(k key) int64 {
+// look returns what a source owes.
+func (g *Guard) look(k key) source {
 	s := g.set(k)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range s.sources {
 		if s.sources[i].key == k {
-			return s.sources[i].messages
+			return s.sources[i]
 		}
 	}
-	return 0
+	return source{}
 }
 
 // since is a time as nanoseconds since the start: by the monotonic clock, so

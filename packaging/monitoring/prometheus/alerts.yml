@@ -148,6 +148,14 @@ groups:
           summary: "Node {{ $labels.node }} is overloaded and sheds {{ $value | humanize }} messages a second."
           remedy: "Look for a flood with 'bellwether ban list'; otherwise add CPU or workers."
 
+      - alert: BellwetherBacklog
+        expr: max by (job, instance) (bellwether_backlog_wait_seconds) > 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Registrations wait for {{ $value | humanizeDuration }} at {{ $labels.instance }}."
+          remedy: "Check the HSS and the disks, and look for a flood with 'bellwether ban list'; otherwise add CPU."
+
       - alert: BellwetherCallRecordsLost
         expr: max by (job, node) (increase(bellwether_call_records_lost_total[10m])) > 0
         labels: {severity: warning}

@@ -214,6 +214,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'bellwether_backlog_wait_seconds{job="bellwether",instance="a"}', values: 24x30}
+      - {series: 'bellwether_backlog_wait_seconds{job="bellwether",instance="b"}', values: 24 24 0x28}
+    alert_rule_test:
+      - {alertname: BellwetherBacklog, eval_time: 1m}
+      - alertname: BellwetherBacklog
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: a, job: bellwether, severity: warning}
+            exp_annotations:
+              summary: "Registrations wait for 24s at a."
+              remedy: "Check the HSS and the disks, and look for a flood with 'bellwether ban list'; otherwise add CPU."
+
+  - interval: 1m
+    input_series:
       - {series: 'bellwether_call_records_lost_total{job="bellwether",instance="a",node="n1"}', values: 0x15 4x15}
       - {series: 'bellwether_call_records_lost_total{job="bellwether",instance="a",node="n2"}', values: 4x30}
     alert_rule_test:

@@ -9,8 +9,9 @@
 // It sends nothing and verifies nothing; its owner tells it the responses.
 //
 // Invariants: memory is bounded by MaxBytes; no request waits for longer than MaxWait and a
-// second, while the owner is ready; no sender has more than half of the window, nor have all
-// subscriptions; these and new phones leave a quarter of it to the others.
+// second, while the owner is ready; no sender fills the window; no queue gets all
+// places that come free while a later one waits; new phones and subscriptions leave a quarter of
+// the window to the others.
 //
 // Failure mode: a request whose response is lost keeps its place for 4 s. Senders with forged
 // addresses count as many, and take their turns.
@@ -44,6 +45,8 @@ const (
 	answerWithin   = 250 * time.Millisecond // the same after a challenge
 	// maxRequests is how many requests one place lets pass, retransmissions included.
 	maxRequests = 8
+	// maxEmergencySize is the size, in bytes, up to which a REGISTER can be urgent by its own word.
+	maxEmergencySize = 4 << 10
 	// maxInterrupted bounds each of two generations of Backlog.interrupted.
 	maxInterrupted = 1 << 15
 
@@ -99,12 +102,12 @@ type Backlog[T any] struct {
 	stats   Stats
 
 	// interrupted are registrations that have lost their place before their result, in two
-	// generations. Their next REGISTER is urgent.
-	interrupted [2]map[uint64]struct{}
+	// generations, and whether after a challenge. Their next REGISTER goes first.
+	interrupted [2]map[uint64]bool
 	rotated     time.Time
 }
 
-// class is a queue. The lower one is served first; see share.
+// class is a queue; see share.
 type class uint8
 
 const (
@@ -114,6 +117,9 @@ const (
 	newcomer
 	classes
 )
+
+// eighthsOfSender is how much of the window a sender may have, for its request of a class to pass.
+var eighthsOfSender = [classes]int{urgent: 5, registered: 4, subscription: 2, newcomer: 4}
 
 // place is that of a registration in progress.
 type place struct {
@@ -179,7 +185,12 @@ func (b *Backlog[T]) Offer(m *sipmsg.Message, r Request[T], now time.Time) Verdi
 	if _, ok := b.waiting[w.hash]; ok {
 		return Waits
 	}
-	if !b.queues[c].push(w) {
+	queued := b.queues[c].push(w)
+	if !queued && c == urgent { // anybody can fill that queue
+		c, w.due = ordinary(r.Expires, now)
+		queued = b.queues[c].push(w)
+	}
+	if !queued {
 		b.stats.Refused++
 		return Full
 	}
@@ -209,30 +220,38 @@ func (b *Backlog[T]) goesOn(key uint64, cseq uint32, now time.Time) bool {
 	return true
 }
 
-// classify finds a request's queue, and brings its deadline forward if it has an earlier one.
-func (b *Backlog[T]) classify(m *sipmsg.Message, w *waiter[T], now time.Time) class {
+// classify finds a request's queue and deadline.
+func (b *Backlog[T]) classify(m *sipmsg.Message, w *waiter[T], now time.Time) (c class) {
 	if m.Method() == "SUBSCRIBE" {
 		return subscription
 	}
-	for contact := range m.Elements(sipmsg.Contact) {
-		if a, err := sipmsg.ParseNameAddr(contact); err == nil && registration.EmergencyURI(a.URI) {
-			w.due = now
-			return urgent
-		}
-	}
+	c, w.due = ordinary(w.Expires, now)
 	for _, generation := range b.interrupted {
-		if _, ok := generation[w.key]; ok {
-			delete(generation, w.key)
-			return urgent
+		challenged, ok := generation[w.key]
+		if delete(generation, w.key); challenged {
+			c, w.Limited = urgent, false
+		} else if ok {
+			w.due = now
 		}
 	}
-	if w.Expires.IsZero() {
-		return newcomer
+	for contact := range m.Elements(sipmsg.Contact) {
+		if a, err := sipmsg.ParseNameAddr(contact); err == nil && registration.EmergencyURI(a.URI) && len(w.Raw) <= maxEmergencySize {
+			c, w.due = urgent, now
+		}
 	}
-	if w.Expires.Before(w.due) {
-		w.due = w.Expires
+	return c
+}
+
+// ordinary returns queue and deadline of a REGISTER over a flow whose registration ends at a time.
+func ordinary(expires, now time.Time) (class, time.Time) {
+	switch due := now.Add(MaxWait); {
+	case expires.IsZero():
+		return newcomer, due
+	case expires.Before(due):
+		return registered, expires
+	default:
+		return registered, due
 	}
-	return registered
 }
 
 // senderOf is the flow of a registered phone, and else an IPv4 address or an IPv6 /64.
@@ -255,15 +274,17 @@ func (b *Backlog[T]) admit(c class, w *waiter[T], now time.Time) outcome {
 	case len(b.places) >= size, c > registered && b.used[subscription]+b.used[newcomer] >= size-size/4, c == subscription && b.used[c] >= size/2:
 		b.window.filled = true
 		return closed
-	case b.held[w.sender] >= size/2:
+	case b.held[w.sender] >= size*eighthsOfSender[c]/8:
 		b.window.filled = true
 		return skipped
 	case has:
 		return skipped
 	}
-	if c == newcomer && w.Limited {
-		if paid := b.budget(now); !paid {
+	if w.Limited {
+		if paid := b.budget(now); !paid && c == newcomer {
 			return closed
+		} else if !paid {
+			return skipped
 		}
 	}
 	b.used[c]++
@@ -286,11 +307,12 @@ func (b *Backlog[T]) free(key uint64) {
 
 // interrupt frees a place before the registration's result.
 func (b *Backlog[T]) interrupt(key uint64, now time.Time) {
+	challenged := b.places[key].sent.IsZero()
 	b.free(key)
 	if len(b.interrupted[0]) >= maxInterrupted || now.Sub(b.rotated) > MaxWait || b.interrupted[0] == nil {
-		b.interrupted, b.rotated = [2]map[uint64]struct{}{{}, b.interrupted[0]}, now
+		b.interrupted, b.rotated = [2]map[uint64]bool{{}, b.interrupted[0]}, now
 	}
-	b.interrupted[0][key] = struct{}{}
+	b.interrupted[0][key] = challenged
 }
 
 // expire frees the places whose time is over.
@@ -329,8 +351,7 @@ func (b *Backlog[T]) Sent(raw []byte, flow sipmsg.Flow) {
 	b.places[key] = p
 }
 
-// Lost frees the place of a request that its owner has dropped, if it has one. The retransmission
-// of a REGISTER is urgent.
+// Lost frees the place of a request that its owner has dropped, if it has one.
 func (b *Backlog[T]) Lost(m *sipmsg.Message, flow sipmsg.Flow) {
 	key := b.key(m, flow)
 	b.mu.Lock()
@@ -386,23 +407,7 @@ func (b *Backlog[T]) next(now time.Time) (admitted, overdue []Request[T]) {
 		}
 	}
 	b.expire(now)
-	// Places are shared out several at a time. Single ones would all go to the first queue.
-	room := b.window.size - len(b.places)
-	b.window.filled = b.window.filled || room < b.window.size/8
-	for had := -1; room >= b.window.size/8 && len(admitted) > had; {
-		had = len(admitted)
-		for c := range classes {
-			turn, most := b.share(c, room)
-			b.queues[c].serve(turn, most, now.Add(MaxWait), func(w *waiter[T]) outcome {
-				result := b.admit(c, w, now)
-				if result == taken {
-					delete(b.waiting, w.hash)
-					admitted = append(admitted, w.Request)
-				}
-				return result
-			})
-		}
-	}
+	admitted = b.share(now)
 	if len(b.waiting) == 0 {
 		b.waiting = nil // a map does not shrink
 	}
@@ -410,19 +415,36 @@ func (b *Backlog[T]) next(now time.Time) (admitted, overdue []Request[T]) {
 	return admitted, overdue
 }
 
-// share says how many of the free places one sender, and one queue, may have before the next
-// queue is served.
-func (b *Backlog[T]) share(c class, room int) (turn, most int) {
-	eighth := max(1, room/8)
-	switch {
-	case c == urgent: // anybody can claim to be
-		return eighth, room - room/4
-	case c == registered:
-		return eighth, room
-	case c == subscription && b.queues[newcomer].bytes > 0: // one at a time
-		return 1, 1 - b.used[subscription]
+// share gives the free places to requests that wait. It does so for several at a time, since
+// single ones would all go to the first queue.
+func (b *Backlog[T]) share(now time.Time) (admitted []Request[T]) {
+	room := func() int { return b.window.size - len(b.places) }
+	if room() < b.window.size/8 {
+		b.window.filled = true
+		return nil
 	}
-	return 1, room
+	serve := func(c class, turn, most int) {
+		b.queues[c].serve(turn, most, now.Add(MaxWait), func(w *waiter[T]) outcome {
+			result := b.admit(c, w, now)
+			if result == taken {
+				delete(b.waiting, w.hash)
+				admitted = append(admitted, w.Request)
+			}
+			return result
+		})
+	}
+	for had := -1; len(admitted) > had; {
+		had = len(admitted)
+		for _, c := range []class{urgent, registered} {
+			serve(c, max(1, room()/8), room()-room()/4)
+		}
+		serve(subscription, 1, 1-b.used[subscription])
+		before := len(admitted)
+		if serve(newcomer, 1, room()); len(admitted) == before {
+			serve(subscription, 1, room())
+		}
+	}
+	return admitted
 }
 
 // Stats are the figures of a Backlog.

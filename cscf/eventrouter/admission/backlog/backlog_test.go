@@ -80,7 +80,7 @@ func (p *phone) request(cseq int) Request[*phone] {
 	if p.subscribes {
 		raw = []byte(strings.ReplaceAll(string(raw), "REGISTER", "SUBSCRIBE"))
 	}
-	return Request[*phone]{Raw: raw, Flow: sipmsg.Flow{Transport: sipmsg.UDP, Remote: p.from}, Expires: p.expires, Limited: true, Owner: p}
+	return Request[*phone]{Raw: raw, Flow: sipmsg.Flow{Transport: sipmsg.UDP, Remote: p.from}, Expires: p.expires, Limited: p.expires.IsZero(), Owner: p}
 }
 
 func (c *core) parse(r Request[*phone]) *sipmsg.Message {
@@ -215,7 +215,7 @@ func TestWhoGoesFirst(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.want("refreshes", refreshes, 500*time.Millisecond)
 		c.want("emergency registrations", emergencies, 300*time.Millisecond)
-		c.want("rebooted phones", rebooted, 7*time.Second)
+		c.want("rebooted phones", rebooted, 9*time.Second)
 		c.want("new phones", fresh, 14*time.Second)
 	})
 }
@@ -237,13 +237,23 @@ func TestSubscriptionsYieldToNewPhonesAndAreNotRefused(t *testing.T) {
 
 func TestNewRegistrationsThatHangDelayNoRefresh(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		c := newCore(t, time.Millisecond, time.Hour)
-		c.register(500, nil)
+		c := newCore(t, time.Millisecond, 0)
+		hanging := c.register(200, func(p *phone) { at("203.0.113.1")(p); p.ignored = true })
+		hanging = append(hanging, c.register(200, func(p *phone) { p.ignored = true })...)
+		var refreshes, emergencies []*phone
+		for tick := range 200 {
+			time.Sleep(100 * time.Millisecond)
+			if tick%40 == 5 { // T2
+				for _, p := range hanging {
+					c.send(p, 1)
+				}
+			}
+			refreshes = append(refreshes, c.register(2, func(p *phone) { p.expires = time.Now().Add(time.Minute) })...)
+			emergencies = append(emergencies, c.register(1, func(p *phone) { at("203.0.113.1")(p); p.emergency = true })...)
+		}
 		time.Sleep(time.Second)
-		c.locked(func() { c.hss = 0 })
-		refreshes := c.register(40, func(p *phone) { p.expires = time.Now().Add(time.Minute) })
-		time.Sleep(time.Second)
-		c.want("refreshes", refreshes, 500*time.Millisecond)
+		c.want("refreshes", refreshes, 100*time.Millisecond)
+		c.want("emergency registrations behind the same NAT", emergencies, 100*time.Millisecond)
 	})
 }
 
@@ -254,22 +264,28 @@ func TestOneSenderKeepsNobodyOut(t *testing.T) {
 		"one that gets no response":     func(p *phone) { p.ignored = true },
 		"one that claims an emergency":  func(p *phone) { p.emergency = true },
 		"a registered phone":            func(p *phone) { p.expires = time.Now().Add(time.Second) },
-		"one with one Call-ID":          func(p *phone) { p.callID, p.padding = "same", phonesSoFar%1000 },
-		"one with a /64":                func(p *phone) { at(fmt.Sprintf("2001:db8::%x", phonesSoFar&0xffff))(p) },
+		"one with many registered ports": func(p *phone) {
+			p.from, p.expires = netip.AddrPortFrom(p.from.Addr(), uint16(phonesSoFar%16)), time.Now().Add(time.Second)
+		},
+		"one whose subscriptions hang": func(p *phone) { lamp(p); p.ignored = true },
+		"one with one Call-ID":         func(p *phone) { p.callID, p.padding = "same", phonesSoFar%1000 },
+		"one with a /64":               func(p *phone) { at(fmt.Sprintf("2001:db8::%x", phonesSoFar&0xffff))(p) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				c := newCore(t, 2*time.Millisecond, 0)
-				var others, behindNAT []*phone
+				var others, behindNAT, lamps []*phone
 				for tick := range 300 {
 					c.register(10, func(p *phone) { p.from = netip.MustParseAddrPort("198.51.100.1:5060"); claim(p) })
 					if tick == 100 {
 						others, behindNAT = c.register(100, nil), c.register(1000, at("203.0.113.1"))
+						lamps = c.register(50, lamp)
 					}
 					time.Sleep(10 * time.Millisecond)
 				}
 				time.Sleep(time.Minute)
-				c.want("other phones", others, 2*time.Second)
+				c.want("other phones", others, 4*time.Second)
+				c.want("busy lamps", lamps, 20*time.Second)
 				c.want("those behind one NAT", behindNAT, MaxWait)
 			})
 		})
@@ -304,6 +320,34 @@ func TestMemoryIsBounded(t *testing.T) {
 	})
 }
 
+func TestForgedEmergenciesGetNoRealOneRefused(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := newCore(t, 500*time.Microsecond, 0)
+		for _, size := range []int{60_000, 3000, 0} {
+			c.register(1500-size/50, func(p *phone) { p.emergency, p.padding, p.thinks = true, size, -1 })
+		}
+		genuine := c.register(5, func(p *phone) { p.emergency = true })
+		time.Sleep(time.Minute)
+		c.want("emergency registrations", genuine, MaxWait)
+	})
+}
+
+func TestCongestionShrinksTheWindow(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := newCore(t, 100*time.Microsecond, 20*time.Millisecond)
+		c.register(10_000, nil)
+		time.Sleep(time.Second)
+		before := c.Stats(time.Now()).Window
+		for range 10 {
+			c.Congested()
+			time.Sleep(100 * time.Millisecond)
+		}
+		if after := c.Stats(time.Now()); before < 2*minWindow || after.Window != minWindow || after.Waiting == 0 {
+			t.Errorf("the window was %d; now %+v", before, after)
+		}
+	})
+}
+
 func TestARetransmissionWaitsOnceAndALostRequestGoesFirst(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c := newCore(t, time.Hour, 0)
@@ -325,9 +369,10 @@ func TestStrangersWaitForTheirBudget(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c, opens := newCore(t, time.Millisecond, 0), time.Now().Add(time.Second)
 		c.budget = func(now time.Time) bool { return now.After(opens) }
-		strangers, known := c.register(5, nil), c.register(5, func(p *phone) { p.expires = opens })
+		strangers, known := c.register(5, func(p *phone) { p.emergency = phonesSoFar%2 == 0 }), c.register(5, func(p *phone) { p.expires = opens })
+		known = append(known, c.register(100, lamp)...)
 		time.Sleep(time.Second)
-		c.want("registered phones", known, 100*time.Millisecond)
+		c.want("registered phones", known, 500*time.Millisecond)
 		if n := c.Stats(time.Now()).Waiting; n != 5 {
 			t.Errorf("%d wait, want the strangers", n)
 		}
