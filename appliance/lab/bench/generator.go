@@ -218,7 +218,7 @@ func (g *generator) receive(raw []byte, from net.Addr) {
 	n, err := strconv.Atoi(number)
 	o := g.under[n]
 	switch {
-	case m.IsRequest() && (err != nil || m.Method() == "NOTIFY" || o != nil && o.peer == provider):
+	case m.IsRequest() && (err != nil || m.Method() == "NOTIFY"):
 		g.accept(m, from)
 	case err != nil:
 	case !m.IsRequest() && o != nil:
@@ -231,18 +231,10 @@ func (g *generator) receive(raw []byte, from net.Addr) {
 	}
 }
 
-// accept answers a request that belongs to no operation with 200, from the address in its
-// Request-URI: a NOTIFY, a keep-alive, or a call to the provider.
+// accept answers a NOTIFY or a keep-alive with 200, from the address in its Request-URI.
 func (g *generator) accept(m *sipmsg.Message, from net.Addr) {
 	uri, _ := sipmsg.ParseURI(m.RequestURI())
-	at, ok := uri.HostPort()
-	if !ok || m.Method() == "ACK" {
-		return
+	if at, ok := uri.HostPort(); ok && m.Method() != "ACK" {
+		g.socket.send(source(at.Addr().AsSlice()), from, m.Response(200, "", "callee").Append(nil))
 	}
-	resp := m.Response(200, "", "callee")
-	if m.Method() == "INVITE" {
-		resp.Add(sipmsg.Contact, "<sip:"+at.String()+">")
-		resp.SetBody("application/sdp", []byte(strings.ReplaceAll(sdp, "\n", "\r\n")))
-	}
-	g.socket.send(source(at.Addr().AsSlice()), from, resp.Append(nil))
 }

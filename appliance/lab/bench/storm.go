@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"time"
@@ -20,11 +21,6 @@ const (
 	talkers      = 400 // are registered before, and call each other
 	unregistered = 10  // make every second emergency call
 )
-
-// The generator plays the provider too, which answers the emergency number at once.
-const providerAddress = "127.63.0.1"
-
-var provider = &phone{user: "112"}
 
 // Storm describes the morning after a power cut. Of its Options, Users is the number of phones
 // that register at once, Rate that of calls a second meanwhile, and For how long it may last.
@@ -84,10 +80,12 @@ func (o Storm) prepare(ctx context.Context, c *localcluster.Cluster, g *generato
 	if err != nil {
 		return nil, err
 	}
-	if err := addProvider(ctx, c.Nodes[0].Admin, g.socket.port); err != nil {
+	ip := net.IPv4(127, 63, 0, 1) // the provider answers like a phone
+	provider := &phone{user: "112", at: fmt.Sprintf("%v:%d", ip, g.socket.port), from: source(ip)}
+	if err := addTrunk(ctx, c.Nodes[0].Admin, provider); err != nil {
 		return nil, err
 	}
-	l := &stormLoad{Storm: o, unregistered: phones[:unregistered], talkers: phones[unregistered:][:talkers], phones: phones[unregistered+talkers:]}
+	l := &stormLoad{Storm: o, provider: provider, unregistered: phones[:unregistered], talkers: phones[unregistered:][:talkers], phones: phones[unregistered+talkers:]}
 	registered := l.talkers
 	if o.Rebooted {
 		registered = phones[unregistered:]
@@ -98,9 +96,9 @@ func (o Storm) prepare(ctx context.Context, c *localcluster.Cluster, g *generato
 	return l, o.limit(c)
 }
 
-func addProvider(ctx context.Context, admin *api.Client, port int) error {
+func addTrunk(ctx context.Context, admin *api.Client, provider *phone) error {
 	trunk := api.DefaultTrunk()
-	trunk.Name, trunk.Server, trunk.Transport, trunk.Number = "provider", fmt.Sprintf("%v:%d", providerAddress, port), "udp", "+4930555010"
+	trunk.Name, trunk.Server, trunk.Transport, trunk.Number = "provider", provider.at, "udp", "+4930555010"
 	trunk.Relay, trunk.ProbeSeconds = "never", 0
 	_, err := admin.Set(ctx, "dial.emergency_numbers", provider.user)
 	if err == nil {

@@ -19,6 +19,7 @@ const (
 type stormLoad struct {
 	Storm
 	phones, talkers, unregistered []*phone
+	provider                      *phone
 	halfway                       func() // may be nil
 
 	g          *generator
@@ -74,7 +75,7 @@ func (l *stormLoad) next(g *generator) (*operation, time.Time) {
 	switch n := r.Emergency.Number; {
 	case !emergency.After(g.now):
 		callers := [][]*phone{l.talkers, l.unregistered}[n%2]
-		return l.call(&r.Emergency, callers[n/2%len(callers)], provider, emergency), emergency
+		return l.call(&r.Emergency, callers[n/2%len(callers)], l.provider, emergency), emergency
 	case !call.After(g.now):
 		return l.call(&r.Calls, l.talkers[r.Calls.Number%(talkers/2)], l.talkers[talkers/2+l.random.IntN(talkers/2)], call), call
 	case len(l.planned) == 0:

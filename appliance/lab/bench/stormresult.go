@@ -26,8 +26,8 @@ type StormResult struct {
 	Subscribed      int     `json:"subscribed"`
 	SubscribedAfter float64 `json:"subscribed_after_s"`
 
-	Emergency Delays         `json:"emergency_calls"` // from the first INVITE to the 200
-	Calls     Delays         `json:"calls"`           // the same, without the ringing
+	Emergency Delays         `json:"emergency_calls"` // from the first INVITE to the 200, without the ringing
+	Calls     Delays         `json:"calls"`           // likewise
 	Byes      Delays         `json:"byes"`            // of both
 	Failed    map[string]int `json:"failed"`          // attempts of every kind, by cause
 
