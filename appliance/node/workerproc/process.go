@@ -181,7 +181,7 @@ type Process struct {
 const (
 	maxCalling = 4096 // proposals and reservations under way; more wait
 
-	routerWindow   = 16       // activities under way, beyond which new requests wait
+	routerWindow   = 8        // activities under way, beyond which new requests wait
 	maxRegistering = 8192     // registrations in progress; about 10 kB each
 	maxRefusals    = 16384    // refused requests whose repeats get the same answer; about 1 kB each
 	maxWaiting     = 64 << 20 // bytes of the requests from the wire that are in progress; each hop has as much
