@@ -38,6 +38,8 @@ type UpdateOptions struct {
 	// KeepHashes says that the hashes may be only some of a password's. If one of them
 	// is stored already, the password is the same, and its other hashes stay.
 	KeepHashes bool `json:"keep_hashes,omitempty"`
+	// Details are stored after the subscriber.
+	Details UserDetails `json:"details,omitzero"`
 }
 
 // DefaultAMF has the separation bit set (TS 33.102 Annex H).

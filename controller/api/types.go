@@ -246,6 +246,7 @@ type Alarm struct {
 // Subscriber is one provisioned subscription. Its secret never leaves the node.
 type Subscriber struct {
 	IMPI       string     `json:"impi"`
+	Name       string     `json:"name,omitempty"`
 	Realm      string     `json:"realm"`
 	Identities []Identity `json:"identities"`
 	Algorithms []string   `json:"algorithms"` // for which a secret is stored: MD5, SHA-256
@@ -277,6 +278,7 @@ type Identity struct {
 // NewSubscriber is a subscriber to store; one of the same IMPI is replaced.
 type NewSubscriber struct {
 	IMPI       string      `json:"impi"`
+	Name       string      `json:"name,omitempty"` // "": a stored one stays
 	Realm      string      `json:"realm"`
 	Identities []Identity  `json:"identities"`
 	HA1        Credentials `json:"ha1"`           // for the IMPI as digest user name; zero: none

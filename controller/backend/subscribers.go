@@ -18,7 +18,7 @@ import (
 )
 
 func shown(sub state.Subscriber) api.Subscriber {
-	out := api.Subscriber{IMPI: sub.IMPI, Realm: sub.Realm, Identities: []api.Identity{}, Algorithms: digestAlgorithms(sub), UserNames: userNames(sub)}
+	out := api.Subscriber{IMPI: sub.IMPI, Name: sub.Name, Realm: sub.Realm, Identities: []api.Identity{}, Algorithms: digestAlgorithms(sub), UserNames: userNames(sub)}
 	for _, id := range sub.Identities {
 		out.Identities = append(out.Identities, api.Identity{URI: id.URI, Set: id.Set, Barred: id.Barred})
 	}
@@ -46,7 +46,7 @@ func (s *Backend) Subscriber(_ context.Context, name string) (api.Subscriber, er
 
 // stored turns what an operator gives into what the state keeps.
 func (s *Backend) stored(n api.NewSubscriber) (state.Subscriber, *api.Error) {
-	out := state.Subscriber{IMPI: n.IMPI, Realm: n.Realm, HA1: hashes(n.HA1), ShortHA1: hashes(n.ShortHA1)}
+	out := state.Subscriber{IMPI: n.IMPI, Name: n.Name, Realm: n.Realm, HA1: hashes(n.HA1), ShortHA1: hashes(n.ShortHA1)}
 	if out.Realm == "" {
 		out.Realm = s.cfg.Domain
 	}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -207,6 +208,8 @@ func (c *change) run(cmd *Command) Result {
 		r = c.putServices(cmd.PutServices)
 	case cmd.SMS != nil:
 		r = c.s.sms.change(cmd.SMS)
+	case cmd.Rename != nil:
+		r = c.rename(cmd.Rename)
 	}
 	c.checkOwners(cmd)
 	c.endSpreads()
@@ -486,12 +489,14 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 	subs := make([]Subscriber, len(p.Subscribers))
 	for i := range p.Subscribers {
 		subs[i] = p.Subscribers[i].clone()
-		subs[i].Since = c.s.index
+		if !p.Restore {
+			subs[i].Since = c.s.index
+		}
 		old, ok := c.subscriber(subs[i].IMPI)
 		if !ok {
 			continue
 		}
-		subs[i].Since = old.Since
+		subs[i].Since, subs[i].Name = old.Since, cmp.Or(subs[i].Name, old.Name)
 		if subs[i].AKA.sameSIM(old.AKA) && subs[i].AKA.Offset == 0 {
 			subs[i].AKA.Offset = old.AKA.Offset
 		}

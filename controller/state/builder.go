@@ -161,7 +161,7 @@ func (b *builder) audit(e AuditEntry) error {
 func (b *builder) subscriber(k kept) error {
 	sub, parts, _ := k.split(b.ids)
 	b.ids = sub.Identities
-	if parts&(hasShortMD5|hasShortSHA256) != 0 && b.c.s.Schema() < ShortNameVersion {
+	if parts&(hasShortMD5|hasShortSHA256) != 0 && b.c.s.Schema() < ShortNameVersion || sub.hasName() && b.c.s.Schema() < HolderVersion {
 		return fmt.Errorf("subscriber %s has a field that snapshot version %d lacks", sub.IMPI, b.c.s.Schema())
 	}
 	if _, ok := b.c.subscribers.add(sub.IMPI, k); !ok {

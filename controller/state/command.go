@@ -20,7 +20,7 @@ import (
 //     Assign and min-user take them into account.
 //   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, membership, and the dial plan.
 //   - 4: a trunk's client certificate and mandatory SRTP, incidents, a caller's limits, users' services, and short messages.
-//   - 5: who may set a night switch, and which targets are internal.
+//   - 5: who may set a night switch, which targets are internal and whose they are, and users' names.
 const Version = 5
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
@@ -88,6 +88,8 @@ type Command struct {
 	PutIncident *Incident    `cbor:"incident,omitempty"`
 	PutServices *PutServices `cbor:"services,omitempty"`
 	SMS         *SMSChange   `cbor:"sms,omitempty"`
+
+	Rename *Rename `cbor:"rename,omitempty"`
 }
 
 // Init gives the cluster its identity, once.
@@ -131,6 +133,8 @@ type Unassign struct {
 type PutSubscribers struct {
 	Subscribers []Subscriber `cbor:"s"`
 	New         bool         `cbor:"n,omitempty"` // refuse an IMPI that exists instead of replacing it
+	// Restore says that a subscriber whose IMPI is free keeps its Since, and so is the Holder that it was.
+	Restore bool `cbor:"r,omitempty"`
 }
 
 // RemoveSubscriber removes a subscriber and its profile, frees its identities and ends their
@@ -225,6 +229,7 @@ func (c *Command) op() string {
 		{"put remote server", c.PutRemoteServer != nil}, {"put membership", c.PutMembership != nil},
 		{"change dial plan", c.DialPlan != nil}, {"put incident", c.PutIncident != nil},
 		{"renumber", c.Renumber != nil}, {"put services", c.PutServices != nil}, {"change short messages", c.SMS != nil},
+		{"rename subscriber", c.Rename != nil},
 	} {
 		if o.set {
 			name, n = o.name, n+1
@@ -307,6 +312,8 @@ func (c *Command) Validate() error {
 		return c.PutServices.validate()
 	case c.SMS != nil:
 		return c.SMS.validate()
+	case c.Rename != nil:
+		return c.Rename.validate()
 	case c.AckAlarm != nil:
 		return c.AckAlarm.validate()
 	case c.Renumber != nil:

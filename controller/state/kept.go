@@ -10,7 +10,7 @@ import (
 // kept is a subscriber as a State holds it: all of it in one string, a quarter of
 // what its parts would take. What is read of it shares its memory.
 //
-//	parts:1 since [impi] [realm] count identities [HA1] [short HA1] [K:16 OPc:16 AMF:2 offset]
+//	parts:1 [name] since [impi] [realm] count identities [HA1] [short HA1] [K:16 OPc:16 AMF:2 offset]
 //
 // Numbers are varints, texts and keys have their length in front, and an identity
 // is its set, doubled, with 1 for a barred one, and its URI. An HA1 is [MD5:16]
@@ -26,6 +26,7 @@ const (
 	realmInIMPI // the realm is what follows @ in the IMPI
 	hasShortMD5
 	hasShortSHA256
+	hasName
 )
 
 const sipScheme = "sip:"
@@ -58,7 +59,12 @@ func keepWith(s Subscriber, parts byte, hashes []byte) kept {
 	if s.AKA != nil {
 		parts |= hasAKA
 	}
-	b := binary.AppendUvarint(append(make([]byte, 0, 256), parts), s.Since)
+	b := append(make([]byte, 0, 256), parts)
+	if s.Name != "" {
+		b[0] |= hasName
+		b = appendText(b, s.Name)
+	}
+	b = binary.AppendUvarint(b, s.Since)
 	if parts&impiInURI == 0 {
 		b = appendText(b, s.IMPI)
 	}
@@ -149,6 +155,15 @@ func (k kept) subscriber(secrets bool) Subscriber {
 	return s
 }
 
+// name is Subscriber.Name, and "" for nobody.
+func (k kept) name() string {
+	if k == "" || k[0]&hasName == 0 {
+		return ""
+	}
+	r := reader{string(k[1:])}
+	return r.text()
+}
+
 // schemes is Subscriber.Schemes. The first three parts have the bits of the schemes.
 func (k kept) schemes() Schemes {
 	short := k[0] & (hasShortMD5 | hasShortSHA256) / hasShortMD5
@@ -159,6 +174,9 @@ func (k kept) schemes() Schemes {
 func (k kept) split(ids []Identity) (s Subscriber, parts byte, r reader) {
 	r = reader{string(k)}
 	parts = r.take(1)[0]
+	if parts&hasName != 0 {
+		s.Name = r.text()
+	}
 	s.Since = r.number()
 	if parts&impiInURI == 0 {
 		s.IMPI = r.text()

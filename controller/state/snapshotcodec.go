@@ -40,7 +40,7 @@ func (k kept) appendRecord(b cborenc.Buffer) cborenc.Buffer {
 	s, parts, r := k.split(nil)
 	long, short := r.hashes(parts, hasMD5), r.hashes(parts, hasShortMD5)
 	aka := r.aka(parts)
-	b = b.Pairs(1).String("sub").Pairs(3 + countTrue(aka != nil, long != hashes{}, s.Since != 0, short != hashes{}))
+	b = b.Pairs(1).String("sub").Pairs(3 + countTrue(aka != nil, long != hashes{}, s.Since != 0, s.Name != "", short != hashes{}))
 	if aka != nil {
 		b = b.String("a").Pairs(3 + countTrue(aka.Offset != 0)).String("a").Binary(aka.AMF[:])
 		if aka.Offset != 0 {
@@ -63,7 +63,11 @@ func (k kept) appendRecord(b cborenc.Buffer) cborenc.Buffer {
 		}
 		b = b.String("u").String(id.URI)
 	}
-	return short.appendField(b.String("r").String(s.Realm), "sh")
+	b = b.String("r").String(s.Realm)
+	if s.Name != "" {
+		b = b.String("dn").String(s.Name)
+	}
+	return short.appendField(b, "sh")
 }
 
 func (h hashes) appendField(b cborenc.Buffer, key string) cborenc.Buffer {
@@ -134,6 +138,9 @@ func decodeSubscriber(raw []byte) (kept, bool) {
 	}
 	if f.next("r") {
 		s.Realm = view(r.Text())
+	}
+	if f.next("dn") {
+		s.Name = view(r.Text())
 	}
 	if ok && f.next("sh") {
 		secrets, short, ok = decodeHA1(&r, secrets, hasShortMD5)

@@ -24,6 +24,8 @@ type Subscriber struct {
 	// Since is the index of the log entry that added the subscriber: one who was
 	// removed and added again is another. Apply sets it.
 	Since uint64 `cbor:"n,omitempty" json:"-"`
+	// Name is what people call the user. A replacement without one keeps it; see Rename.
+	Name string `cbor:"dn,omitempty" json:"name,omitempty"`
 }
 
 // Identity is a public identity (IMPU). The first identity of a set that is
@@ -99,6 +101,9 @@ func (s Subscriber) Validate() error {
 		if err := checkText("realm", s.Realm, maxName); err != nil {
 			return fmt.Errorf("subscriber %s: %w", s.IMPI, err)
 		}
+	}
+	if err := CheckUserName(s.Name); err != nil {
+		return fmt.Errorf("subscriber %s: %w", s.IMPI, err)
 	}
 	if len(s.Identities) == 0 {
 		return invalid("subscriber %s has no public identity", s.IMPI)

@@ -18,6 +18,11 @@ func (c *Command) Since() int {
 	switch {
 	case c.RaiseSchema != nil:
 		return max(ShortNameVersion, c.RaiseSchema.To)
+	case c.Rename != nil,
+		c.PutSubscribers != nil && (c.PutSubscribers.Restore || slices.ContainsFunc(c.PutSubscribers.Subscribers, Subscriber.hasName)),
+		c.PutProfile != nil && c.PutProfile.Subscriber != nil && c.PutProfile.Subscriber.hasName(),
+		c.PutExternal != nil && c.PutExternal.Subscriber.hasName():
+		return HolderVersion
 	case c.PutSubscribers != nil && slices.ContainsFunc(c.PutSubscribers.Subscribers, Subscriber.hasShortHA1):
 		return ShortNameVersion
 	case c.Renumber != nil, c.PutNode != nil && c.PutNode.withoutService():

@@ -5198,6 +5198,8 @@ components:
           description: The line number that errors name.
           format: int64
           type: integer
+        name:
+          type: string
         realm:
           type: string
         short_ha1:
@@ -6557,6 +6559,8 @@ components:
           items:
             type: string
           type: array
+        name:
+          type: string
         realm:
           type: string
         revision:
@@ -6600,6 +6604,8 @@ components:
       properties:
         aka:
           $ref: '#/components/schemas/AKA'
+        details:
+          $ref: '#/components/schemas/UserDetails'
         ha1:
           $ref: '#/components/schemas/Credentials'
         identities:
@@ -6618,6 +6624,8 @@ components:
           description: The line number that errors name.
           format: int64
           type: integer
+        name:
+          type: string
         numbers:
           description: tel URIs to add to the first registration set.
           items:
@@ -7063,6 +7071,20 @@ components:
         - path
         - service_route
         - expires
+      type: object
+    UserDetails:
+      additionalProperties: false
+      properties:
+        caller:
+          $ref: '#/components/schemas/CallerChange'
+        mailbox:
+          $ref: '#/components/schemas/MailboxChange'
+        public_numbers:
+          items:
+            type: string
+          type: array
+        services:
+          $ref: '#/components/schemas/ServicesChange'
       type: object
     UserLine:
       properties:
