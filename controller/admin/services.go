@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"encoding/json"
 	"net/http"
 
 	"bellwether/controller/api"
@@ -22,6 +23,11 @@ func (h *handler) serviceRoutes() []Route {
 		answer: received(func(r *http.Request, c api.ServicesChange) (any, error) {
 			return h.src.DialPlan().SetUserServices(r.Context(), c)
 		}),
+	}, {
+		ID: "listReferences", Method: "GET", Path: api.PathReferences, Role: api.Viewer,
+		Summary: "List all that names a user: routes, groups, forwardings, menus and mailboxes",
+		Params:  []Param{required("user", "The user.", "alice")}, Response: []api.Reference{},
+		answer: named("user", h.references),
 	}, {
 		ID: "listExtensions", Method: "GET", Path: api.PathExtensions, Role: api.Viewer,
 		Summary: "List ring groups, conference rooms and opening hours", Response: []api.Extension{},
@@ -62,4 +68,18 @@ func (h *handler) serviceRoutes() []Route {
 			return h.src.DialPlan().RemoveExtension(r.Context(), c)
 		}),
 	}}
+}
+
+// references joins those of the dial plan and of the media server.
+func (h *handler) references(r *http.Request, user string) (any, error) {
+	services, err := h.src.DialPlan().UserServices(r.Context(), user)
+	if err != nil {
+		return nil, err
+	}
+	result, err := h.src.Media(r.Context(), api.MediaQuery{Op: api.ListReferences, User: user})
+	ofMedia, _ := result.([]api.Reference)
+	if raw, encoded := result.(json.RawMessage); encoded && err == nil {
+		err = json.Unmarshal(raw, &ofMedia)
+	}
+	return notNil(append(services[0].Line.References, ofMedia...)), err
 }

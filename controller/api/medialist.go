@@ -122,6 +122,9 @@ func JoinSetAside(user, id string) string {
 }
 
 func (q MediaQuery) askCatalog(ctx context.Context, s MediaSource) (any, error) {
+	if r, ok := s.(ReferenceSource); ok && q.Op == ListReferences {
+		return r.References(ctx, q.User)
+	}
 	switch c, ok := s.(MediaCatalog); {
 	case !ok:
 	case q.Op == ListMailboxes:

@@ -129,6 +129,8 @@ type RingUser struct {
 	Subscriber bool           `json:"subscriber"`
 	Cluster    bool           `json:"cluster"` // the subscriber is the cluster's
 	Contacts   []RingContact  `json:"contacts"`
+	// Holder tells the subscriber from the earlier and later ones of this name.
+	Holder uint64 `json:"holder,omitempty"`
 }
 
 // RingContact is a phone that is registered at a ring.

@@ -69,6 +69,7 @@ type UserLine struct {
 	PublicNumbers  []string      `json:"public_numbers,omitempty"`  // whose routes name the user
 	TargetOf       []string      `json:"target_of,omitempty"`       // the first few routes, groups and users that send calls to the user
 	Hours          *OpeningHours `json:"hours,omitempty"`
+	References     []Reference   `json:"references,omitempty"` // all in the dial plan that names the user
 }
 
 // ServicesChange changes the fields of UserServices that are not nil. A target is removed by

@@ -17,8 +17,8 @@ func (s *Backend) finishUpgrade(ctx context.Context, l consensus.Leadership) {
 	call := reach.Call{State: st, Domain: s.cfg.Domain}
 	cmds := call.MarkInternal(slices.Collect(st.AllMMTel()), slices.Collect(st.Extensions()))
 	for _, g := range st.AgentGroups() {
-		if !slices.Equal(call.InternalAgents(g), st.InternalAgents(g.Name)) {
-			cmds = append(cmds, s.putMarked(g))
+		if !slices.Equal(call.InternalAgents(g, false), st.InternalAgents(g.Name)) {
+			cmds = append(cmds, s.putMarked(g, false))
 		}
 	}
 	for _, cmd := range cmds {
@@ -29,7 +29,11 @@ func (s *Backend) finishUpgrade(ctx context.Context, l consensus.Leadership) {
 }
 
 // putMarked returns the command that stores a valid agent group, with the marks of its internal targets.
-func (s *Backend) putMarked(g state.AgentGroup) state.Command {
-	put, _ := g.Put(reach.Call{State: s.cfg.Controller.State(), Domain: s.cfg.Domain}.InternalAgents(g)...) // marks make no group invalid
+func (s *Backend) putMarked(g state.AgentGroup, named bool) state.Command {
+	put, _ := g.Put(s.call().InternalAgents(g, named)...) // marks make no group invalid
 	return put
+}
+
+func (s *Backend) call() reach.Call {
+	return reach.Call{State: s.cfg.Controller.State(), Domain: s.cfg.Domain}
 }

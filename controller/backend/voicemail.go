@@ -21,7 +21,7 @@ const mediaTimeout = 25 * time.Second
 // idempotentMediaOps read or set. A second removal would fail, and a second test would send a second mail.
 var idempotentMediaOps = []api.MediaOp{
 	api.ListMailboxes, api.ShowMailbox, api.GetMessage, api.GetGreeting,
-	api.ListAttendants, api.ShowAttendant, api.GetPrompt, api.ShowVoicemailSettings,
+	api.ListAttendants, api.ShowAttendant, api.GetPrompt, api.ShowVoicemailSettings, api.ListReferences,
 	api.SetMailbox, api.SetAttendant, api.SetVoicemailSettings,
 }
 
@@ -56,7 +56,7 @@ func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (_ any, err error
 		return nil, reply.Error.Advise("upgrade the node of worker " + g.Serving)
 	case reply.Error != nil:
 		return nil, reply.Error
-	case !lists && q.Op != api.ShowMailbox && q.Op != api.ShowAttendant:
+	case !lists && q.Op != api.ShowMailbox && q.Op != api.ShowAttendant && q.Op != api.ListReferences:
 		s.Record(ctx, string(q.Op), q.User, mediaDetail(q))
 	}
 	switch {
@@ -81,6 +81,8 @@ func withoutVoicemailWorker(op api.MediaOp) (any, error) {
 		return api.VoicemailSettings{Language: api.PromptLanguages()[0]}, nil
 	case api.SendTestEmail:
 		return nil, api.Errorf(api.Conflict, "no mail server is set").Advise("see bellwether voicemail configure")
+	case api.ListReferences:
+		return []api.Reference{}, nil
 	case api.ListAttendants:
 		return api.AttendantPage{Attendants: []api.AttendantSummary{}}, nil
 	}

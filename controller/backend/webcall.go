@@ -36,7 +36,7 @@ func (s *Backend) EndWebCall(ctx context.Context, callID string) (api.WebCallSta
 func (s *Backend) AgentGroups(context.Context) ([]api.AgentGroup, error) {
 	all := []api.AgentGroup{}
 	for _, g := range s.cfg.Controller.State().AgentGroups() {
-		all = append(all, api.AgentGroup(g))
+		all = append(all, api.AgentGroup(s.call().WithoutLapsedAgents(g)))
 	}
 	return all, nil
 }
@@ -48,7 +48,7 @@ func (s *Backend) AgentGroup(_ context.Context, name string) (api.AgentGroup, er
 		return api.AgentGroup{}, api.Errorf(api.NotFound, "there is no agent group %.64q", name).
 			Advise("list the groups with 'bellwether webcall group list'")
 	}
-	return api.AgentGroup(g), nil
+	return api.AgentGroup(s.call().WithoutLapsedAgents(g)), nil
 }
 
 // PutAgentGroup stores a group, and returns when the proxies have the group. The check
@@ -58,7 +58,7 @@ func (s *Backend) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace b
 	if err != nil {
 		return err
 	}
-	put := s.putMarked(state.AgentGroup(g))
+	put := s.putMarked(state.AgentGroup(g), true)
 	what := "webcall group add"
 	if _, exists := s.cfg.Controller.State().AgentGroup(g.Name); exists {
 		if !replace {

@@ -57,7 +57,7 @@ func NewAgentGroup(name string, agents ...string) AgentGroup {
 
 // Put returns the command that stores the group, or why the group is invalid. The
 // syntax of the agents' URIs and of the opening hours is the caller's to check. internal are
-// the numbers among its targets that are of the home domain.
+// the marks of its targets.
 func (g AgentGroup) Put(internal ...string) (Command, error) {
 	if len(g.Name) > 64 {
 		return Command{}, invalid("the group's name has %d bytes, more than 64", len(g.Name))

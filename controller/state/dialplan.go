@@ -88,6 +88,9 @@ type Caller struct {
 func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
 
 func (d *DialPlanChange) since() int {
+	if slices.ContainsFunc(d.PutRoutes, Route.hasHolders) || slices.ContainsFunc(d.RemoveRoutes, Route.hasHolders) {
+		return HolderVersion
+	}
 	if d.PutMMTel != nil || d.PutExtension != nil || d.BaseMMTel != nil || d.BaseExtension != nil {
 		return max(d.PutMMTel.since(), d.BaseMMTel.since(), d.PutExtension.since(), d.BaseExtension.since())
 	}

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// HolderVersion is the first Version that has Subscriber.Name, Rename and PutSubscribers.Restore.
+// HolderVersion is the first Version that has Subscriber.Name, Rename, PutSubscribers.Restore and Route.Holders.
 const HolderVersion = 5
 
 // MaxNameLength is the limit of a user's name, in characters.

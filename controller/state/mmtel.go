@@ -73,8 +73,7 @@ type MMTel struct {
 	NoCallWaiting bool   `cbor:"c,omitempty"` // a user who is in a call or dials one is busy (TS 24.615)
 	PickupGroup   string `cbor:"p,omitempty"` // the users with this name pick up each other's calls
 
-	// Internal has the Targets that were numbers of the home domain when they were stored. None of
-	// them is read as an outside number once its user, group, room or attendant is gone.
+	// Internal has the marks of the Targets; see Names.Mark.
 	Internal Names `cbor:"t,omitempty"`
 }
 

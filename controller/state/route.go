@@ -33,6 +33,8 @@ type Route struct {
 	Mailbox     string   `cbor:"v,omitempty"` // a canonical identity
 	Subscribers bool     `cbor:"a,omitempty"` // the subscriber with the called number or name
 	Block       bool     `cbor:"b,omitempty"` // no further route is tried
+	// Holders has, for each of Identities, the user that it was when the route was added, or 0.
+	Holders []Holder `cbor:"h,omitempty"`
 
 	Priority    int    `cbor:"p,omitempty"` // the lowest first
 	Weight      int    `cbor:"w,omitempty"` // share among equal priorities; 0 counts as 1
@@ -97,6 +99,8 @@ func (r *Route) Validate() error {
 		return invalid("class, strip and prepend have no effect with this target; leave them out")
 	case len(r.Prepend) > maxDigits || strings.Trim(strings.TrimPrefix(r.Prepend, "+"), "0123456789*#") != "":
 		return invalid("cannot prepend %.40q; use digits, * and #, after an optional +", r.Prepend)
+	case len(r.Holders) > 0 && len(r.Holders) != len(r.Identities()):
+		return invalid("the route has %d holders for %d identities", len(r.Holders), len(r.Identities()))
 	case r.Strip < 0 || r.Strip > digits:
 		return invalid("cannot strip %d digits: %s has %d", r.Strip, r.Match, digits)
 	}

@@ -36,7 +36,13 @@ func (s *State) MatchRoutes(found [][]*Route, incoming bool, number string) [][]
 // NumbersOf goes through the routes of whole international numbers that ring an identity,
 // those of groups last. For "" it goes through the international routes to all subscribers.
 func (s *State) NumbersOf(identity string) iter.Seq2[string, *Route] {
-	return entriesUnder(s.dial.numbers, identity+" ")
+	return func(yield func(string, *Route) bool) {
+		for key, r := range entriesUnder(s.dial.numbers, identity+" ") {
+			if !s.Lapsed(r, identity) && !yield(key, r) {
+				return
+			}
+		}
+	}
 }
 
 // numberKeys returns the route's keys in the index of NumbersOf.
@@ -88,7 +94,7 @@ func (p *dialPlan) changeRoutes(remove, put []Route) *Error {
 				return unknownTrunk(*name)
 			}
 		}
-		r.Users = slices.Clone(r.Users)
+		r.Users, r.Holders = slices.Clone(r.Users), slices.Clone(r.Holders)
 		t.remove(&r)
 		if err := t.add(&r); err != nil {
 			return err

@@ -8,8 +8,11 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/reach"
+	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/attendant"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/options"
+	"bellwether/media/mediaserver/voicemail"
 )
 
 // markInternalTargets adds the marks that a PN of version 0.2.0 has left out of the ring's records.
@@ -35,13 +38,33 @@ func (p *PN) markInternalTargets() {
 	if cmds := call.MarkInternal(users, extensions); len(cmds) > 0 {
 		_ = p.ChangeDialPlan(p.ctx, cmds, dialplan.Sites{}) // the next audit tries again
 	}
+	p.markMediaTargets(call.State)
 }
 
-// goneFrom returns the marked targets that a cluster no longer has. Only these marks are copied
+// markMediaTargets does the same for the menus, the mailboxes and the voicemail settings that this PN owns.
+func (p *PN) markMediaTargets(st *state.State) {
+	domain := p.cfg.Home.Domain
+	admin := mediaserver.Admin{
+		Store: p, Domain: domain,
+		Holder: func(_ context.Context, aor string) state.Holder { return st.HolderOf(aor) },
+		Exists: func(_ context.Context, aor string) bool { return dialplan.Exists(st, aor) },
+	}
+	for _, r := range p.ring.Select(func(key, name string) bool {
+		return name == voicemail.MembersName || key == options.Key || strings.HasPrefix(name, attendant.Prefix)
+	}) {
+		if records, err := p.get(r.Key); err == nil {
+			_ = admin.AddMarks(p.ctx, r.Key, records) // the next audit tries again
+		}
+	}
+}
+
+// goneFrom returns the marked targets that a cluster no longer has, or that have lapsed. Only these marks are copied
 // to the ring, which does not know every number of the cluster.
 func goneFrom(st *state.State, domain string, marked state.Names) state.Names {
-	existing := func(name string) bool {
-		return reach.Call{State: st, Domain: domain}.Internal(nil, state.Target(name)) != nil
+	existing := func(mark string) bool {
+		target := state.MarkedName(mark)
+		h, internal := reach.Call{State: st, Domain: domain}.HolderOf(target)
+		return (internal || h != 0) && !marked.Lapsed(target, h)
 	}
 	return state.NamesOf(slices.DeleteFunc(slices.Clone(marked), existing)...)
 }

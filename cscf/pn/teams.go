@@ -14,7 +14,7 @@ import (
 // Every PN keeps a mailbox that has members, so each member's owner can notify of it.
 
 func (p *PN) membersOf(mailbox string) []string {
-	return voicemail.MembersOf(p.knownAccount(mailbox).records)
+	return voicemail.CurrentMembers(p.knownAccount(mailbox).records, p.state().HolderOf)
 }
 
 // teamOf returns the mailbox whose summary a member's SUBSCRIBE asks for; "" for any other SUBSCRIBE.

@@ -1333,6 +1333,30 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/references:
+    get:
+      operationId: listReferences
+      summary: 'List all that names a user: routes, groups, forwardings, menus and mailboxes'
+      tags: [call services]
+      x-role: viewer
+      parameters:
+        - name: user
+          in: query
+          description: The user.
+          required: true
+          schema: {type: string}
+          example: alice
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/Reference'
+                type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/reload:
     post:
       operationId: reload
@@ -5658,6 +5682,18 @@ components:
         - action
         - reason
       type: object
+    Reference:
+      properties:
+        kind:
+          type: string
+        name:
+          type: string
+        role:
+          type: string
+      required:
+        - kind
+        - role
+      type: object
     Refusal:
       properties:
         at:
@@ -5817,6 +5853,10 @@ components:
             $ref: '#/components/schemas/RingContact'
           nullable: true
           type: array
+        holder:
+          format: int64
+          minimum: 0
+          type: integer
         hops:
           items:
             type: string
@@ -7104,6 +7144,10 @@ components:
         public_numbers:
           items:
             type: string
+          type: array
+        references:
+          items:
+            $ref: '#/components/schemas/Reference'
           type: array
         target_of:
           items:

@@ -35,6 +35,8 @@ type Admin struct {
 	// Exists, if not nil, reports whether an identity is a user, a group, a room or an attendant. A
 	// transfer that is stored with such a target never goes to an outside number.
 	Exists func(ctx context.Context, aor string) bool
+	// Holder, if not nil, returns that of an identity. What names a user means no later holder.
+	Holder func(ctx context.Context, aor string) state.Holder
 }
 
 var _ api.MediaCatalog = Admin{}
@@ -78,7 +80,7 @@ func (a Admin) Mailbox(ctx context.Context, user string) (api.Mailbox, error) {
 	view := api.Mailbox{
 		User: b.User, Enabled: b.Enabled, RingSeconds: b.RingSeconds, MaxMessages: b.MaxMessages, RetentionDays: b.RetentionDays,
 		HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, Messages: []api.VoiceMessage{}, SetAsideUntil: b.SetAsideUntil(),
-		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.Members,
+		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.CurrentMembers(a.holders(ctx)),
 	}
 	view.LockedUntil, view.OutsideLockedUntil = b.LockedUntil()
 	for _, m := range slices.Backward(b.Messages) {
@@ -120,7 +122,7 @@ func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxCh
 	if err != nil {
 		return api.Mailbox{}, err
 	}
-	c.Members, c.Owner, a.Vacant = members, a.Owner, nil
+	c.Members, c.MemberMarks, c.Owner, a.Vacant = members, a.memberMarks(ctx, nil, members), a.Owner, nil
 	b, err := a.open(ctx, user)
 	if err == nil {
 		err = b.Apply(ctx, c)
@@ -204,7 +206,7 @@ func (a Admin) SetAttendant(ctx context.Context, number string, change api.Atten
 	if err != nil {
 		return api.Attendant{}, coded(api.Invalid, err)
 	}
-	draft.MarkInternal(func(target string) bool { return a.exists(ctx, target) })
+	draft.MarkInternal(a.finder(ctx))
 	if err := draft.Save(ctx, a.Store, aor); err != nil {
 		return api.Attendant{}, coded(api.Unavailable, err)
 	}

@@ -47,3 +47,55 @@ func TestATransferToARemovedUserReachesNoOutsideNumber(t *testing.T) {
 		t.Errorf("the key 0 of a mailbox calls %s, want nobody", got)
 	}
 }
+
+func TestTheNextHolderIsNoMemberNoTargetOfAMenuAndNoOperator(t *testing.T) {
+	add := state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{
+		{IMPI: "41@" + domain, Identities: []state.Identity{{URI: "sip:41@" + domain}}},
+	}}}
+	for _, released := range []bool{false, true} { // a release has stored no marks
+		st, _ := state.New().Apply(1, []state.Command{add})
+		store, log := &kvtest.Store{}, slog.New(slog.DiscardHandler)
+		s := &Server{cfg: Config{
+			Store: store, Domain: domain, State: func() *state.State { return st }, Log: log,
+			Options: func() options.Options { return must(options.Load(t.Context(), store)) },
+		}}
+		s.voicemail.Store, s.voicemail.Domain, s.voicemail.Log, s.voicemail.Holder = store, domain, log, s.holder
+		admin := Admin{Store: store, Domain: domain, Holder: func(_ context.Context, aor string) state.Holder { return st.HolderOf(aor) }}
+		name := func(admin Admin) {
+			must(admin.SetMailbox(t.Context(), "41", api.MailboxChange{}))
+			must(admin.SetMailbox(t.Context(), "64", api.MailboxChange{Members: []string{"41"}}))
+			must(admin.SetAttendant(t.Context(), "1001", api.AttendantChange{Menu: []byte("menus: {main: {keys: {1: transfer 41, 2: mailbox 41}}}")}))
+			must(admin.SetVoicemailSettings(t.Context(), api.VoicemailSettingsChange{Operator: new("41")}))
+		}
+		expect := func(references int, operator, key1, key2, login string) {
+			t.Helper()
+			if got := must(admin.References(t.Context(), "41")); len(got) != references || s.mailboxOptions().Operator != operator {
+				t.Errorf("41 is named by %v, and the operator is %q", got, s.mailboxOptions().Operator)
+			}
+			for keys, want := range map[string]string{"1": key1, "2": key2, "64#": login} {
+				virtualtime.Test(t, func(t *testing.T) {
+					dialogue, _ := s.route(ivr.Service{URI: menuURI + target})
+					if keys == "64#" {
+						dialogue = func(c ivr.Call) { s.voicemail.RetrieveAny(c, "sip:41@"+domain) }
+					}
+					c := ivrtest.Dial(t, dialogue)
+					c.Press(keys)
+					c.Expect(want)
+				})
+			}
+		}
+		if released {
+			name(Admin{Store: store, Domain: domain})
+			for _, key := range []string{"sip:64@" + domain, "sip:1001@" + domain, options.Key} {
+				must(key, admin.AddMarks(t.Context(), key, must(store.Get(t.Context(), key))))
+			}
+		} else {
+			name(admin)
+		}
+		expect(3, "41", "[transfer sip:41@", "after the tone", "You have no messages.")
+		st, _ = st.Apply(2, []state.Command{{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "41@" + domain}}, add})
+		expect(0, "", "could not be connected", "no such mailbox", "enter your pin")
+		name(admin)
+		expect(3, "41", "[transfer sip:41@", "after the tone", "You have no messages.")
+	}
+}

@@ -92,7 +92,7 @@ func (s *Server) attend(number string, caller voicemail.Caller) (func(ivr.Call),
 		return s.apologise(err), 0
 	}
 	return func(c ivr.Call) {
-		attendant.Dialogue{Call: c, Attendant: a, Store: s.cfg.Store, Log: s.cfg.Log, Outside: s.outside, Deposit: func(user string) bool {
+		attendant.Dialogue{Call: c, Attendant: a, Store: s.cfg.Store, Log: s.cfg.Log, Outside: s.outside, Holder: s.holder, Deposit: func(user string) bool {
 			dialogue, _ := s.deposit(user, caller, false)
 			if dialogue != nil {
 				dialogue(c)

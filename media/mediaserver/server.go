@@ -118,7 +118,7 @@ func Start(cfg Config) (*Server, error) {
 		},
 		rooms: conference.Service{Log: cfg.Log},
 	}
-	s.voicemail.Options = s.mailboxOptions
+	s.voicemail.Options, s.voicemail.Holder = s.mailboxOptions, s.holder
 	if cfg.Do != nil {
 		s.endpoint.Follow = s.follow
 	}

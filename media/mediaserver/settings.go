@@ -37,7 +37,10 @@ func (a Admin) SetVoicemailSettings(ctx context.Context, change api.VoicemailSet
 	if o, err = o.With(change); err != nil {
 		return api.VoicemailSettings{}, coded(api.Invalid, err)
 	}
-	o.InternalOperator = before.InternalOperator && o.Operator == before.Operator || a.exists(ctx, o.Operator)
+	if h, _ := a.finder(ctx)(o.Operator); h != 0 && change.Operator != nil { // it is named again
+		before.Marks = nil
+	}
+	o.Marks = before.Marks.Mark([]string{o.Operator}, a.finder(ctx))
 	return viewOf(o), coded(api.Unavailable, o.Save(ctx, a.Store))
 }
 

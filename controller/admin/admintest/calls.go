@@ -98,6 +98,7 @@ var Calls = []struct {
 	{api.Viewer, "GET /v1/callers", ""},
 	{api.Administrator, "PUT /v1/callers", "{}"},
 	{api.Viewer, "GET /v1/services", ""},
+	{api.Viewer, "GET /v1/references?user=alice", ""},
 	{api.Administrator, "PUT /v1/services", "{}"},
 	{api.Viewer, "GET /v1/extensions", ""},
 	{api.Administrator, "DELETE /v1/extensions", "{}"},

@@ -163,3 +163,7 @@ func (source) DeleteVoiceMessage(context.Context, string, string) error { return
 func (source) RemoveAttendant(context.Context, string) error            { return nil }
 
 const alice = `{"impi":"alice@example.org","realm":"example.org","identities":[{"uri":"sip:alice@example.org"}],"ha1":{"md5":"0123456789abcdef0123456789abcdef"}}`
+
+func (source) References(context.Context, string) ([]api.Reference, error) {
+	return []api.Reference{{Kind: api.ReferenceMailbox, Name: "64", Role: "member"}}, nil
+}

@@ -98,7 +98,7 @@ func (a *Admin) claim(number string, name *string) (state.Extension, error) {
 // putExtension stores an extension, and warns if calls do not reach it.
 func (a *Admin) putExtension(ctx context.Context, what string, e state.Extension, text func(api.Extension) string) (api.DialPlanResult, error) {
 	base, _ := a.State.Extension(e.Number)
-	e.Internal = a.call().Internal(base.Internal, e.Targets()...)
+	e.Internal = a.call().Internal(base.Internal.Unmark(a.named...), e.Targets()...)
 	if err := a.stage(*e.PutOver(base).DialPlan); err != nil {
 		return api.DialPlanResult{}, err
 	}
@@ -143,6 +143,7 @@ func (a *Admin) members(group string, before []state.Target, texts []string) (al
 		member, gone := a.goneTarget(a.identityOf(group), text)
 		if !gone {
 			member = state.Target(a.number(text))
+			a.name(member)
 		}
 		if all = append(all, member); gone || member == "" || slices.Contains(before, member) { // the state refuses an empty one
 			continue
@@ -195,35 +196,10 @@ func (a *Admin) RemoveExtension(ctx context.Context, r api.ExtensionRemoval) (re
 	if taken { // the hours are those of whoever has the number now
 		left.Hours = e.Hours
 	}
+	names := senders(a.referencesTo(a.identityOf(e.Number)))
 	result, err = a.putExtension(ctx, r.Part+" remove", left, func(api.Extension) string { return "removed " + r.Part + " " + e.Number })
-	if names := a.references(state.Target(e.Number)); len(names) > 0 && !taken {
+	if len(names) > 0 && !taken {
 		result.Warnings = slices.Insert(result.Warnings, 0, e.Number+" is still a target of "+strings.Join(names, ", "))
 	}
 	return result, err
-}
-
-// references names the first few routes, extensions and users that send calls to a target.
-func (a *Admin) references(target state.Target) (names []string) {
-	identity := a.identityOf(string(target))
-	for _, r := range a.findRoutes(func(r *state.Route) bool { return slices.Contains(r.Users, identity) }) {
-		names = append(names, "the route for "+r.Match)
-	}
-	is := func(t state.Target) bool { return t == target || t == state.MailboxPrefix+target }
-	for e := range a.State.Extensions() {
-		if g := e.Group; g != nil && (is(g.Overflow) && e.Number != string(target) || slices.Contains(g.Members, target)) {
-			names = append(names, "group "+e.Number)
-		}
-		if e.Hours != nil && is(e.Hours.Closed) && e.Number != string(target) {
-			names = append(names, "the hours of "+e.Number)
-		}
-	}
-	for u := range a.State.AllMMTel() {
-		if slices.Contains([]state.Target{u.ForwardAlways, u.ForwardBusy, u.ForwardNoAnswer, u.ForwardUnreachable, u.AlsoRing}, target) {
-			names = append(names, u.IMPI)
-		}
-	}
-	if more := len(names) - maxWarnings; more > 0 {
-		return append(names[:maxWarnings], fmt.Sprintf("and %d more", more))
-	}
-	return names
 }

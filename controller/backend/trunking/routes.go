@@ -38,7 +38,7 @@ func (a *Admin) Routes(ctx context.Context, match, after string, limit int) (api
 			continue
 		}
 		if after == "" && r.Incoming && len(page.Warnings) < maxWarnings {
-			if err := a.checkUsers(r); err != nil {
+			if err := cmp.Or(a.checkUsers(r), a.lapsedRoute(r)); err != nil {
 				page.Warnings = append(page.Warnings, fmt.Sprintf("route for %s: %v", r.Match, err))
 			}
 		}
@@ -115,7 +115,7 @@ func (a *Admin) newRoute(in api.Route) (state.Route, error) {
 			return r, err
 		}
 	}
-	return r, cmp.Or(r.Validate(), a.checkUsers(&r))
+	return a.State.Bind(r), cmp.Or(r.Validate(), a.checkUsers(&r))
 }
 
 func (a *Admin) checkUsers(r *state.Route) error {

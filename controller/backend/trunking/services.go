@@ -66,19 +66,18 @@ func (a *Admin) line(impi string) *api.UserLine {
 	own, _ := a.State.Extension(dialplan.UserOf(owner))
 	line := &api.UserLine{Number: own.Number, Caller: a.caller(impi), MailboxSeconds: mailbox.RingSeconds, Hours: a.openingHours(own)}
 	sub, _ := a.State.Subscription(impi)
-	names := map[state.Target]bool{}
 	for _, id := range sub.Identities {
-		names[state.Target(dialplan.UserOf(id.URI))] = true
 		for _, r := range a.State.NumbersOf(id.URI) {
 			line.PublicNumbers = append(line.PublicNumbers, r.Match)
 		}
 	}
-	line.TargetOf = a.references(state.Target(own.Number))
+	line.References = a.referencesTo(owner)
+	line.TargetOf = senders(line.References)
 	slices.Sort(line.PublicNumbers)
 	line.PublicNumbers = slices.Compact(line.PublicNumbers)
-	for e := range a.State.Extensions() {
-		if e.Group != nil && slices.ContainsFunc(e.Group.Members, func(m state.Target) bool { return names[m] }) {
-			line.Groups = append(line.Groups, e.Number)
+	for _, r := range line.References {
+		if r.Kind == api.ReferenceGroup && r.Role == memberRole {
+			line.Groups = append(line.Groups, r.Name)
 		}
 	}
 	return line
@@ -90,6 +89,7 @@ func (a *Admin) SetUserServices(ctx context.Context, c api.ServicesChange) (resu
 	if err != nil {
 		return result, err
 	}
+	u = a.call().WithoutLapsed(u)
 	assign(&u.RingSeconds, c.RingSeconds)
 	assign(&u.DoNotDisturb, c.DoNotDisturb)
 	assign(&u.Withhold, c.Withhold)
@@ -108,7 +108,7 @@ func (a *Admin) SetUserServices(ctx context.Context, c api.ServicesChange) (resu
 		return result, err
 	}
 	base, _ := a.State.MMTel(u.IMPI)
-	u.Internal = a.call().Internal(base.Internal, u.Targets()...)
+	u.Internal = a.call().Internal(u.Internal, u.Targets()...)
 	if err := a.stage(*u.PutOver(base).DialPlan); err != nil {
 		return result, err
 	}

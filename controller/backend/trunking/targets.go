@@ -92,7 +92,15 @@ func (a *Admin) setTarget(field *state.Target, owner string, text *string) error
 	if *field = a.readTarget(owner, *text); *field == "" {
 		return nil
 	}
+	a.name(*field)
 	return a.checkTarget(owner, *field)
+}
+
+// name notes a target that the operator has given: it means its current holder, if it has one.
+func (a *Admin) name(target state.Target) {
+	if h, _ := a.call().HolderOf(string(target)); h != 0 {
+		a.named = append(a.named, string(target))
+	}
 }
 
 // goneTarget reports whether a text repeats an internal target of the identity owner that no longer
@@ -109,7 +117,7 @@ func (a *Admin) checkTarget(owner string, target state.Target) error {
 		return a.Refusal(err)
 	}
 	t := a.call().Resolve(owner, target)
-	switch problem := a.problem(owner, target); {
+	switch problem := a.problem(owner, a.call().Named(owner, target)); {
 	case t.Kind != reach.Mailbox && (a.sameParty(t.URI, owner) || t.Name == dialplan.UserOf(owner)):
 		return api.Errorf(api.Invalid, "%s cannot send its calls to itself", dialplan.UserOf(owner)).Advise("give another target")
 	case problem == "":
@@ -127,8 +135,7 @@ func (a *Admin) checkTarget(owner string, target state.Target) error {
 }
 
 // problem says why no call of the identity owner reaches a target now, or is "".
-func (a *Admin) problem(owner string, target state.Target) string {
-	t := a.call().Stored(owner, target)
+func (a *Admin) problem(owner string, t reach.Target) string {
 	switch reason := t.Decision.Reason; {
 	case t.Refusal != "":
 		return t.Refusal
@@ -171,7 +178,7 @@ func (a *Admin) apiTarget(owner string, target state.Target) api.CallTarget {
 	if target == "" {
 		return api.CallTarget{}
 	}
-	return api.CallTarget{To: string(target), Problem: a.problem(owner, target)}
+	return api.CallTarget{To: string(target), Problem: a.problem(owner, a.call().Stored(owner, target))}
 }
 
 // hops returns the ways of a call to some identities that ring together.

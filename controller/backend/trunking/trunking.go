@@ -34,6 +34,7 @@ type Admin struct {
 	Ring *Ring
 
 	staged    []state.Command
+	named     []string                    // the users among the targets that are given; see name
 	before    *snapshot                   // nil until a change begins
 	committed func(*state.DialPlanChange) // is told each part that commit has stored; may be nil
 

@@ -152,11 +152,11 @@ func incomingRoutes(st *state.State, number string, wanted func(*state.Route) bo
 
 // toUsers adds the step of a route, and reports whether its user or mailbox is there.
 func (c *call) toUsers(r *state.Route, number string) bool {
-	users := c.users(r, number)
-	if len(users) > 0 || r.Mailbox != "" {
+	users, mailbox := c.users(r, number), r.Mailbox != "" && !c.st.Lapsed(r, r.Mailbox)
+	if len(users) > 0 || mailbox {
 		c.add(r, Step{Users: users, Mailbox: r.Mailbox})
 	}
-	return r.Mailbox != "" || slices.ContainsFunc(users, func(user string) bool { return Exists(c.st, user) })
+	return mailbox || slices.ContainsFunc(users, func(user string) bool { return Exists(c.st, user) })
 }
 
 // overflows reports whether next may take a call from the user that an earlier route has found.
@@ -175,5 +175,5 @@ func (c *call) users(r *state.Route, number string) []string {
 			return []string{identity}
 		}
 	}
-	return slices.Clone(r.Users)
+	return slices.DeleteFunc(slices.Clone(r.Users), func(user string) bool { return c.st.Lapsed(r, user) })
 }

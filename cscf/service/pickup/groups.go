@@ -13,7 +13,7 @@ import (
 func fellows(st *state.State, domain, self string) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for e := range st.Extensions() {
-			if members := membersOf(st, domain, e.Group); slices.Contains(members, self) {
+			if members := membersOf(st, domain, e); slices.Contains(members, self) {
 				for _, impi := range members {
 					if !yield(e.Number, impi) {
 						return
@@ -33,14 +33,15 @@ func fellows(st *state.State, domain, self string) iter.Seq2[string, string] {
 	}
 }
 
-// membersOf returns the subscribers in a group, which may be nil.
-func membersOf(st *state.State, domain string, g *state.RingGroup) (impis []string) {
-	if g == nil {
+// membersOf returns the subscribers in the group of an extension, if it is one.
+func membersOf(st *state.State, domain string, e state.Extension) (impis []string) {
+	if e.Group == nil {
 		return nil
 	}
-	for _, t := range g.Members {
-		if impi := userOf(st, domain, string(t)); impi != "" {
-			impis = append(impis, impi)
+	for _, t := range e.Group.Members {
+		sub, ok := st.SubscriptionByIdentity(dialplan.Identity(st, domain, string(t)))
+		if ok && !e.Internal.Lapsed(string(t), sub.Holder()) {
+			impis = append(impis, sub.IMPI)
 		}
 	}
 	return impis

@@ -11,7 +11,7 @@ import (
 )
 
 // A web-call proxy dials the agents and the voicemail of a group like a phone. As for any stored
-// target, an internal one never becomes an outside number.
+// target, an internal one never becomes an outside number or another user.
 
 // agentTarget returns what a URI dials in the home domain, or "".
 func (c Call) agentTarget(uri string) state.Target {
@@ -22,26 +22,48 @@ func (c Call) agentTarget(uri string) state.Target {
 	return state.Target(dialplan.Dialled(u))
 }
 
-// InternalAgents is Internal for an agent group that is about to be stored.
-func (c Call) InternalAgents(g state.AgentGroup) state.Names {
-	targets := []state.Target{c.agentTarget(g.Voicemail)}
-	for _, uri := range g.Agents {
-		targets = append(targets, c.agentTarget(uri))
+// AgentTargets returns what some URIs dial in the home domain; "" for any other.
+func (c Call) AgentTargets(uris ...string) []state.Target {
+	targets := make([]state.Target, len(uris))
+	for i, uri := range uris {
+		targets[i] = c.agentTarget(uri)
 	}
-	return c.Internal(c.State.InternalAgents(g.Name), targets...)
+	return targets
 }
 
-// AgentGroup returns the group of a name, without the internal targets that have become outside numbers.
+// InternalAgents is Internal for an agent group that is about to be stored. With named, its targets
+// mean their current holders.
+func (c Call) InternalAgents(g state.AgentGroup, named bool) state.Names {
+	marks, targets := c.State.InternalAgents(g.Name), c.AgentTargets(append(slices.Clip(g.Agents), g.Voicemail)...)
+	for _, target := range targets {
+		if named && c.HasLapsed(marks, target) {
+			marks = marks.Unmark(string(target))
+		}
+	}
+	return c.Internal(marks, targets...)
+}
+
+// WithoutLapsedAgents returns a stored group without the targets that have a new holder.
+func (c Call) WithoutLapsedAgents(g state.AgentGroup) state.AgentGroup {
+	marks := c.State.InternalAgents(g.Name)
+	return without(g, func(uri string) bool { return c.HasLapsed(marks, c.agentTarget(uri)) })
+}
+
+// AgentGroup returns the group of a name, without the internal targets that have become outside
+// numbers or other users.
 func (c Call) AgentGroup(name string) (state.AgentGroup, bool) {
 	g, ok := c.State.AgentGroup(name)
-	marked := c.State.InternalAgents(name)
-	gone := func(uri string) bool {
+	marks := c.State.InternalAgents(name)
+	return without(g, func(uri string) bool {
 		target := c.agentTarget(uri)
-		return slices.Contains(marked, string(target)) && c.Resolve("", target).Decision.Local == ""
-	}
+		return marks.Marked(string(target)) && c.Resolve("", target).Decision.Local == "" || c.HasLapsed(marks, target)
+	}), ok
+}
+
+func without(g state.AgentGroup, gone func(uri string) bool) state.AgentGroup {
 	g.Agents = slices.DeleteFunc(g.Agents, gone)
 	if gone(g.Voicemail) {
 		g.Voicemail = ""
 	}
-	return g, ok
+	return g
 }

@@ -9,7 +9,7 @@ import (
 
 func TestARemovedAgentNeverBecomesAnOutsideNumber(t *testing.T) {
 	store := func(st *state.State, g state.AgentGroup) *state.State {
-		put, err := g.Put(Call{State: st, Domain: "x"}.InternalAgents(g)...)
+		put, err := g.Put(Call{State: st, Domain: "x"}.InternalAgents(g, true)...)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -132,11 +132,11 @@ func (c Call) ApplyCode(m *sipmsg.Message, dialled string) Outcome {
 		return Outcome{Says: service.Unavailable}
 	}
 	user, _ := c.State.MMTel(impi)
-	s := setting{Call: c, number: NumberAfter(dialled), user: user}
+	s := setting{Call: c, number: NumberAfter(dialled), user: c.WithoutLapsed(user)}
 	if strings.Trim(s.number, "+0123456789") != "" || !code.apply(&s) || s.user.Validate() != nil {
 		return Outcome{Says: service.InvalidNumber}
 	}
-	s.user.Internal = c.Internal(user.Internal, s.user.Targets()...)
+	s.user.Internal = c.Internal(s.user.Internal, s.user.Targets()...)
 	cmd := s.user.PutOver(user)
 	if extension, ok := c.State.Extension(s.extension.Number); ok {
 		if !c.maySwitch(impi, extension) {
@@ -159,7 +159,7 @@ func (s *setting) forward(field *state.Target) bool {
 	if t.Kind == Outside && dialplan.IsPublic(t.Decision.Number) {
 		*field = state.Target(t.Decision.Number)
 	}
-	return s.Usable(s.Stored(s.Caller, *field)) && !s.isCaller(t)
+	return s.Usable(s.Named(s.Caller, *field)) && !s.isCaller(t)
 }
 
 // canonical returns the number as a caller shows it, or as a trunk calls it.

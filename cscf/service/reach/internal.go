@@ -8,52 +8,108 @@ import (
 	"bellwether/cscf/service/dialplan"
 )
 
-// Gone is the Refusal of an internal target that the dial plan now reads as an outside number.
-const Gone = "does not exist"
+// The Refusals of a stored target whose user, group, room or attendant has been removed.
+const (
+	Gone   = "does not exist"   // and the dial plan now reads it as an outside number
+	Lapsed = "has a new holder" // whom nobody has named
+)
 
-// Stored is Resolve for a target in the services or the extension of an identity. An internal one
-// never becomes an outside number, whatever has become of its user, group, room or attendant.
+// Stored is Resolve for a target in the services or the extension of an identity. It means what it
+// meant when it was named: an internal one never becomes an outside number or another user.
 func (c Call) Stored(identity string, name state.Target) Target {
-	t := c.Resolve(identity, name)
-	if t.Kind != Outside {
-		return t
-	}
-	u, _ := c.State.MMTelOf(identity)
-	e, _ := c.State.Extension(dialplan.UserOf(identity))
-	// A local number is stored in international form, so these digits were internal, marked or not.
-	unmarked := dialplan.IsLocalNumber(c.State, t.Name, t.Decision.Number)
-	if unmarked || slices.Contains(u.Internal, t.Name) || slices.Contains(e.Internal, t.Name) {
-		return Target{Name: t.Name, URI: t.URI, Refusal: Gone}
+	t, marks := c.named(identity, name)
+	if len(marks) > 0 && marks.Lapsed(string(name), c.State.HolderOf(c.identityOf(t))) {
+		t.Refusal = Lapsed
 	}
 	return t
 }
 
-// Internal returns those of some targets that are marked as internal, or are numbers of the home
-// domain now. Whoever stores targets stores these beside them.
+// Named is Stored for a target that is being named again, and so means its current holder.
+func (c Call) Named(identity string, name state.Target) Target {
+	t, _ := c.named(identity, name)
+	return t
+}
+
+func (c Call) named(identity string, name state.Target) (Target, state.Names) {
+	u, _ := c.State.MMTelOf(identity)
+	e, _ := c.State.Extension(dialplan.UserOf(identity))
+	t, marks := c.Resolve(identity, name), e.Internal
+	if slices.Contains(u.Targets(), name) {
+		marks = u.Internal
+	}
+	// A local number is stored in international form, so these digits were internal, marked or not.
+	if t.Kind == Outside && (marks.Marked(t.Name) || dialplan.IsLocalNumber(c.State, t.Name, t.Decision.Number)) {
+		return Target{Name: t.Name, URI: t.URI, Refusal: Gone}, nil
+	}
+	return t, marks
+}
+
+// identityOf returns the user, group, room or attendant that a target names, or whose mailbox it
+// is. It is "" for a public number that only a route leads to a user.
+func (c Call) identityOf(t Target) string {
+	user := cmp.Or(t.Decision.Number, t.Name)
+	if box := DialledMailbox(c.State, t.URI); box != "" {
+		user, _ = box.Mailbox()
+	}
+	return dialplan.Identity(c.State, c.Domain, user)
+}
+
+// HolderOf returns the user whom a target names now, if any. internal says that it is a number of
+// the home domain, which could become an outside one.
+func (c Call) HolderOf(target string) (h state.Holder, internal bool) {
+	identity := c.identityOf(c.Resolve("", state.Target(target)))
+	return c.State.HolderOf(identity), identity != "" && dialplan.IsNumber(target)
+}
+
+// HasLapsed reports whether a target with some marks was named for another than its current holder.
+func (c Call) HasLapsed(marks state.Names, target state.Target) bool {
+	if !marks.Marked(string(target)) {
+		return false
+	}
+	h, _ := c.HolderOf(string(target))
+	return marks.Lapsed(string(target), h)
+}
+
+// Means returns a test of whether any of some stored targets names the party of an identity.
+func (c Call) Means(identity string) func(marks state.Names, targets ...state.Target) bool {
+	return func(marks state.Names, targets ...state.Target) bool {
+		return slices.ContainsFunc(targets, func(name state.Target) bool {
+			if name == "" {
+				return false
+			}
+			named := c.identityOf(c.Resolve("", name))
+			return (named == identity || c.sameUser(named, identity)) && !c.HasLapsed(marks, name)
+		})
+	}
+}
+
+// Internal returns the marks of some targets, given those that they have so far. Whoever stores
+// targets stores these beside them.
 func (c Call) Internal(marked state.Names, targets ...state.Target) state.Names {
 	if !c.storesMarks() {
 		return nil
 	}
-	var names []string
-	for _, target := range targets {
-		if name := string(target); slices.Contains(marked, name) || c.isHomeNumber(target) {
-			names = append(names, name)
-		}
+	names := make([]string, len(targets))
+	for i, target := range targets {
+		names[i] = string(target)
 	}
-	return state.NamesOf(names...)
+	return marked.Mark(names, c.HolderOf)
 }
 
-// isHomeNumber is false for a name such as alice, which cannot be an outside number, and for a
-// public number that only a route leads to a user.
-func (c Call) isHomeNumber(target state.Target) bool {
-	if _, mailbox := target.Mailbox(); mailbox || !dialplan.IsNumber(string(target)) {
-		return false
+// WithoutLapsed returns services without the targets that have a new holder. An edit begins with
+// it, so that naming the new holder for one forwarding revives no other.
+func (c Call) WithoutLapsed(u state.MMTel) state.MMTel {
+	marks := u.Internal
+	for _, field := range []*state.Target{&u.ForwardAlways, &u.ForwardBusy, &u.ForwardNoAnswer, &u.ForwardUnreachable, &u.AlsoRing} {
+		if c.HasLapsed(marks, *field) {
+			u.Internal, *field = u.Internal.Unmark(string(*field)), ""
+		}
 	}
-	return dialplan.Identity(c.State, c.Domain, cmp.Or(c.Resolve("", target).Decision.Number, string(target))) != ""
+	return u
 }
 
 // MarkInternal returns the commands that mark the internal targets of records that lack the marks,
-// such as those of version 0.2.0.
+// such as those of version 0.2.0, and of the routes in c.State.
 func (c Call) MarkInternal(users []state.MMTel, extensions []state.Extension) (cmds []state.Command) {
 	for _, base := range users {
 		u := base
@@ -66,6 +122,18 @@ func (c Call) MarkInternal(users []state.MMTel, extensions []state.Extension) (c
 		if e.Internal = c.Internal(e.Internal, e.Targets()...); !slices.Equal(e.Internal, base.Internal) {
 			cmds = append(cmds, e.PutOver(base))
 		}
+	}
+	var routes []state.Route
+	for r := range c.State.Routes() {
+		if !r.Incoming {
+			break
+		}
+		if bound := c.State.Bind(*r); !slices.Equal(bound.Holders, r.Holders) {
+			routes = append(routes, bound)
+		}
+	}
+	for part := range slices.Chunk(routes, state.MaxRouteChanges) {
+		cmds = append(cmds, state.PutRoutes(part...))
 	}
 	return cmds
 }

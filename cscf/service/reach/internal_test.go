@@ -2,10 +2,12 @@ package reach
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -121,5 +123,78 @@ func TestAFeatureCodeKeepsInternalAndLocalNumbersApart(t *testing.T) {
 	}
 	if local := applied(t, gone, *dial(gone, "1", "*7240022").Command); !ringsOutside(local) {
 		t.Error("the forwarding to a local number does not ring it")
+	}
+}
+
+// rings reports whether a call to 1 or 60 tries the user or the mailbox of a number.
+func rings(st *state.State, number string) bool {
+	for _, called := range []string{"1", "60"} {
+		p, _ := Call{State: st, Domain: "x"}.PlanFor(uriOf(called, "x"))
+		for _, s := range p.Steps {
+			if slices.ContainsFunc(s.Targets, func(t Target) bool { return t.Refusal == "" && strings.HasSuffix(t.Name, number) }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func TestAStoredTargetIsNotTheNumbersNextHolder(t *testing.T) {
+	remove := state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "u"}}
+	for _, target := range []state.Target{"4022", "alice", "mailbox:4022"} {
+		number, mailbox := target.Mailbox()
+		user := subscriber("u", uriOf(number, "x"))
+		for place, store := range places {
+			if mailbox && (place == "member" || place == "also ring") {
+				continue
+			}
+			before := marked(t, berlin(t, user, store(target)))
+			stored, _ := before.Subscriber("u")
+			for _, c := range []struct {
+				name string
+				then []state.Command
+				want bool
+			}{
+				{"is replaced", []state.Command{user}, true},
+				{"is added again", []state.Command{remove, user}, false},
+				{"gives the number to another", []state.Command{subscriber("u", "sip:other@x"), subscriber("v", uriOf(number, "x"))}, false},
+				{"is restored", []state.Command{remove, {PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{stored}, Restore: true}}}, true},
+			} {
+				st := applied(t, before, c.then...)
+				if got := rings(st, number); got != c.want || rings(marked(t, st), number) != c.want {
+					t.Errorf("the %q target %s %s, and rings: %t", place, target, c.name, got)
+				}
+			}
+		}
+	}
+}
+
+func TestNamingTheNewHolderRevivesNoOtherForwarding(t *testing.T) {
+	user := subscriber("u", "sip:4022@x")
+	st := marked(t, berlin(t, user, places["always"]("4022")))
+	st = applied(t, st, state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "u"}}, user)
+	st = applied(t, st, *dial(st, "1", "*904022").Command)
+	if u, _ := st.MMTel("1"); u.ForwardAlways != "" || u.ForwardBusy != "4022" || !rings(st, "4022") {
+		t.Errorf("got %+v", u)
+	}
+}
+
+func TestARouteIsNotForTheNumbersNextHolder(t *testing.T) {
+	user, public := subscriber("u", "sip:4022@x"), "+49305550122"
+	for _, r := range []state.Route{{Users: []string{"sip:4022@x"}}, {Mailbox: "sip:4022@x"}} {
+		r.Incoming, r.Match = true, public
+		steps := func(st *state.State) int {
+			trunk, _ := st.Trunk("acme")
+			return len(dialplan.Incoming(st, "x", trunk, public, "", "").Steps)
+		}
+		before := marked(t, berlin(t, user, state.PutRoutes(r)))
+		after := marked(t, applied(t, before, state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "u"}}, user))
+		again := applied(t, after, state.PutRoutes(after.Bind(r)))
+		if steps(before) != 1 || steps(after) != 0 || steps(again) != 1 {
+			t.Errorf("the route to %s has %d, then %d and, added again, %d steps", r.Target(), steps(before), steps(after), steps(again))
+		}
+		for _, shown := range after.NumbersOf("sip:4022@x") {
+			t.Errorf("the next holder shows %s", shown.Match)
+		}
 	}
 }

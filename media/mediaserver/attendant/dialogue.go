@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"slices"
 	"strings"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/service"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/ivr/prompt"
@@ -29,7 +29,9 @@ type Dialogue struct {
 	Deposit func(user string) bool
 	// Outside, if not nil, reports whether a number leads to a trunk. Callers cannot dial those.
 	Outside func(number string) bool
-	Log     *slog.Logger
+	// Holder, if not nil, returns that of an identity.
+	Holder func(uri string) state.Holder
+	Log    *slog.Logger
 }
 
 const dialogueName = "attendant" // in a call's checkpoint
@@ -68,7 +70,7 @@ func (d Dialogue) Run() {
 			a = d.choose(m, d.prompt(m, welcome))
 		}
 		user, _ := Resolve(a.target, domain) // checked by Parse, where it is a user
-		if a.verb == transfer && !a.dialled && service.IsAnyMailbox(user) && !slices.Contains(d.Attendant.internal, a.target) {
+		if a.verb == transfer && !a.dialled && service.IsAnyMailbox(user) && !d.Attendant.internal.Marked(a.target) {
 			a.verb = mailbox // a caller from a trunk can dial no feature code
 		}
 		switch welcome = nil; a.verb {
@@ -81,7 +83,7 @@ func (d Dialogue) Run() {
 				c.Say(prompt.Transferring)
 			}
 			err := errGone
-			if !d.isGone(a.target, user) {
+			if at.Dialled || !d.isGone(a.target, user) {
 				err = c.Transfer(ivr.Referral{Target: user, By: d.Attendant.Number, Configured: !at.Dialled})
 			}
 			if at.Transfer = ""; err == nil {
@@ -92,7 +94,7 @@ func (d Dialogue) Run() {
 			c.DiscardKeys()
 			c.Say(prompt.TransferFailed)
 		case mailbox:
-			if d.Deposit(user) {
+			if d.deposit(a.target, user) {
 				return
 			}
 			d.Log.Warn("the attendant names a user without a mailbox", "attendant", d.Attendant.Number, "target", user)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/service/hours"
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/wav"
@@ -43,8 +44,8 @@ type stored struct {
 	Menu    []byte             `json:"menu"`
 	Prompts map[string]kv.Blob `json:"prompts"`
 	Written string             `json:"written,omitempty"` // the operator's text, if Menu has its ranges written out
-	// Internal has the targets of transfers that were numbers of the home domain when they were stored.
-	Internal []string `json:"internal,omitempty"`
+	// Internal has the marks of the targets.
+	Internal state.Names `json:"internal,omitempty"`
 }
 
 func load(ctx context.Context, store kv.Store, number string) (stored, error) {
@@ -67,7 +68,7 @@ type Attendant struct {
 	Number  string // canonical SIP URI
 	Prompts map[string]kv.Blob
 
-	internal []string // as in stored
+	internal state.Names // as in stored
 }
 
 // Load reads the attendant of a number.
@@ -90,7 +91,8 @@ type Draft struct {
 	written string
 	audio   map[string][]byte
 
-	targets, internal []string // of transfers
+	targets []string // of transfers and mailboxes
+	find    Finder
 }
 
 // NewDraft checks a menu file and converts its WAV files.
@@ -106,7 +108,7 @@ func NewDraft(menu []byte, files map[string][]byte) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, samples := &Draft{menu: menu, audio: map[string][]byte{}, targets: plan.TransferTargets()}, 0
+	d, samples := &Draft{menu: menu, audio: map[string][]byte{}, targets: plan.targets(transfer, mailbox)}, 0
 	if len(plan.ranges) > 0 {
 		d.written = plan.Text
 		if d.menu, err = plan.withoutRanges(); err != nil {

@@ -36,7 +36,7 @@ type Options struct {
 	SMTP     email.Server `json:"smtp,omitzero"`
 	Changed  time.Time    `json:"changed"`
 
-	InternalOperator bool `json:"internal_operator,omitempty"` // it was a number of the home domain when it was stored
+	Marks state.Names `json:"marks,omitempty"` // of the operator
 }
 
 // Read returns the options among the records of Key.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/media/mediaserver/kv"
@@ -25,7 +26,8 @@ type Service struct {
 	Store   kv.Store
 	Domain  string // of the mailbox numbers that callers enter
 	Log     *slog.Logger
-	Options func() options.Options // may be nil
+	Options func() options.Options             // may be nil
+	Holder  func(identity string) state.Holder // may be nil
 
 	recorded atomic.Uint64
 }

@@ -201,6 +201,7 @@ type Change struct {
 	Owner         state.Owner // of a new mailbox
 
 	Members, Email []string // an empty list that is not nil removes all
+	MemberMarks    state.Names
 	EmailOnly      *bool
 }
 

@@ -62,7 +62,7 @@ func (s *Service) login(c ivr.Call, from origin, own, caller string) (*Mailbox, 
 		if err != nil {
 			return nil, err
 		}
-		if (own != "" || slices.Contains(b.Members, caller)) && b.Enabled && !b.HasPIN() {
+		if (own != "" || slices.Contains(b.CurrentMembers(s.holder), caller)) && b.Enabled && !b.HasPIN() {
 			return b, nil
 		}
 		pin := c.Digits(keyTimeout, prompt.EnterPIN)

@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/options"
 	"bellwether/media/mediaserver/voicemail"
 )
 
@@ -105,6 +106,7 @@ func (g *group) checkOwner(ctx context.Context, st *state.State, key string) (u 
 		return u, nil
 	}
 	records := g.store.records(key)
+	_ = g.admin.AddMarks(ctx, key, records) // the next audit tries again
 	u = mediaserver.Services(records)
 	switch o, kept := owner(st, key, records, g.outsideHSS); {
 	case !kept:
@@ -159,12 +161,14 @@ func (g *group) audit(ctx context.Context) error {
 			absent = append(absent, identity)
 		}
 	}
+	_ = g.admin.AddMarks(ctx, options.Key, g.store.records(options.Key)) // the next audit tries again
 	return g.reconcile(ctx, append(keys, absent...)...)
 }
 
 // maintain runs until the role ends. It acts only while this group has the mailboxes.
 func (g *group) maintain() {
 	var expired, audited time.Time
+	last := g.env.State()
 	for pause, failing := pollInterval, false; ; {
 		select {
 		case <-g.ctx.Done():
@@ -175,7 +179,11 @@ func (g *group) maintain() {
 		if holder, _ := st.VoicemailGroup(); holder.ID != g.env.Group.ID || !g.env.Serving() {
 			continue
 		}
-		due := g.unpublished.Swap(false) || time.Since(audited) >= auditInterval
+		due := g.unpublished.Swap(false) || time.Since(audited) >= auditInterval || st.Schema() != last.Schema()
+		if !st.SameSubscribers(last) {
+			g.lamps.RefreshShared()
+		}
+		last = st
 		if time.Since(expired) >= expiryInterval {
 			g.store.dropExpired()
 			expired = time.Now()

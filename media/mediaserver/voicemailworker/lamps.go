@@ -13,8 +13,10 @@ func startLamps(s *store) *mwi.Publisher {
 	env := s.env
 	publisher := mwi.NewPublisher(mwi.Config{
 		Group: env.Group.ID, State: env.State, Serving: env.Serving, After: env.After, Query: env.Query,
-		Read:    s.summary,
-		Members: func(mailbox string) []string { return voicemail.MembersOf(s.records(mailbox)) },
+		Read: s.summary,
+		Members: func(mailbox string) []string {
+			return voicemail.CurrentMembers(s.records(mailbox), env.State().HolderOf)
+		},
 	}, s.users())
 	s.written = publisher.Refresh
 	return publisher

@@ -91,6 +91,12 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 		user := dialplan.UserOf(aor)
 		return strings.HasSuffix(aor, "@"+cfg.Domain) && dialplan.Identity(env.State(), cfg.Domain, user) != ""
 	}
+	g.admin.Holder = func(_ context.Context, aor string) state.Holder {
+		if st := env.State(); st.Schema() >= state.HolderVersion { // before, a user of an outside HSS is another each day
+			return mediaserver.HolderIn(st, cfg.Domain, aor)
+		}
+		return 0
+	}
 	var err error
 	g.server, err = mediaserver.Start(mediaserver.Config{
 		Admit: g.admit, NextHop: g.nextHop, RecordRoute: g.recordRoute(),

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/pn"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
@@ -36,6 +37,10 @@ func NewMedia(pn MediaHost, domain string) api.MediaCatalog {
 		return err == nil && !u.Subscriber
 	}}
 	r.Exists = r.exists
+	r.Holder = func(ctx context.Context, aor string) state.Holder {
+		u, _ := pn.LookupUser(ctx, aor) // a target that cannot be looked up is marked by the next audit
+		return state.Holder(u.Holder)
+	}
 	return r
 }
 

@@ -85,6 +85,17 @@ func (p *Publisher) Refresh(name string) {
 	p.read(name)
 }
 
+// RefreshShared reads the mailboxes with members again, after a change of the subscribers.
+func (p *Publisher) RefreshShared() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for name, box := range p.mailboxes {
+		if box.summary.Members != "" {
+			p.read(name)
+		}
+	}
+}
+
 // read publishes a mailbox if its summary has changed. mu is held.
 func (p *Publisher) read(name string) {
 	counts, ttl := p.cfg.Read(name)
