@@ -113,7 +113,7 @@ func checkAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
 		}
 		g.Voicemail = uri
 	}
-	g.Hours, g.Timezone, g.ClosedDays = joinLines(g.Hours), joinLines(g.Timezone), joinLines(g.ClosedDays)
+	g.Hours, g.Timezone, g.ClosedDays = joinLines(g.Hours), hours.ZoneName(joinLines(g.Timezone)), joinLines(g.ClosedDays)
 	if _, err := hours.Parse(g.Hours, g.Timezone, g.ClosedDays); err != nil {
 		return g, state.Command{}, api.Errorf(api.Invalid, "%v", err)
 	}

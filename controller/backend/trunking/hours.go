@@ -54,6 +54,7 @@ func (a *Admin) SetHours(ctx context.Context, c api.HoursChange) (result api.Dia
 	assign(&h.Week, c.Hours)
 	assign(&h.Timezone, c.Timezone)
 	assign(&h.ClosedDays, c.ClosedDays)
+	h.Timezone = hours.ZoneName(h.Timezone)
 	if _, err := hours.Parse(h.Week, h.Timezone, h.ClosedDays); err != nil {
 		return result, apiError(err)
 	}

@@ -78,3 +78,16 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestAZoneIsFoundInAnyLetterCase(t *testing.T) {
+	for _, want := range []string{"Europe/Berlin", "UTC", "US/Eastern", "Etc/GMT+1", "EST5EDT", "America/Port-au-Prince", "Africa/Dar_es_Salaam", "Antarctica/McMurdo"} {
+		for _, text := range []string{strings.ToLower(want), strings.ToUpper(want), " " + want} {
+			if s, err := Parse("", text, "12-25"); err != nil || s.Zone.String() != want || ZoneName(text) != want {
+				t.Errorf("%q is %v, stored as %q: %v", text, s.Zone, ZoneName(text), err)
+			}
+		}
+	}
+	if _, err := Parse("", "local", ""); err == nil {
+		t.Error("the machine's own zone is taken")
+	}
+}

@@ -29,7 +29,8 @@ var (
 	rulePattern   = regexp.MustCompile(`(?i)^([^\d:]+?)[\s:]*(\d.*|closed)$`)
 )
 
-// Parse reads the texts of [ParseWeek], [ParseZone] and [ParseClosedDays]. Each may be empty.
+// Parse reads the texts of [ParseWeek], [ParseZone] and [ParseClosedDays]. Each may be empty,
+// and the zone in any letter case.
 func Parse(week, zone, closedDays string) (s Schedule, err error) {
 	if s.Week, err = ParseWeek(week); err != nil {
 		return Schedule{}, err
@@ -37,7 +38,7 @@ func Parse(week, zone, closedDays string) (s Schedule, err error) {
 	if s.ClosedDays, err = ParseClosedDays(closedDays); err != nil {
 		return Schedule{}, err
 	}
-	if zone = strings.TrimSpace(zone); zone == "" && s.Restricted() {
+	if zone = ZoneName(zone); zone == "" && s.Restricted() {
 		return Schedule{}, ErrNoZone
 	}
 	if s.Zone, err = ParseZone(zone); err != nil {
@@ -49,15 +50,25 @@ func Parse(week, zone, closedDays string) (s Schedule, err error) {
 // ParseZone reads a name of the IANA database; "" is UTC. It refuses the machine's own
 // zone, which may differ between nodes.
 func ParseZone(name string) (*time.Location, error) {
+	if zone, ok := loadZone(name); ok {
+		return zone, nil
+	}
+	if spelt := ZoneName(name); spelt != name {
+		return nil, fmt.Errorf("the time zone %.60q is unknown; write %s", name, spelt)
+	}
+	return nil, fmt.Errorf("the time zone %.60q is unknown; write a name such as Europe/Berlin", name)
+}
+
+func loadZone(name string) (_ *time.Location, ok bool) {
 	if zone, ok := zones.Load(name); ok {
-		return zone.(*time.Location), nil
+		return zone.(*time.Location), true
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil || name == "Local" {
-		return nil, fmt.Errorf("the time zone %.60q is unknown; write a name such as Europe/Berlin", name)
+		return nil, false
 	}
 	zones.Store(name, zone)
-	return zone, nil
+	return zone, true
 }
 
 // CheckZone refuses a zone that is known, but lacks the summer time of those who name it. It is
