@@ -36,6 +36,9 @@ func TestTheNodeNamesTheWorksheetOfAFault(t *testing.T) {
 		if err := book.SetSheetCol(name, "A1", &[]string{"prefix", "33"}); err != nil {
 			t.Fatal(err)
 		}
+		if err := book.SetSheetCol(name, "B1", &[]any{"priority", len(name)}); err != nil {
+			t.Fatal(err)
+		}
 	}
 	data, err := book.WriteToBuffer()
 	if err != nil {
@@ -44,4 +47,20 @@ func TestTheNodeNamesTheWorksheetOfAFault(t *testing.T) {
 	s := newDialShell(t)
 	s.stdin = data.String()
 	s.expect(Failed, "route import - --trunk acme", `line 2 of the worksheet "Mobile": the route for +33 repeats line 2 of the worksheet "Fixed"`)
+}
+
+func TestRowsThatGiveTheSameRouteCountOnce(t *testing.T) {
+	s := newDialShell(t)
+	s.stdin = "Origination Prefixes,Destination Prefixes,Rate\n\"41,43\",341,0.02\n,341,0.03\n,346,0.06\n"
+	s.expect(OK, "route import - --trunk acme -n", "line 2: add calls to numbers that begin with +341", "line 4: add calls to numbers that begin with +346")
+	s.expect(OK, "route import - --trunk acme", "2 routes added, 0 replaced")
+	s.stdin = "prefix,priority\n341,1\n341,1\n346,1\n346,2\n"
+	s.expect(Failed, "route import - --trunk acme", "line 5: the route for +346 repeats line 4, with another priority")
+}
+
+func TestHoursTakeATimeZoneInAnyLetterCase(t *testing.T) {
+	s := newDialShell(t)
+	s.expect(OK, "hours set alice --closed-days 12-25 --closed bob --timezone america/new_york")
+	s.expect(OK, "hours list", "America/New_York")
+	s.expect(Failed, "hours set alice --timezone est", "EST has no summer time")
 }

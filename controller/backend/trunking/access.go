@@ -126,12 +126,13 @@ func (a *Admin) problems(ctx context.Context, wanted func(dialplan.Problem) bool
 }
 
 // stageReplacement stages the removal of stale routes. Before that it gives an emergency route to
-// each trunk that takes a site's emergency calls only because of them, and returns those routes.
-func (a *Admin) stageReplacement(ctx context.Context, stale []state.Route) (kept []state.Route, _ error) {
-	if len(stale) == 0 {
+// each trunk that takes a site's emergency calls only because of them, as the state with them has it,
+// and returns those routes. At the limit of routes, these follow the removals.
+func (a *Admin) stageReplacement(ctx context.Context, with *state.State, stale []state.Route) (kept []state.Route, _ error) {
+	if len(stale) == 0 && with == a.State {
 		return nil, nil
 	}
-	with, puts := a.State, len(a.staged)
+	puts, room := len(a.staged), state.MaxRoutes-a.State.RouteCount()
 	if err := a.stageRemoval(stale); err != nil {
 		return nil, err
 	}
@@ -145,6 +146,9 @@ func (a *Admin) stageReplacement(ctx context.Context, stale []state.Route) (kept
 	}
 	if len(kept) == 0 {
 		return nil, nil
+	}
+	if len(kept) > room {
+		puts = len(a.staged)
 	}
 	removals := slices.Clone(a.staged[puts:])
 	a.staged = a.staged[:puts]

@@ -17,19 +17,35 @@ func (a *Admin) PutRoutes(ctx context.Context, change api.RouteChange) (api.Dial
 }
 
 // ImportRoutes stores routes. New routes come before removals, so no call finds a gap, and
-// a replacement leaves the emergency calls with their trunks.
+// a replacement leaves the emergency calls with their trunks. Only the removals that make
+// room below the limit come first.
 func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress func(api.RouteProgress)) (result api.RouteImportResult, err error) {
 	before := a.State
-	routes, index, err := a.stageRoutes(ctx, in, progress)
+	routes, lines, index, err := a.readRoutes(ctx, in)
 	if err != nil {
 		return result, err
 	}
-	added := a.State.RouteCount() - before.RouteCount()
 	var stale []state.Route
+	early := 0
 	if in.Replace {
-		stale = a.staleRoutes(routes, index)
+		var excess int
+		if stale, excess = a.staleRoutes(routes, index); excess > len(stale) {
+			return result, api.Errorf(api.TooLarge, "the import would leave %d routes, more than the limit of %d", state.MaxRoutes+excess-len(stale), state.MaxRoutes).
+				Advise("use fewer and shorter prefixes")
+		}
+		early = max(excess, 0)
 	}
-	kept, err := a.stageReplacement(ctx, stale)
+	if err := a.stageRemoval(stale[:early]); err != nil {
+		return result, err
+	}
+	if err := a.stageRoutes(ctx, routes, progress); err != nil {
+		return result, err
+	}
+	added, working := a.State.RouteCount()-before.RouteCount()+early, a.State
+	if early > 0 {
+		working = before
+	}
+	kept, err := a.stageReplacement(ctx, working, stale[early:])
 	if err != nil {
 		return result, err
 	}
@@ -42,7 +58,7 @@ func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress f
 	switch {
 	case in.DryRun:
 		result.Text, result.Warnings = "dry run: "+text, a.changeWarnings(ctx)
-		result.Changes = diff(before, in, routes, index, stale, kept)
+		result.Changes = diff(before, routes, lines, index, stale, kept)
 	case len(routes) == 1 && len(stale) == 0:
 		result.DialPlanResult, err = a.commit(ctx, "route add", routes[0].Match, apiRoute(&routes[0]).String())
 		result.Warnings = append(result.Warnings, a.sharedWith(&routes[0])...)
@@ -53,33 +69,52 @@ func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress f
 	return result, err
 }
 
-// stageRoutes checks and stages the routes. It returns them with the index of each ID.
-func (a *Admin) stageRoutes(ctx context.Context, in api.RouteImport, progress func(api.RouteProgress)) ([]state.Route, map[string]int, error) {
+// readRoutes checks the routes, of which equal ones count once. It returns them with their lines,
+// and the index of each ID.
+func (a *Admin) readRoutes(ctx context.Context, in api.RouteImport) (routes []state.Route, lines []int, index map[string]int, _ error) {
 	total := len(in.Routes)
-	routes, index := make([]state.Route, 0, total), make(map[string]int, total)
-	for part := range slices.Chunk(in.Routes, state.MaxRouteChanges) {
-		for _, given := range part {
-			r, err := a.newRoute(given)
-			id := r.ID()
-			if first, twice := index[id]; twice && err == nil {
-				err = fmt.Errorf("the route for %s repeats %s; give it once", r.Match, place(in, first))
+	routes, lines, index = make([]state.Route, 0, total), make([]int, 0, total), make(map[string]int, total)
+	origins := make([]int, 0, total) // in in.Routes
+	for i, given := range in.Routes {
+		r, err := a.newRoute(given)
+		id := r.ID()
+		if first, twice := index[id]; twice && err == nil {
+			if sameOptions(&routes[first], &r) {
+				continue
 			}
-			if err != nil {
-				e := *apiError(err)
-				if given.Line != 0 {
-					e.Message = place(in, len(routes)) + ": " + e.Message
-				}
-				return nil, nil, &e
+			err = fmt.Errorf("the route for %s repeats %s, with another priority or option; give it once", r.Match, place(in, origins[first]))
+		}
+		if err != nil {
+			e := *apiError(err)
+			if given.Line != 0 {
+				e.Message = place(in, i) + ": " + e.Message
 			}
-			index[id] = len(routes)
-			routes = append(routes, r)
+			return nil, nil, nil, &e
 		}
-		if err := cmp.Or(ctx.Err(), a.stage(state.DialPlanChange{PutRoutes: routes[len(routes)-len(part):]})); err != nil {
-			return nil, nil, err
+		index[id] = len(routes)
+		routes, lines, origins = append(routes, r), append(lines, given.Line), append(origins, i)
+		if err := ctx.Err(); err != nil {
+			return nil, nil, nil, err
 		}
-		progress(api.RouteProgress{Phase: api.MergeChecked, Done: len(routes), Total: total})
 	}
-	return routes, index, nil
+	return routes, lines, index, nil
+}
+
+// sameOptions reports whether two routes with one ID are equal.
+func sameOptions(a, b *state.Route) bool {
+	return a.Priority == b.Priority && apiRoute(a).Options() == apiRoute(b).Options()
+}
+
+func (a *Admin) stageRoutes(ctx context.Context, routes []state.Route, progress func(api.RouteProgress)) error {
+	checked := api.RouteProgress{Phase: api.MergeChecked, Total: len(routes)}
+	for part := range slices.Chunk(routes, state.MaxRouteChanges) {
+		if err := cmp.Or(ctx.Err(), a.stage(state.DialPlanChange{PutRoutes: part})); err != nil {
+			return err
+		}
+		checked.Done += len(part)
+		progress(checked)
+	}
+	return nil
 }
 
 // place names the line of the route with an index.
@@ -93,22 +128,32 @@ func place(in api.RouteImport, i int) string {
 	return api.Place("", line)
 }
 
-// staleRoutes returns the other public prefixes of the routes' trunks.
-func (a *Admin) staleRoutes(routes []state.Route, index map[string]int) []state.Route {
+// staleRoutes returns the other public prefixes of the routes' trunks, and by how many the
+// stored and the new routes together exceed the limit. If they do, the longest prefixes are
+// first: the short ones carry the emergency calls.
+func (a *Admin) staleRoutes(routes []state.Route, index map[string]int) (stale []state.Route, excess int) {
 	trunks := map[string]bool{}
 	for i := range routes {
 		if isPrefixRoute(&routes[i]) {
 			trunks[routes[i].Trunk] = true
 		}
 	}
-	return a.findRoutes(func(r *state.Route) bool {
-		_, kept := index[r.ID()]
-		return trunks[r.Trunk] && isPrefixRoute(r) && !kept
+	excess = len(routes) - state.MaxRoutes
+	stale = a.findRoutes(func(r *state.Route) bool {
+		if _, kept := index[r.ID()]; kept {
+			return false
+		}
+		excess++
+		return trunks[r.Trunk] && isPrefixRoute(r)
 	})
+	if excess > 0 {
+		slices.SortStableFunc(stale, func(a, b state.Route) int { return len(b.Match) - len(a.Match) })
+	}
+	return stale, excess
 }
 
 // diff lists the changes, removals first. A route that stays as it is stored is no change.
-func diff(before *state.State, in api.RouteImport, routes []state.Route, index map[string]int, stale, kept []state.Route) []api.RouteDiff {
+func diff(before *state.State, routes []state.Route, lines []int, index map[string]int, stale, kept []state.Route) []api.RouteDiff {
 	if len(routes) == 0 {
 		return nil
 	}
@@ -134,9 +179,9 @@ func diff(before *state.State, in api.RouteImport, routes []state.Route, index m
 	}
 	for i, was := range old {
 		if r := &routes[i]; was == nil {
-			list(&added, r, in.Routes[i].Line)
-		} else if was.Priority != r.Priority || apiRoute(was).Options() != apiRoute(r).Options() {
-			list(&updated, r, in.Routes[i].Line)
+			list(&added, r, lines[i])
+		} else if !sameOptions(was, r) {
+			list(&updated, r, lines[i])
 		}
 	}
 	return slices.DeleteFunc([]api.RouteDiff{removed, updated, added}, func(d api.RouteDiff) bool { return d.Total == 0 })
