@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"io"
 	"strconv"
 	"strings"
@@ -16,33 +15,23 @@ import (
 )
 
 func (a *app) subscriberExport() *cobra.Command {
-	return &cobra.Command{
+	var details bool
+	c := &cobra.Command{
 		Use:         "export",
 		Short:       "Print all subscribers as CSV, without their secrets",
 		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Print all subscribers as CSV with the columns impi, impus and realm, or with --json one object\n" +
 			"a line (JSON lines; bellwether subscriber list --json is one array). A cell that a spreadsheet would\n" +
 			"take for a formula gets an apostrophe before it, which the import removes.\n\n" +
-			"Secrets never leave the cluster. Importing the file here keeps them; for another cluster, add a\n" +
-			"password or HA1 column, or k and opc.",
+			"Secrets and PINs never leave the cluster. Importing the file here keeps them; for another cluster,\n" +
+			"add a password or HA1 column, or k and opc.",
 		Args: exactly(),
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
-			if a.json {
-				enc := json.NewEncoder(a.out)
-				return c.ExportSubscribers(ctx, func(s api.Subscriber) error { return enc.Encode(s) })
-			}
-			w := sheet.NewWriter(a.out)
-			if err := w.Write("impi", "impus", "realm"); err != nil {
-				return err
-			}
-			if err := c.ExportSubscribers(ctx, func(s api.Subscriber) error {
-				return w.Write(s.IMPI, provisioning.Notation(s.Identities), s.Realm)
-			}); err != nil {
-				return err
-			}
-			return w.Flush()
+			return provisioning.Export(ctx, c, a.out, provisioning.ExportOptions{JSON: a.json, Details: details})
 		}),
 	}
+	c.Flags().BoolVar(&details, "details", false, "also name, mailbox, e-mail, caller id, class, forwardings and pickup group")
+	return c
 }
 
 // writeCallRecords writes the records or the calls of a page as CSV, with the names of their JSON fields.

@@ -28,8 +28,16 @@ it, an .xlsx workbook, or the JSON of Open5GS. One line names the columns; other
   amf         of the USIM: 4 hex digits; default: ` + provisioning.DefaultAMF + `
   realm       default: the domain of the IMPI
   enabled     or disabled, active, status: a disabled account is skipped
+  name        or first name and last name
+  mailbox     yes or no; with it: pin, email
+  number      a public number that rings the user; caller_id, class
+  forward     forward_busy, forward_no_answer, forward_unreachable,
+              also_ring, pickup_group: as in bellwether user services
 
-What the file leaves out, as a column or an empty cell, stays as it is stored. If any line is wrong, nothing
+The exports of FreePBX, FusionPBX and 3CX are read as they are. A name, a PIN or a forwarding that does not
+fit is left out with a warning.
+
+What the file leaves out, as a column or an empty cell, stays as it is stored. If a subscriber is wrong, nothing
 is imported. If the cluster fails meanwhile, a part may be: import the same file again.
 
 ` + fmt.Sprintf("A file has at most %d subscribers, %d identities and %d MiB. See docs/guides/import.md.",

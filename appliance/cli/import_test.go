@@ -40,9 +40,9 @@ func TestADryRunShowsWhatASecondImportChangesAndKeeps(t *testing.T) {
 	do, stored := importNode(t)
 	do("impi,impus,password,k,opc\nalice,alice +4930,old,"+testK+","+testOPc+"\ncarol,,same,,\n", "import", "-").is(t, "2 subscribers added, 0 updated\n", "", OK)
 
-	const second = "Name;User;Password\nAlice;alice;secret\nBob;bob@exmaple.test;pw\nCarol;carol;same\n"
+	const second = "Room;User;Password\n1;alice;secret\n2;bob@exmaple.test;pw\n3;carol;same\n"
 	const summary = "1 subscriber added, 1 updated (1 password), 1 unchanged\n"
-	const warnings = "-:1: warning: these columns are not used, and their values are not stored: Name\n" +
+	const warnings = "-:1: warning: these columns are not used, and their values are not stored: Room\n" +
 		"-:3: warning: sip:bob@exmaple.test is not in this cluster's domain example.test: no phone can register with it\n"
 	do(second, "import", "-", "--dry-run").is(t, "line 2: update alice@example.test: new password; keeps SIM keys, identities\n"+
 		"line 3: add bob@exmaple.test: sip:bob@exmaple.test\n"+summary+"This was a dry run: nothing was stored.\n", warnings, OK)

@@ -22,7 +22,7 @@ var inShell = []string{
 	"pn forget", "pn found", "pn join", "pn run", "pn srv", "pn subscriber add", "pn subscriber list", "pn subscriber remove", "pn token", "pn remove",
 	"pn ca add-holder", "pn ca finish", "pn ca install", "pn ca remove-holder", "pn ca replace", "pn ca show", "pn tui",
 	"attendant check", "attendant set", "voicemail delete", "voicemail get", "voicemail remove", "voicemail set",
-	"reload", "setup", "simulate capacity", "simulate chord", "simulate lb", "simulate queue", "subscriber export", "support-bundle", "tui", "version", "webcall serve", "worker add",
+	"reload", "setup", "simulate capacity", "simulate chord", "simulate lb", "simulate queue", "support-bundle", "tui", "version", "webcall serve", "worker add",
 }
 
 // window is the UI before a cluster, on the page of one worker.

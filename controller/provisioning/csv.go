@@ -55,6 +55,7 @@ type importer struct {
 	domain     string
 	keep       Algorithms
 	headings   headings
+	details    detailColumns
 	warnedIMSI bool
 	seen       map[string]int // line of each IMPI and identity
 	identities int
@@ -76,6 +77,9 @@ type record struct {
 	exported bool
 	skip     string // why the subscriber is left out
 	doubt    string // why it may be disabled, though it is imported
+
+	details   []sheet.Cell // in the order of the file's detailColumns; nil: none
+	spansRows bool         // as in sheet.Row
 }
 
 func (p *importer) fault(line int, format string, args ...any) {
@@ -101,7 +105,7 @@ var sqlDump = regexp.MustCompile(`(?m)^((?i:INSERT INTO \S+ ?(\(|VALUES)|CREATE 
 func (p *importer) read(file sheet.File) {
 	var records []*record
 	if isJSON(file.Text) {
-		records = jsonRecords(file.Text)
+		records, p.details = jsonRecords(file.Text), jsonDetails
 	} else if sqlDump.MatchString(file.Text[:min(len(file.Text), 1<<16)]) {
 		p.fault(1, "this is an SQL dump; save the table as CSV, with a line that names the columns")
 	} else if h, ok := p.header(file); ok {
@@ -157,6 +161,7 @@ func (p *importer) records(h *header) []*record {
 		default:
 			r := newRecord(h, row, namesUser)
 			passwords.apply(r, row.Cells)
+			p.details.apply(r, row)
 			for _, c := range status {
 				cell := ""
 				if c.index < r.width {
@@ -211,6 +216,9 @@ func (p *importer) subscriber(r *record) {
 	}
 	p.identities += len(u.Identities) + len(u.Numbers)
 	p.Updates = append(p.Updates, u)
+	if r.details != nil {
+		person{record: r, columns: p.details, impi: u.IMPI, warnings: &p.Warnings}.fill(&p.Updates[len(p.Updates)-1])
+	}
 	p.warnOfIMSI(u)
 	if r.doubt != "" {
 		p.Warnings.Add("status", r.line, "%s is imported as a working account, though %s", u.IMPI, r.doubt)

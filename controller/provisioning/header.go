@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"bellwether/controller/provisioning/sheet"
 )
@@ -64,12 +65,36 @@ var tableFormat = sheet.Format[column]{
 	IsKey: regexp.MustCompile(`^\+?\d|@`).MatchString,
 }
 
+// numberedFormat is that of 3CX and of many lists: Number is the extension. AuthID is not used,
+// because a ring has no user name beside the number.
+var numberedFormat = func() sheet.Format[column] {
+	f := tableFormat
+	f.Names = slices.Clone(f.Names)
+	f.Names[colUser], f.Names[colExtension] = []string{colUser.String()}, []string{colExtension.String(), "number"}
+	return f
+}()
+
+func isAuthID(heading string) bool { return sheet.Fold(heading) == "authid" }
+
+// headers reads a column number as the extension, unless another names the user.
+func headers(file sheet.File) (all []header, best header) {
+	all, best = tableFormat.Headers(file)
+	if best.Has(colIMPI, colIMSI, colExtension, colIMPUs) || best.Has(colUser) && !isAuthID(best.Names[best.Index[colUser]]) {
+		return all, best
+	}
+	if numbered, h := numberedFormat.Headers(file); h.Has(colExtension) {
+		return numbered, h
+	}
+	return all, best
+}
+
 // header is the row that names the columns of a table.
 type header = sheet.Header[column]
 
 // header picks the table with the best header, and reports the faults of that header.
 func (p *importer) header(file sheet.File) (_ *header, ok bool) {
-	all, h := tableFormat.Headers(file)
+	all, h := headers(file)
+	p.details = detailColumnsOf(&h)
 	for _, other := range all {
 		switch name := other.Table.Worksheet; {
 		case name == h.Table.Worksheet, other.Empty:
@@ -87,7 +112,7 @@ func (p *importer) header(file sheet.File) (_ *header, ok bool) {
 		p.fault(1, noSubscribers)
 	case len(h.Index) == 1 && !h.Has(userColumns...) && !slices.ContainsFunc(h.Names, looksLikeUser.MatchString):
 		p.fault(h.Line, noUserColumn)
-	case len(h.Index) == 0, len(h.Index) == 1 && !h.Has(colIMPI, colIMSI):
+	case len(h.Index) == 0, len(h.Index) == 1 && !h.Has(colIMPI, colIMSI) && (len(p.details) == 0 || !h.Has(userColumns...)):
 		// One ordinary word may be a value of a subscriber, so no cell is repeated.
 		p.fault(1, "the line with the names of the columns is missing, or too few of them are known; begin the file with a line such as impi,password or imsi,k,opc")
 	default:
@@ -125,22 +150,38 @@ func newRecord(h *header, row sheet.Row, namesUser []bool) *record {
 }
 
 // numberHeadings are the folded names under which other systems export a user's number.
-var numberHeadings = []string{"extension", "ext", "number", "extensionnumber", "extno", "internalnumber", "directorynumber", "phonenumber"}
+var numberHeadings = []string{"extension", "ext", "number", "extensionnumber", "extno", "internalnumber", "directorynumber", "phonenumber", "numberalias"}
 
 // warnOfUnused lists the columns without a meaning, and those that give way to another in
 // naming the subscribers.
 func (p *importer) warnOfUnused(h *header, body *sheet.Body[column], namesUser []bool) {
-	hint := ""
+	var hints []string
 	unused := h.List(func(i int) bool {
 		c, known := h.Column(i)
+		d, isDetail := p.details.at(i)
+		isDetail = isDetail && (d != detailEmail || p.details.givesMailboxes())
 		passedOver := known && c == colPassword && body.Filled[i] && (h.Index[c] != i || rankOf(c, h.Names[i]) == rankPIN)
-		unused := body.Unknown(i) && senseOf(h.Names[i]) == 0 || passedOver || known && slices.Contains(userColumns, c) && body.Filled[i] && !namesUser[i]
-		if unused && hint == "" && body.Filled[i] && !h.Has(colIMPUs) && slices.Contains(numberHeadings, sheet.Fold(h.Names[i])) {
-			hint = fmt.Sprintf("; to make %s the user's number, name that column impus", h.Heading(i))
+		unused := body.Unknown(i) && senseOf(h.Names[i]) == 0 && !isDetail || passedOver || known && slices.Contains(userColumns, c) && body.Filled[i] && !namesUser[i]
+		if hint := p.hint(h, i); unused && body.Filled[i] && hint != "" {
+			hints = append(hints, "; "+hint)
 		}
 		return unused
 	})
 	if unused != "" {
-		p.Warnings.Add("unused_columns", h.Line, "these columns are not used, and their values are not stored: %s%s", unused, hint)
+		p.Warnings.Add("unused_columns", h.Line, "these columns are not used, and their values are not stored: %s%s", unused, strings.Join(hints, ""))
 	}
+}
+
+// hint says how the unused column with an index can be used, or is "".
+func (p *importer) hint(h *header, i int) string {
+	switch d, _ := p.details.at(i); {
+	case d == detailEmail:
+		return fmt.Sprintf("to mail voice messages to %s, add a column mailbox with yes", h.Heading(i))
+	case isAuthID(h.Names[i]) && !h.Has(colUser):
+		number := h.Heading(h.Index[colExtension])
+		return fmt.Sprintf("the phones must authenticate with %s (a cluster keeps %s if you name the column %[1]s impus)", number, h.Heading(i))
+	case h.Has(colIMPUs) || !slices.Contains(numberHeadings, sheet.Fold(h.Names[i])):
+		return ""
+	}
+	return fmt.Sprintf("to make %s the user's number, name that column impus (in a ring: extension, and remove the other column that names the user)", h.Heading(i))
 }

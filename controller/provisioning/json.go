@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/provisioning/sheet"
 )
 
 // document is a subscriber as mongoexport writes it from the database of Open5GS, or
@@ -25,6 +26,9 @@ type document struct {
 	IMPI       string         `json:"impi"`
 	Realm      string         `json:"realm"`
 	Identities []api.Identity `json:"identities"`
+
+	// Another system may have other values under these names.
+	Name, Details json.RawMessage
 
 	// Only to refuse them: in these forms they have no place.
 	Password, K, Ki, IMPUs json.RawMessage
@@ -72,9 +76,29 @@ func jsonRecords(text string) []*record {
 		} {
 			r.cells[c].Text = value
 		}
+		if r.exported && len(d.Name)+len(d.Details) > 0 {
+			r.details, r.err = d.details()
+		}
 	}
 	if line, rest := position(); array && strings.TrimSpace(rest) != "]" || !array && rest != "" {
 		records = append(records, &record{line: line, err: errJSON})
 	}
 	return records
+}
+
+// jsonDetails are the name and the details of an export.
+var jsonDetails = detailColumnsOf(&header{Names: append([]string{"name"}, exportedDetails...)})
+
+func (d document) details() ([]sheet.Cell, error) {
+	var name string
+	var values map[string]string
+	if len(d.Name) > 0 && json.Unmarshal(d.Name, &name) != nil || len(d.Details) > 0 && json.Unmarshal(d.Details, &values) != nil {
+		return nil, errJSON
+	}
+	cells := make([]sheet.Cell, len(jsonDetails))
+	for n, c := range jsonDetails {
+		cells[n].Text = values[c.heading]
+	}
+	cells[jsonDetails.find(detailName)].Text = name
+	return cells, nil
 }

@@ -87,11 +87,14 @@ func (p passwordColumns) apply(r *record, cells []sheet.Cell) {
 			refused = i
 		}
 	}
-	hasSecret := slices.ContainsFunc([]column{colPassword, colMD5, colSHA256, colHA1, colHA1B, colK}, func(c column) bool {
+	if refused >= 0 && !r.hasSecret() {
+		r.skip = fmt.Sprintf("it has no password for the phone, and the column %s counts as a PIN or a login (if it is the phone's, name only that column secret)", p.h.Heading(refused))
+	}
+}
+
+func (r *record) hasSecret() bool {
+	return slices.ContainsFunc([]column{colPassword, colMD5, colSHA256, colHA1, colHA1B, colK}, func(c column) bool {
 		text := sheet.Trim(r.cells[c].Text)
 		return text != "" && !sheet.NoValue(text)
 	})
-	if refused >= 0 && !hasSecret {
-		r.skip = fmt.Sprintf("it has no password for the phone, and the column %s counts as a PIN or a login (if it is the phone's, name only that column secret)", p.h.Heading(refused))
-	}
 }

@@ -89,7 +89,7 @@ func TestEverySeparatorEncodingAndLayoutGivesTheSameSubscribers(t *testing.T) {
 		"an announced separator": {"sep=^", head, ann, ben},
 		"empty rows and columns": {"^" + head + "^^", "^" + ann + "^^", "  ", "^^^^^", "^" + ben + "^^", "^^^^^"},
 		"a separator at the end": {head, ann + "^", ben + "^"},
-		"other columns":          {"Name^Private Identity^IMPU^SIP password^Room", "Zoë^" + ann + "^1", "#2^" + ben + "^"},
+		"other columns":          {"Owner^Private Identity^IMPU^SIP password^Room", "Zoë^" + ann + "^1", "#2^" + ben + "^"},
 		"comments and a total":   {head, ann, "#cy^^old", ben, "Total^^2"},
 		"concatenated files":     {head, ann, head, ben},
 		"padding":                {strings.ReplaceAll(head, "^", "  ^ "), strings.ReplaceAll(ann, "^", " ^ ") + " ", strings.ReplaceAll(ben, "^", " ^ ") + " "},
@@ -171,8 +171,8 @@ func TestAMarkForNoValueNeverBecomesAPassword(t *testing.T) {
 
 func TestWhatMayNotBeMeantIsAWarning(t *testing.T) {
 	for _, tt := range []struct{ text, want string }{
-		{"Name,impi,imsi,password,,\nA,a,1,hush,,x\nB,b,2,hush,,y", "1: these columns are not used, and their values are not stored: Name, imsi, column 6"},
-		{"Number,AuthID,AuthPassword\n2001,x7Gh2,hush", "1: these columns are not used, and their values are not stored: Number; to make Number the user's number, name that column impus"},
+		{"Room,impi,imsi,password,,\nA,a,1,hush,,x\nB,b,2,hush,,y", "1: these columns are not used, and their values are not stored: Room, imsi, column 6"},
+		{"Number,AuthID,AuthPassword\n2001,x7Gh2,hush", "1: these columns are not used, and their values are not stored: AuthID; the phones must authenticate with Number"},
 		{"impi,password\na,hush\n\nPrinted on Monday", "4: skipped: a note below the table"},
 		{"Phones\nimpi,password\na,hush", "1: skipped, like everything above the column names of line 2"},
 		{"impi,password\na,hush\n#b,hush", "3: skipped: a comment or a total"},

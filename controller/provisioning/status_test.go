@@ -67,11 +67,13 @@ func TestSkippedRowsRefuseNoFileAndAreAllNamed(t *testing.T) {
 
 func TestAPINIsNeverThePassword(t *testing.T) {
 	phones := []api.SubscriberUpdate{withPassword("21", "first-secret")}
+	withPIN := []api.SubscriberUpdate{phones[0]}
+	withPIN[0].Details.Mailbox = &api.MailboxChange{PIN: "1234"}
 	for text, want := range map[string][]api.SubscriberUpdate{
 		"ext,password,phone_password\n21,4711,first-secret\n":               phones,
 		"ext,phone_password,password\n21,first-secret,a-login\n":            phones,
-		"ext,password,secret,voicemail_vmpwd\n21,4711,first-secret,1234\n":  phones,
-		"ext,AuthPassword,VMPIN,pass\n21,first-secret,1234,4711\n":          phones,
+		"ext,password,secret,voicemail_vmpwd\n21,4711,first-secret,1234\n":  withPIN,
+		"ext,AuthPassword,VMPIN,pass\n21,first-secret,1234,4711\n":          withPIN,
 		"ext,Password (voicemail),Password (SIP)\n21,4711,first-secret\n":   phones,
 		"ext,Password (PIN),Password\n21,4711,first-secret\n":               phones,
 		"ext,phone password,secret\n21,another,first-secret\n":              phones,

@@ -177,7 +177,7 @@ func commands(c *view.Context) []view.Command {
 	}
 	if c.NoFiles == "" {
 		out = append(out, view.Command{Words: "subscriber import", Takes: "FILE.csv", Role: api.Administrator, Ask: pressed(subscribers, "i")(""), With: pressed(subscribers, "i")})
-		out = append(out, routeImportCommand())
+		out = append(out, view.Command{Words: "subscriber export", Ask: pressed(subscribers, "x")("")}, routeImportCommand())
 		out = append(out, view.Command{Words: "ifc import", Takes: "FILE", Role: api.Administrator, Ask: pressed(ifcs, "i")(""), With: pressed(ifcs, "i")},
 			view.Command{Words: "ifc export", Ask: pressed(ifcs, "x")("")})
 	}

@@ -281,5 +281,6 @@ func (s Subscribers) changes(c *view.Context) []view.Key {
 		{On: []string{"e"}, Help: "edit", Hint: true, Role: api.Administrator, Off: off, Do: opens(func() view.Screen { return form.New(edit(sub, domain)) })},
 		{On: []string{"d"}, Help: "remove", Hint: true, Role: api.Administrator, Off: off, Do: opens(func() view.Screen { return Remove(sub.IMPI) })},
 		{On: []string{"i"}, Help: "import a file", Hint: true, Role: api.Administrator, Off: c.NoFiles, Do: opens(func() view.Screen { return choose() })},
+		{On: []string{"x"}, Help: "export to a file", Off: c.NoFiles, Do: opens(func() view.Screen { return exportForm() })},
 	}
 }

@@ -89,7 +89,7 @@ var imports = map[string][]string{
 	"controller/machine/virtual":   {"controller/api", "controller/front/fastpath", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},
 
-	"controller/provisioning": {"controller/provisioning/sheet", "controller/api", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
+	"controller/provisioning": {"controller/provisioning/sheet", "controller/api", "controller/state", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
 	"controller/state":        {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
 
 	"cscf/...":             role(),
