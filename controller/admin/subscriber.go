@@ -28,6 +28,9 @@ type SubscriberSource interface {
 	// has passed Check and has its Line. It calls progress one call at a time, and
 	// not after it has returned.
 	MergeSubscribers(ctx context.Context, all []api.SubscriberUpdate, dryRun bool, progress func(api.MergeProgress)) (api.MergeResult, error)
+	// MergeDetails stores the details of updates that MergeSubscribers has stored; a dry run
+	// takes the subscribers for stored. The result has only what concerns the details.
+	MergeDetails(ctx context.Context, all []api.SubscriberUpdate, dryRun bool) (api.MergeResult, error)
 	// ExportSubscribers returns all, ordered by IMPI, as they are now.
 	ExportSubscribers(ctx context.Context) (iter.Seq[api.Subscriber], error)
 }
@@ -81,10 +84,11 @@ func (h *handler) subscriberRoutes() []Route {
 		answer: h.importSubscribers,
 	}, {
 		ID: "mergeSubscribers", Method: "POST", Path: api.PathMerge, Role: api.Administrator,
-		Summary:     "Add or update subscribers",
-		Description: fmt.Sprintf("A field that is left out keeps its stored value. At most %d lines. The last line of the response has result or failed.", api.MaxImport),
-		Params:      []Param{flagged("dry_run", "Report the changes and store nothing.")},
-		Request:     Lines{api.SubscriberUpdate{}}, Example: `{"impi":"alice@example.org","numbers":["tel:+15550100"]}`, Response: Lines{api.MergeLine{}},
+		Summary: "Add or update subscribers",
+		Description: fmt.Sprintf("A field that is left out keeps its stored value. At most %d lines. A detail that is refused is a warning; "+
+			"with the intent add or set, which only a single line can have, it is an error. The last line of the response has result or failed.", api.MaxImport),
+		Params:  []Param{flagged("dry_run", "Report the changes and store nothing.")},
+		Request: Lines{api.SubscriberUpdate{}}, Example: `{"impi":"alice@example.org","numbers":["tel:+15550100"]}`, Response: Lines{api.MergeLine{}},
 		stream: h.mergeSubscribers,
 	}, {
 		ID: "exportSubscribers", Method: "GET", Path: api.PathExport, Role: api.Administrator,

@@ -31,6 +31,9 @@ func (s NewSubscriber) Check() error {
 	case len(s.Identities) > maxIdentities:
 		return Errorf(Invalid, "%s has %d public identities", s.IMPI, len(s.Identities)).Advise(fmt.Sprintf("give at most %d", maxIdentities))
 	}
+	if err := CheckName(s.Name); err != nil {
+		return err
+	}
 	seen := map[string]bool{}
 	usable := map[int]bool{}
 	for _, id := range s.Identities {

@@ -49,7 +49,10 @@ func (e *Error) OrForce() *Error {
 	return &Error{Code: e.Code, Message: e.Message, WhatToDo: e.WhatToDo + ", or give --force", Force: true}
 }
 
-// OnLine returns a copy of e that says in which line of an import it is.
+// OnLine returns a copy of e that says in which line of an import it is; 0 is none.
 func (e *Error) OnLine(line int) *Error {
+	if line == 0 {
+		return e.Advise(e.WhatToDo)
+	}
 	return &Error{Code: e.Code, Message: fmt.Sprintf("line %d: %s", line, e.Message), WhatToDo: e.WhatToDo}
 }

@@ -81,7 +81,7 @@ type CallList struct {
 // or none, and its Next or Prev says where to go on. Both are places between two entries: the Prev of a page passed as After asks
 // for what is there now from the same place on.
 type SubscriberQuery struct {
-	Match  string // a part of the IMPI or of a public identity; case does not matter
+	Match  string // a part of the IMPI, the name or a public identity; case does not matter
 	Sort   Sort   // one of SubscriberColumns; empty: what matches best, then impi
 	After  string // Next of a page with the same Match and Sort: what follows it
 	Before string // Prev of such a page: what comes before it; End: the last page

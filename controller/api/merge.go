@@ -23,7 +23,7 @@ const (
 )
 
 // SubscriberUpdate is what a row of a file says of a subscriber. What is empty
-// stays as it is stored: the realm, the identities, the password, the keys of the
+// stays as it is stored: the name, the realm, the identities, the password, the keys of the
 // USIM and their AMF. A new subscriber gets the realm of its IMPI, the identity
 // sip:IMPI and DefaultAMF. Keep and Was have no effect.
 type SubscriberUpdate struct {
@@ -40,6 +40,7 @@ type UpdateOptions struct {
 	KeepHashes bool `json:"keep_hashes,omitempty"`
 	// Details are stored after the subscriber.
 	Details UserDetails `json:"details,omitzero"`
+	Intent  Intent      `json:"intent,omitempty"` // "": the row of an import
 }
 
 // DefaultAMF has the separation bit set (TS 33.102 Annex H).
@@ -54,6 +55,12 @@ func (u SubscriberUpdate) Check() error {
 	}
 	if len(u.Numbers) > maxIdentities {
 		return Errorf(Invalid, "there are %d numbers", len(u.Numbers)).Advise(fmt.Sprintf("give at most %d", maxIdentities))
+	}
+	switch {
+	case u.Intent != "" && u.Intent != AddUser && u.Intent != SetUser:
+		return Errorf(Invalid, "the intent is %.40q", u.Intent).Advise("write add or set, or leave it out")
+	case u.NoName && u.Name != "", u.Details.RemoveMailbox && u.Details.Mailbox != nil:
+		return Errorf(Invalid, "a name or a mailbox is both given and removed").Advise("ask for one of the two")
 	}
 	// Valid values stand in for those that are left out.
 	s := u.NewSubscriber
@@ -78,6 +85,9 @@ type MergeResult struct {
 	USIMs             int `json:"usims_changed,omitempty"`
 	IdentitiesAdded   int `json:"identities_added,omitempty"`
 	IdentitiesRemoved int `json:"identities_removed,omitempty"`
+
+	Details      DetailCounts  `json:"details,omitzero"`
+	AddedWorkers []AddedWorker `json:"added_workers,omitempty"` // for the first mailbox
 
 	DryRun   bool           `json:"dry_run,omitempty"`
 	Changes  []MergeChange  `json:"changes,omitempty"` // of a dry run: the first MaxMergeChanges
@@ -111,6 +121,15 @@ func (r MergeResult) Summary() string {
 	}
 	if r.Unchanged > 0 {
 		text += fmt.Sprintf(", %d unchanged", r.Unchanged)
+	}
+	details = nil
+	detail(r.Details.Mailboxes, "mailbox", "mailboxes")
+	detail(r.Details.PINs, "PIN", "PINs")
+	detail(r.Details.Callers, "class or caller id", "classes and caller ids")
+	detail(r.Details.Services, "service", "services")
+	detail(r.Details.PublicNumbers, "public number", "public numbers")
+	if len(details) > 0 {
+		text += "; " + strings.Join(details, ", ") + " set"
 	}
 	return text
 }
@@ -193,14 +212,17 @@ type MergeLine struct {
 
 // MergeSubscribers adds the subscribers that are new and updates the others; if one
 // is refused, nothing is stored. A dry run stores nothing either. It calls progress,
-// unless that is nil. A node that cannot merge answers Unsupported and changes nothing.
+// unless that is nil. A detail that is refused is a warning. A node that cannot merge answers Unsupported and changes nothing.
 func (c *Client) MergeSubscribers(ctx context.Context, all []SubscriberUpdate, dryRun bool, progress func(MergeProgress)) (MergeResult, error) {
 	// A node without the route hangs up on a long request, which could hide its answer.
 	if _, err := c.merge(ctx, nil, true, nil); isUnsupported(err) {
 		return MergeResult{}, Errorf(Unsupported, "the node runs an earlier version, whose import would drop what the file does not mention").
 			Advise("finish the upgrade of this node, or import at an upgraded one")
 	}
-	return c.merge(ctx, all, dryRun, progress)
+	all, warnings := c.fitToNode(ctx, all)
+	result, err := c.merge(ctx, all, dryRun, progress)
+	result.Warnings = result.Warnings.With(warnings)
+	return result, err
 }
 
 func isUnsupported(err error) bool {

@@ -159,6 +159,7 @@ type Worker struct {
 type User struct {
 	Identity     string    `json:"identity"`
 	IMPI         string    `json:"impi"`
+	Name         string    `json:"name,omitempty"`
 	Identities   []string  `json:"identities"` // implicit registration set, default first
 	PCSCF        Serving   `json:"p_cscf"`
 	SCSCF        Serving   `json:"s_cscf"`
@@ -181,6 +182,7 @@ type Refusal struct {
 type Registration struct {
 	Identity string  `json:"identity"` // that the phone registered, or the default one where our P-CSCFs do not know it
 	IMPI     string  `json:"impi"`
+	Name     string  `json:"name,omitempty"`
 	PCSCF    Serving `json:"p_cscf"` // zero: none of ours
 	SCSCF    Serving `json:"s_cscf"`
 }
@@ -289,6 +291,8 @@ type NewSubscriber struct {
 	// subscriber of this IMPI is replaced and has to exist, with the same realm
 	// where a password stays. AddSubscriber alone takes it.
 	Keep bool `json:"keep,omitempty"`
+	// NoName removes the stored name. MergeSubscribers alone takes it.
+	NoName bool `json:"no_name,omitempty"`
 	// Was is the Revision that a change is made of: if the subscriber has another one by
 	// now, it is a Conflict. Empty: whatever he was. AddSubscriber alone takes it.
 	Was string `json:"was,omitempty"`

@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/merge"
+	"bellwether/controller/backend/userdetails"
 	"bellwether/controller/state"
 )
 
@@ -21,6 +22,10 @@ func (s *Backend) MergeSubscribers(ctx context.Context, all []api.SubscriberUpda
 	if err != nil {
 		return api.MergeResult{}, err
 	}
+	withoutNames, err := s.fitNames(ctx, all)
+	if err != nil {
+		return api.MergeResult{}, err
+	}
 	res, err := s.checkMerge(ctx, all, dryRun, progress)
 	if err == nil && !dryRun {
 		res, err = s.commitMerge(ctx, all, progress)
@@ -28,8 +33,32 @@ func (s *Backend) MergeSubscribers(ctx context.Context, all []api.SubscriberUpda
 	if err != nil {
 		return api.MergeResult{}, err
 	}
-	res.Warnings, res.WithoutShortName = res.Warnings.With(warnings), withoutShortName
+	res.Warnings, res.WithoutShortName = res.Warnings.With(warnings).With(withoutNames), withoutShortName
 	return res, nil
+}
+
+// MergeDetails is that of admin.Source.
+func (s *Backend) MergeDetails(ctx context.Context, all []api.SubscriberUpdate, dryRun bool) (api.MergeResult, error) {
+	return userdetails.Store{DialPlan: s.dialPlan, Media: s.Media}.Merge(ctx, all, dryRun)
+}
+
+// fitNames takes the names out of an import while the cluster's schema has none, and refuses that of a single user.
+func (s *Backend) fitNames(ctx context.Context, all []api.SubscriberUpdate) (warnings api.ImportWarnings, _ error) {
+	first := slices.IndexFunc(all, func(u api.SubscriberUpdate) bool { return u.Name != "" })
+	if first < 0 {
+		return nil, nil
+	}
+	switch raised, err := s.raiseSchema(ctx, state.HolderVersion); {
+	case raised || err != nil:
+		return nil, err
+	case all[first].Intent != "":
+		return nil, api.Errorf(api.Conflict, "no name can be stored until every node runs this version").Advise("finish the upgrade, or leave the name out")
+	}
+	for i := range all {
+		all[i].Name = ""
+	}
+	warnings.Add("upgrade_pending", all[first].Line, "until the cluster's upgrade is finished, no names are stored; import the file again afterwards")
+	return warnings, nil
 }
 
 // fitUpdates is fitSchema for updates.
@@ -61,6 +90,9 @@ func (s *Backend) checkMerge(ctx context.Context, all []api.SubscriberUpdate, dr
 			return api.MergeResult{}, err
 		}
 		for _, c := range cmds {
+			if c.Rename != nil { // it cannot conflict
+				continue
+			}
 			if i, err := taken(st, c.PutSubscribers.Subscribers); err != nil {
 				return api.MergeResult{}, err.OnLine(changed[i].Line)
 			}
@@ -88,7 +120,7 @@ func (s *Backend) commitMerge(ctx context.Context, all []api.SubscriberUpdate, p
 		_, cmds, err := s.mergeCommands(m, s.cfg.Controller.State(), batch)
 		stored := done
 		for i := 0; i < len(cmds) && err == nil; i++ {
-			if err = s.commit(ctx, cmds[i]); err == nil {
+			if err = s.commit(ctx, cmds[i]); err == nil && cmds[i].Rename == nil {
 				stored += len(cmds[i].PutSubscribers.Subscribers)
 			}
 		}
@@ -102,17 +134,29 @@ func (s *Backend) commitMerge(ctx context.Context, all []api.SubscriberUpdate, p
 		progress(api.MergeProgress{Phase: api.MergeStored, Done: done, Total: len(all)})
 	}
 	s.settle(ctx)
-	s.Record(ctx, "subscriber import", "", fmt.Sprintf("%d added, %d updated", m.Result.Added, m.Result.Updated()))
+	if len(all) != 1 || all[0].Intent == "" {
+		s.Record(ctx, "subscriber import", "", fmt.Sprintf("%d added, %d updated", m.Result.Added, m.Result.Updated()))
+	} else if m.Result.Unchanged == 0 {
+		s.Record(ctx, "user "+string(all[0].Intent), all[0].IMPI, m.Result.Summary())
+	}
 	return m.Result, nil
 }
 
-// mergeCommands returns the subscribers that a batch changes, and the commands that
-// store them in that order.
+// mergeCommands returns the subscribers that a batch replaces, and the commands that
+// store them in that order. The last commands change only names.
 func (s *Backend) mergeCommands(m *merge.Import, st *state.State, batch []api.SubscriberUpdate) ([]api.NewSubscriber, []state.Command, error) {
 	changed, err := m.Merge(mergeStore{st}, batch)
 	if err != nil {
 		return nil, nil, err
 	}
+	var renames []state.Command
+	changed = slices.DeleteFunc(changed, func(n api.NewSubscriber) bool {
+		external := !n.HasPassword() && n.AKA == nil // which a replacement would make local
+		if external || n.NoName {
+			renames = append(renames, state.Command{Rename: &state.Rename{IMPI: n.IMPI, Name: n.Name}})
+		}
+		return external
+	})
 	subs := make([]state.Subscriber, 0, len(changed))
 	for _, n := range changed {
 		sub, err := s.stored(n)
@@ -122,7 +166,7 @@ func (s *Backend) mergeCommands(m *merge.Import, st *state.State, batch []api.Su
 		subs = append(subs, sub)
 	}
 	cmds, err := imports(subs)
-	return changed, cmds, err
+	return changed, append(cmds, renames...), err
 }
 
 // mergeStore is the cluster state as a merge.Store.
@@ -141,7 +185,7 @@ func (s mergeStore) Subscriber(impi string) (api.NewSubscriber, bool) {
 		return api.NewSubscriber{}, false
 	}
 	credentials := func(h state.HA1) api.Credentials { return api.Credentials{MD5: h["MD5"], SHA256: h["SHA-256"]} }
-	out := api.NewSubscriber{IMPI: sub.IMPI, Realm: sub.Realm, Identities: shown(sub).Identities, HA1: credentials(sub.HA1), ShortHA1: credentials(sub.ShortHA1)}
+	out := api.NewSubscriber{IMPI: sub.IMPI, Name: sub.Name, Realm: sub.Realm, Identities: shown(sub).Identities, HA1: credentials(sub.HA1), ShortHA1: credentials(sub.ShortHA1)}
 	if a := sub.AKA; a != nil {
 		out.AKA = &api.AKA{K: hex.EncodeToString(a.K), OPc: hex.EncodeToString(a.OPc), AMF: hex.EncodeToString(a.AMF[:])}
 	}

@@ -19,15 +19,8 @@ func (s *Backend) fitSchema(ctx context.Context, all []api.NewSubscriber) (int, 
 	if !slices.ContainsFunc(all, hasShort) {
 		return 0, nil
 	}
-	// The leader raises the schema by itself, but a new cluster's first subscriber may come sooner.
-	ctx, cancel := context.WithTimeout(ctx, hub.ProposeTimeout)
-	defer cancel()
-	switch err := s.cfg.Controller.RaiseSchema(ctx, state.ShortNameVersion); {
-	case err == nil:
-		return 0, nil
-	case !errors.Is(err, consensus.ErrUpgradePending):
-		return 0, api.Errorf(api.NoLeader, "the controllers did not answer within %v; nothing was stored", hub.ProposeTimeout).
-			Advise("wait until 'bellwether status' shows a leader, then try again")
+	if raised, err := s.raiseSchema(ctx, state.ShortNameVersion); raised || err != nil {
+		return 0, err
 	}
 	dropped := 0
 	for i, n := range all {
@@ -37,6 +30,19 @@ func (s *Backend) fitSchema(ctx context.Context, all []api.NewSubscriber) (int, 
 		}
 	}
 	return dropped, nil
+}
+
+// raiseSchema reports whether the cluster has a schema, or could be given it. The leader raises
+// it by itself, but a new cluster's first subscriber may come sooner.
+func (s *Backend) raiseSchema(ctx context.Context, to int) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, hub.ProposeTimeout)
+	defer cancel()
+	err := s.cfg.Controller.RaiseSchema(ctx, to)
+	if err != nil && !errors.Is(err, consensus.ErrUpgradePending) {
+		return false, api.Errorf(api.NoLeader, "the controllers did not answer within %v; nothing was stored", hub.ProposeTimeout).
+			Advise("wait until 'bellwether status' shows a leader, then try again")
+	}
+	return err == nil, nil
 }
 
 // hashes returns credentials as the state keeps them; nil for none.

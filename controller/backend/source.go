@@ -185,7 +185,7 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 		return api.User{}, s.unstored(ctx, st, aor)
 	}
 	sc, assigned := serving(st, state.SCSCF, sub.IMPI)
-	out := api.User{Identity: aor, IMPI: sub.IMPI, SCSCF: sc, Identities: []string{}, Contacts: []api.Contact{}, Path: []string{}, ServiceRoute: []string{}}
+	out := api.User{Identity: aor, IMPI: sub.IMPI, Name: sub.Name, SCSCF: sc, Identities: []string{}, Contacts: []api.Contact{}, Path: []string{}, ServiceRoute: []string{}}
 	set := 0
 	for _, id := range sub.Identities {
 		if id.URI == aor {

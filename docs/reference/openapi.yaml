@@ -1133,7 +1133,7 @@ paths:
     post:
       operationId: mergeSubscribers
       summary: Add or update subscribers
-      description: A field that is left out keeps its stored value. At most 200000 lines. The last line of the response has result or failed.
+      description: A field that is left out keeps its stored value. At most 200000 lines. A detail that is refused is a warning; with the intent add or set, which only a single line can have, it is an error. The last line of the response has result or failed.
       tags: [subscribers]
       x-role: administrator
       parameters:
@@ -3684,6 +3684,24 @@ components:
         - impi
         - contacts
       type: object
+    DetailCounts:
+      properties:
+        callers:
+          format: int64
+          type: integer
+        mailboxes:
+          format: int64
+          type: integer
+        pins:
+          format: int64
+          type: integer
+        public_numbers:
+          format: int64
+          type: integer
+        services:
+          format: int64
+          type: integer
+      type: object
     DialPlanResult:
       properties:
         text:
@@ -4965,10 +4983,16 @@ components:
         added:
           format: int64
           type: integer
+        added_workers:
+          items:
+            $ref: '#/components/schemas/AddedWorker'
+          type: array
         changes:
           items:
             $ref: '#/components/schemas/MergeChange'
           type: array
+        details:
+          $ref: '#/components/schemas/DetailCounts'
         dry_run:
           type: boolean
         identities_added:
@@ -5224,6 +5248,8 @@ components:
           type: integer
         name:
           type: string
+        no_name:
+          type: boolean
         realm:
           type: string
         short_ha1:
@@ -5710,6 +5736,8 @@ components:
         identity:
           type: string
         impi:
+          type: string
+        name:
           type: string
         p_cscf:
           $ref: '#/components/schemas/Serving'
@@ -6655,6 +6683,8 @@ components:
           type: array
         impi:
           type: string
+        intent:
+          type: string
         keep:
           description: Keep the stored secrets that are not given. Only for PUT.
           type: boolean
@@ -6666,6 +6696,8 @@ components:
           type: integer
         name:
           type: string
+        no_name:
+          type: boolean
         numbers:
           description: tel URIs to add to the first registration set.
           items:
@@ -7085,6 +7117,8 @@ components:
           type: string
         last_refusal:
           $ref: '#/components/schemas/Refusal'
+        name:
+          type: string
         outside_s_cscf:
           type: string
         p_cscf:
@@ -7120,6 +7154,12 @@ components:
         mailbox:
           $ref: '#/components/schemas/MailboxChange'
         public_numbers:
+          items:
+            type: string
+          type: array
+        remove_mailbox:
+          type: boolean
+        remove_public_numbers:
           items:
             type: string
           type: array

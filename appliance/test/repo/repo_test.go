@@ -64,7 +64,7 @@ var imports = map[string][]string{
 	},
 
 	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
-		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/role", "cscf/rx", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/relay/session"),
+		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/role", "cscf/rx", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/mediaserver", "media/relay/session"),
 	"controller/monitor/...": running("controller/monitor/...", "controller/vip", "controller/hub", "cscf/diameter", "cscf/eventrouter/admission/backlog", "cscf/ibcf/trunkstatus", "cscf/role", "cscf/service/adminquery", "cscf/service/dialplan", "media/relay/session"),
 	"controller/vip":         running("controller/hub"),
 	"controller/coordinator": running("controller/hub"),

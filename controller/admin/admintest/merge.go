@@ -5,6 +5,9 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/merge"
+	"bellwether/controller/backend/trunking"
+	"bellwether/controller/backend/userdetails"
+	"bellwether/controller/state"
 )
 
 // MergeSubscribers merges as a node does, in one batch.
@@ -34,6 +37,21 @@ func (s *Source) MergeSubscribers(_ context.Context, all []api.SubscriberUpdate,
 	return m.Result, nil
 }
 
+// MergeDetails is the real implementation, on DialPlan and Media. The dial plan learns of the
+// subscribers that get details.
+func (s *Source) MergeDetails(ctx context.Context, all []api.SubscriberUpdate, dryRun bool) (api.MergeResult, error) {
+	plan := func() *trunking.Admin { return s.DialPlan().(*trunking.Admin) }
+	for _, u := range all {
+		sub := state.Subscriber{IMPI: u.IMPI, Name: u.Name, Identities: []state.Identity{{URI: "sip:" + u.IMPI}}}
+		if _, known := plan().State.Subscriber(u.IMPI); !known && !dryRun {
+			if err := s.propose(ctx, state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}}}); err != nil {
+				return api.MergeResult{}, err
+			}
+		}
+	}
+	return userdetails.Store{DialPlan: plan, Media: s.Media}.Merge(ctx, all, dryRun)
+}
+
 // store is a Source, whose lock is held, as a merge.Store.
 type store struct{ src *Source }
 
@@ -58,6 +76,6 @@ func (s *Source) storeSecrets(sub api.NewSubscriber) {
 	if sub.Keep && sub.AKA == nil {
 		sub.AKA = old.AKA
 	}
-	sub.Keep, sub.Was = false, ""
+	sub.Keep, sub.Was, sub.NoName = false, "", false
 	s.secrets[sub.IMPI] = sub
 }

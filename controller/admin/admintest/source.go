@@ -202,9 +202,9 @@ func (s *Source) Worker(_ context.Context, id string) (api.Worker, error) {
 func (s *Source) Users(_ context.Context, q api.UserQuery) (api.UserPage, error) {
 	var all []api.Registration
 	for _, u := range s.Registered {
-		if holds(q.Match, slices.Concat(u.Identities, []string{u.IMPI, u.Identity})...) &&
+		if holds(q.Match, slices.Concat(u.Identities, []string{u.IMPI, u.Identity, u.Name})...) &&
 			(q.Worker == "" || slices.Contains([]string{u.PCSCF.Home, u.PCSCF.Serving, u.SCSCF.Home, u.SCSCF.Serving}, q.Worker)) {
-			all = append(all, api.Registration{Identity: u.Identity, IMPI: u.IMPI, PCSCF: u.PCSCF, SCSCF: u.SCSCF})
+			all = append(all, api.Registration{Identity: u.Identity, IMPI: u.IMPI, Name: u.Name, PCSCF: u.PCSCF, SCSCF: u.SCSCF})
 		}
 	}
 	var page api.UserPage
@@ -240,7 +240,7 @@ func (s *Source) Subscribers(_ context.Context, q api.SubscriberQuery) (api.Subs
 	var all []api.Subscriber
 	for _, impi := range slices.Sorted(maps.Keys(s.subscribers)) {
 		sub := s.subscribers[impi]
-		names := []string{impi}
+		names := []string{impi, sub.Name}
 		for _, id := range sub.Identities {
 			names = append(names, id.URI)
 		}
@@ -318,7 +318,10 @@ func (s *Source) store(sub api.NewSubscriber) {
 		s.subscribers = map[string]api.Subscriber{}
 	}
 	s.changes++
-	kept := api.Subscriber{IMPI: sub.IMPI, Realm: sub.Realm, Identities: sub.Identities, Revision: strconv.Itoa(s.changes)}
+	if sub.Name == "" && !sub.NoName {
+		sub.Name = s.subscribers[sub.IMPI].Name
+	}
+	kept := api.Subscriber{IMPI: sub.IMPI, Name: sub.Name, Realm: sub.Realm, Identities: sub.Identities, Revision: strconv.Itoa(s.changes)}
 	if sub.HA1.MD5 != "" || sub.ShortHA1.MD5 != "" {
 		kept.Algorithms = append(kept.Algorithms, "MD5")
 	}

@@ -29,7 +29,7 @@ const End = "end"
 
 // Query says which subscribers are wanted. Of After and Before at most one is set.
 type Query struct {
-	Match      string                      // a part of the IMPI or of a public identity, in any case; "": all
+	Match      string                      // a part of the IMPI, the name or a public identity, in any case; "": all
 	Registered bool                        // only those who have an S-CSCF
 	Keep       func(state.Subscriber) bool // what else must be true; nil: nothing
 	Order      Order
@@ -236,7 +236,7 @@ func (l *lister) takes(i int, key string, sub state.Subscriber) bool {
 // matches reports whether the text is a part of a name of a subscriber. A scheme
 // counts only where the text has one.
 func (l *lister) matches(sub state.Subscriber) bool {
-	if l.match == "" || strings.Contains(strings.ToLower(sub.IMPI), l.match) {
+	if l.match == "" || strings.Contains(strings.ToLower(sub.IMPI), l.match) || strings.Contains(strings.ToLower(sub.Name), l.match) {
 		return true
 	}
 	scheme := strings.Contains(l.match, ":")

@@ -38,13 +38,13 @@ func New(domain string, dryRun bool) *Import {
 }
 
 // Merge returns the subscribers that are new or changed by a batch of updates, each
-// of which has passed its Check. Its error is an *api.Error.
+// of which has passed its Check. One that loses its name has NoName. Its error is an *api.Error.
 func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubscriber, error) {
 	var changed []api.NewSubscriber
 	for _, u := range batch {
 		old, exists := lookup(store, u)
 		next, err := apply(old, u)
-		if err == nil {
+		if err = cmp.Or(checkIntent(old, exists, u), err); err == nil {
 			err = m.claim(next)
 		}
 		if e, ok := errors.AsType[*api.Error](err); ok {
@@ -76,10 +76,30 @@ func lookup(store Store, u api.SubscriberUpdate) (api.NewSubscriber, bool) {
 	return api.NewSubscriber{}, false
 }
 
+// checkIntent refuses to change somebody else than the update is meant for.
+func checkIntent(old api.NewSubscriber, exists bool, u api.SubscriberUpdate) error {
+	user := api.ShortName(u.IMPI)
+	sameSecret := old.HA1.Locked() || samePassword(old, u.NewSubscriber) || old.AKA != nil && u.AKA != nil && old.AKA.K == u.AKA.K
+	switch {
+	case u.Intent == api.SetUser && !exists:
+		return api.Errorf(api.NotFound, "there is no user %s", user).Advise("add one with 'bellwether user add'")
+	case u.Intent == api.AddUser && exists && (!sameSecret || old.Name != "" && old.Name != u.Name):
+		return api.Errorf(api.Conflict, "%s", strings.TrimSuffix(user+" is already a user: "+old.Name, ": ")).
+			Advise("choose another number, or change that user with 'bellwether user set " + api.ShellQuote(user) + "'")
+	}
+	return nil
+}
+
 // apply returns old, which is zero for a new subscriber, as u changes it.
 func apply(old api.NewSubscriber, u api.SubscriberUpdate) (next api.NewSubscriber, err error) {
 	next = old
 	next.IMPI, next.Line = cmp.Or(old.IMPI, u.IMPI), u.Line
+	if next.Name = cmp.Or(u.Name, old.Name); u.NoName {
+		next.Name, next.NoName = "", old.Name != ""
+	}
+	if old.IMPI != "" && len(u.Identities)+len(u.Numbers) == 0 && u.Realm == "" && !u.HasPassword() && u.AKA == nil {
+		return next, nil // also for a user of an outside HSS, who has no secret here
+	}
 	if next.Identities, err = identities(old, u); err != nil {
 		return next, err
 	}

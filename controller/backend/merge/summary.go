@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -19,12 +20,18 @@ func (m *Import) record(old, next api.NewSubscriber, exists bool) bool {
 	}
 	if !exists {
 		res.Added++
+		if next.Name != "" {
+			gained = append(gained, "("+next.Name+")")
+		}
 		m.list(next, true, gained, " ")
 		return true
 	}
 
 	res.Replaced++
 	var changes, kept []string
+	if old.Name != next.Name {
+		changes = append(changes, "name "+cmp.Or(next.Name, "removed"))
+	}
 	switch {
 	case old.HA1 == next.HA1 && old.ShortHA1 == next.ShortHA1:
 		if old.HasPassword() {

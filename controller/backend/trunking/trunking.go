@@ -37,6 +37,7 @@ type Admin struct {
 	named     []string                    // the users among the targets that are given; see name
 	before    *snapshot                   // nil until a change begins
 	committed func(*state.DialPlanChange) // is told each part that commit has stored; may be nil
+	wanted    func() bool                 // whether commit is to store what is staged; nil: always
 
 	EmergencyNumbers []string // sip.emergency_numbers of this node
 }
@@ -58,6 +59,9 @@ func (a *Admin) stageCommand(cmd state.Command) error {
 
 // commit proposes the staged changes, also if the client has left.
 func (a *Admin) commit(ctx context.Context, what, target, text string) (api.DialPlanResult, error) {
+	if a.wanted != nil && !a.wanted() {
+		return api.DialPlanResult{Text: text}, nil
+	}
 	ctx = context.WithoutCancel(ctx)
 	propose := a.Propose
 	if a.Ring != nil {

@@ -9,6 +9,7 @@ import (
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/controller/backend/trunking"
+	"bellwether/controller/backend/userdetails"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/dialplan"
@@ -19,6 +20,11 @@ const freshUsers = state.MaxRouteUsers
 
 // DialPlan is that of admin.Source.
 func (s *Source) DialPlan() api.DialPlanSource { return s.dialPlan() }
+
+// MergeDetails is that of admin.Source.
+func (s *Source) MergeDetails(ctx context.Context, all []api.SubscriberUpdate, dryRun bool) (api.MergeResult, error) {
+	return userdetails.Store{DialPlan: s.dialPlan, Media: s.Media}.Merge(ctx, all, dryRun)
+}
 
 func (s *Source) dialPlan() *trunking.Admin {
 	st, sites := s.pn.DialPlan()
