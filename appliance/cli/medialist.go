@@ -41,9 +41,9 @@ func (a *app) voicemailList() *cobra.Command {
 		if len(l.Mailboxes) == 0 {
 			return cmp.Or(a.printLine("No mailbox found; make one with 'bellwether voicemail set'."), a.printStorage(l.Storage))
 		}
-		t := a.table(a.out, "MAILBOX", "NEW", "MESSAGES", "AUDIO", "PIN", "GREETING", "STATE").keyed("MAILBOX").spared("GREETING", "PIN")
+		t := a.table(a.out, "MAILBOX", "NEW", "MESSAGES", "AUDIO", "PIN", "GREETING", "STATE", "NAME").keyed("MAILBOX").spared("GREETING", "PIN")
 		for _, b := range l.Mailboxes {
-			t.add(b.User, b.New, fmt.Sprint(b.Messages, " of ", b.MaxMessages), voicemail.Size(b.Bytes), yes(b.HasPIN), greetingKind(b.OwnGreeting), voicemail.State(b, time.Local))
+			t.add(b.User, b.New, fmt.Sprint(b.Messages, " of ", b.MaxMessages), voicemail.Size(b.Bytes), yes(b.HasPIN), greetingKind(b.OwnGreeting), voicemail.State(b, time.Local), b.Name)
 		}
 		return cmp.Or(t.end(), a.printStorage(l.Storage))
 	})

@@ -111,6 +111,9 @@ func (a *app) printMailbox(b api.Mailbox) error {
 		return a.printLine("%s has no mailbox; make one with bellwether voicemail set", clean(b.User))
 	}
 	name := clean(b.User)
+	if b.Name != "" {
+		name += " (" + clean(b.Name) + ")"
+	}
 	if !b.SetAsideUntil.IsZero() {
 		name += ", set aside until " + stamp(b.SetAsideUntil)
 	}

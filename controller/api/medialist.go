@@ -57,7 +57,8 @@ type MailboxPage struct {
 
 // MailboxSummary is a mailbox and its use.
 type MailboxSummary struct {
-	User          string    `json:"user"` // as in Mailbox
+	User          string    `json:"user"`           // as in Mailbox
+	Name          string    `json:"name,omitempty"` // of the user
 	Messages      int       `json:"messages"`
 	New           int       `json:"new"`
 	MaxMessages   int       `json:"max_messages"`

@@ -30,6 +30,7 @@ type Mailbox struct {
 	OwnGreeting   bool           `json:"own_greeting"`
 	Messages      []VoiceMessage `json:"messages"` // the newest first
 
+	Name      string   `json:"name,omitempty"`       // of the user
 	Email     []string `json:"email,omitempty"`      // addresses that get each message
 	EmailOnly bool     `json:"email_only,omitempty"` // a message is deleted once it is mailed
 	Members   []string `json:"members,omitempty"`    // canonical SIP URIs of those who share the mailbox

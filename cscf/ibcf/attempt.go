@@ -15,6 +15,7 @@ import (
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
+	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua/dialog"
 )
 
@@ -106,6 +107,9 @@ func (c *call) newLeg(i int, g leg) *leg {
 	return c.add(g)
 }
 
+// maxCallerName bounds the display name that a trunk gets, in bytes: its INVITE needs room for credentials.
+const maxCallerName = 64
+
 // trunkInvite makes the INVITE to a trunk for m.
 func (b *IBCF) trunkInvite(c *call, t *state.Trunk, a attempt, m *sipmsg.Message) (*leg, *sipmsg.Message) {
 	domain, from := domainOf(t), firstAddress(m, sipmsg.From)
@@ -118,7 +122,7 @@ func (b *IBCF) trunkInvite(c *call, t *state.Trunk, a attempt, m *sipmsg.Message
 		user = t.User
 	}
 	g := leg{Trunk: t.Name, Flow: a.Flow, Contact: b.contact(t, cmp.Or(t.User, user), a.Flow), Dialog: dialog.Dialog{
-		From: nameAddr(from.Display, sipURI(user, domain)), To: nameAddr("", sipURI(a.Number, cmp.Or(a.Domain, domain))),
+		From: nameAddr(transaction.CutName(from.Display, maxCallerName), sipURI(user, domain)), To: nameAddr("", sipURI(a.Number, cmp.Or(a.Domain, domain))),
 		Target: serverURI(t, a.Number), Routes: preloadedRoutes(t),
 	}}
 	if a.Domain != "" {

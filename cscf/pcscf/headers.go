@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 )
@@ -176,7 +177,7 @@ func (c *CSCF) cleanResponseFromPhone(m *sipmsg.Message, answered string) {
 	withoutNetworkProvided(m)
 	withLength(m)
 	if s := m.Status(); answered != "" && s > 100 && s < 300 {
-		m.Add(sipmsg.PAssertedIdentity, "<"+answered+">")
+		m.Add(sipmsg.PAssertedIdentity, reach.Answerer(c.core.State(), answered, m))
 	}
 }
 

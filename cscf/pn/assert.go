@@ -5,6 +5,7 @@ import (
 
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
@@ -23,6 +24,7 @@ func (p *PN) assertCaller(j *job, m *sipmsg.Message) {
 		leg.Withheld = dialplan.UserOf(j.caller)
 		private.SetLeg(m, leg)
 	}
+	reach.ShowCaller(p.state(), p.cfg.Home.Domain, j.caller, m)
 }
 
 // assertCallee names the user whose phone answers a call from a trunk.
@@ -31,7 +33,7 @@ func (p *PN) assertCallee(j *job, t *transaction.Target, resp *sipmsg.Message) {
 		return
 	}
 	if user := p.identity(uriIn(t.Message, sipmsg.PCalledPartyID)); user != "" {
-		resp.Set(sipmsg.PAssertedIdentity, "<"+user+">")
+		resp.Set(sipmsg.PAssertedIdentity, reach.Answerer(p.state(), user, resp))
 	}
 }
 

@@ -167,6 +167,9 @@ func (o ownPhones) Dialogs(aor, _ string) (all []notifier.Dialog) {
 		if h.State == confirmed {
 			d.State, d.Remote = document.Confirmed, ""
 		}
+		if st := o.pn.state(); d.Remote != "" {
+			d.LocalName, d.RemoteName = st.NameOf(aor), st.NameOf(d.Remote)
+		}
 		if !h.gone() {
 			all = append(all, d)
 		}

@@ -13,6 +13,7 @@ import (
 func (p *PN) newMailer() *voicemail.Mailer {
 	m := voicemail.NewMailer(voicemail.MailerConfig{
 		Store: p, Log: p.cfg.Log, Options: p.mediaOptions, Pending: p.unmailed, Send: email.Client{Machine: p.cfg.Machine}.Send,
+		NameOf: func(user string) string { return p.state().NameOf(user) },
 	})
 	p.WatchShared(func(key string) {
 		if key == options.Key {

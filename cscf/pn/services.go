@@ -2,6 +2,7 @@ package pn
 
 import (
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -47,6 +48,7 @@ func (p *PN) dialled(j *job, m *sipmsg.Message, sender account) bool {
 	d := p.decide(j, m, sender, service.Dialled)
 	if d.Target != "" {
 		m.Set(sipmsg.PAssertedIdentity, "<"+sender.aor+">")
+		reach.ShowCaller(p.state(), p.cfg.Home.Domain, sender.aor, m)
 		j.call.Send(d)
 	}
 	return d.Target != ""

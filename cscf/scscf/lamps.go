@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/notifier/document"
 )
@@ -13,9 +14,9 @@ import (
 func (t *dialogTable) lamps(impi string) (out []notifier.Dialog) {
 	for l := range t.locked() {
 		for _, e := range l.setsOf(impi) {
-			for half, state := range e.Halves.all() {
+			for half, phase := range e.Halves.all() {
 				if half == Originating && e.Owner == impi || half == Terminating && e.Callee == impi {
-					out = append(out, e.lamp(half, state))
+					out = append(out, e.lamp(l.c.core.State(), half, phase))
 				}
 			}
 		}
@@ -38,13 +39,14 @@ func (l *dialogs) setsOf(impi string) []*dialogSet {
 
 // lamp describes a half of a session. Its id differs between the halves, so that the lamps
 // of two users do not tell who talks to whom.
-func (e *dialogSet) lamp(half, state string) notifier.Dialog {
+func (e *dialogSet) lamp(st *state.State, half, phase string) notifier.Dialog {
 	id := hashOf(e.CallID, half+strconv.FormatUint(e.Branch, 36)).short()
 	d := notifier.Dialog{ID: strconv.FormatUint(id, 36), State: document.Early, Recipient: half == Terminating}
-	if state == Confirmed {
+	if phase == Confirmed {
 		d.State = document.Confirmed
 	} else if d.Recipient && e.UAC.Public {
-		d.Remote = e.By
+		callee, _ := st.Subscription(e.Callee)
+		d.Remote, d.RemoteName, d.LocalName = e.By, st.NameOf(e.By), callee.Name
 	}
 	return d
 }

@@ -60,6 +60,9 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 	if registered || !c.isEmergency(m) {
 		c.retarget(m, s.profile.IMPI, time.Now())
 	}
+	if from == state.PCSCF {
+		reach.ShowCaller(c.core.State(), c.cfg.Domain, caller, m)
+	}
 	if second := alias(s.profile, s.identity); second != "" && from != state.ICSCF && single(m, sipmsg.PAssertedIdentity) {
 		m.Add(sipmsg.PAssertedIdentity, "<"+second+">")
 	}

@@ -132,6 +132,11 @@ func RejectMailbox(m *sipmsg.Message) { m.Add(sipmsg.RejectContact, `*;actor="ms
 
 // Anonymous reports whether the other party must not learn who has sent a message (RFC 3323).
 func Anonymous(m *sipmsg.Message) bool {
-	from, _ := m.Value(sipmsg.From)
-	return m.WithholdsIdentity() || m.IsRequest() && strings.Contains(strings.ToLower(from), "anonymous@")
+	return m.WithholdsIdentity() || m.IsRequest() && AnonymousFrom(m)
+}
+
+// AnonymousFrom reports whether the URI in From is an anonymous one. The display name does not count.
+func AnonymousFrom(m *sipmsg.Message) bool {
+	from, _ := m.From()
+	return strings.Contains(strings.ToLower(from.URI), "anonymous@")
 }

@@ -97,6 +97,9 @@ func squeeze(m *sipmsg.Message, room int) []byte {
 			return raw
 		}
 	}
+	if cut := withShorterNames(m, room); cut != nil {
+		return cut.Freeze()
+	}
 	return whole
 }
 

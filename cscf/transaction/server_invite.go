@@ -30,6 +30,7 @@ func (s *server) provisional(m *sipmsg.Message) {
 		return
 	}
 	s.enter(proceeding)
+	m = s.fitted(m)
 	s.last = m.Freeze()
 	s.retry.clear()
 	s.pass(m)
@@ -50,7 +51,7 @@ func (s *server) success(m *sipmsg.Message) {
 			s.vacate()
 		}
 	}
-	s.pass(m)
+	s.pass(s.fitted(m))
 }
 
 // answered takes note of a 2xx that a predecessor has sent.

@@ -39,7 +39,7 @@ func partyAt(a sipmsg.NameAddr) Party {
 	if err != nil || u.User == "" || len(a.URI) > maxPartyURI {
 		return Party{}
 	}
-	return Party{URI: u.AOR(), Name: dialog.Text(a.Display, maxPartyName), Private: strings.EqualFold(u.Host, "anonymous.invalid")}
+	return Party{URI: u.AOR(), Name: dialog.Name(a.Display, maxPartyName), Private: strings.EqualFold(u.Host, "anonymous.invalid")}
 }
 
 // asserted returns the party of P-Asserted-Identity (RFC 3325, RFC 5876), where a SIP URI

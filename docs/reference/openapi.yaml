@@ -4832,6 +4832,8 @@ components:
             $ref: '#/components/schemas/VoiceMessage'
           nullable: true
           type: array
+        name:
+          type: string
         outside_locked_until:
           format: date-time
           type: string
@@ -4918,6 +4920,8 @@ components:
         messages:
           format: int64
           type: integer
+        name:
+          type: string
         new:
           format: int64
           type: integer

@@ -37,6 +37,16 @@ type Admin struct {
 	Exists func(ctx context.Context, aor string) bool
 	// Holder, if not nil, returns that of an identity. What names a user means no later holder.
 	Holder func(ctx context.Context, aor string) state.Holder
+	// NameOf, if not nil, returns the name of a user, or "".
+	NameOf func(ctx context.Context, aor string) string
+}
+
+// nameOf returns that of a mailbox's user. One that is set aside has none.
+func (a Admin) nameOf(ctx context.Context, key string) string {
+	if a.NameOf == nil || voicemail.IsSetAside(key) {
+		return ""
+	}
+	return a.NameOf(ctx, key)
 }
 
 var _ api.MediaCatalog = Admin{}
@@ -80,7 +90,7 @@ func (a Admin) Mailbox(ctx context.Context, user string) (api.Mailbox, error) {
 	view := api.Mailbox{
 		User: b.User, Enabled: b.Enabled, RingSeconds: b.RingSeconds, MaxMessages: b.MaxMessages, RetentionDays: b.RetentionDays,
 		HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, Messages: []api.VoiceMessage{}, SetAsideUntil: b.SetAsideUntil(),
-		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.CurrentMembers(a.holders(ctx)),
+		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.CurrentMembers(a.holders(ctx)), Name: a.nameOf(ctx, b.User),
 	}
 	view.LockedUntil, view.OutsideLockedUntil = b.LockedUntil()
 	for _, m := range slices.Backward(b.Messages) {

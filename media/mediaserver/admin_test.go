@@ -114,6 +114,7 @@ func TestTheCallerOfAMessage(t *testing.T) {
 	}{
 		{"\"Desk \u202e2\" <sip:9@x>", "<sip:20@example.org>", "none", voicemail.Caller{From: "Desk 2 <sip:20@example.org>", Number: "20"}},
 		{"<sip:anonymous@anonymous.invalid>", "<sip:20@example.org>", "id", voicemail.Caller{From: "sip:anonymous@anonymous.invalid"}},
+		{"\"\\\"Ali\u200cReza\\\"\" <sip:20@x>", "<sip:20@example.org>", "none", voicemail.Caller{From: "\"Ali\u200cReza\" <sip:20@example.org>", Number: "20"}},
 		{"<tel:+49-30>", "", "none", voicemail.Caller{From: "tel:+4930", Number: "+4930"}},
 	} {
 		m := sipmsg.NewRequest("INVITE", owner)

@@ -35,6 +35,9 @@ func (a Admin) Mailboxes(ctx context.Context, q api.MediaListQuery) (api.Mailbox
 		}
 		return s, b.Exists()
 	})
+	for i := range rows {
+		rows[i].Name = a.nameOf(ctx, rows[i].User)
+	}
 	return api.MailboxPage{Mailboxes: rows, Next: next, Storage: a.storage(ctx)}, err
 }
 

@@ -62,7 +62,7 @@ func callerOf(m *sipmsg.Message) voicemail.Caller {
 	}
 	u, _ := sipmsg.ParseURI(from.URI)
 	c := voicemail.Caller{From: dialog.Text(u.AOR(), 80)}
-	if name := dialog.Text(sipmsg.Unquote(from.Display), 64); name != "" {
+	if name := dialog.Name(from.Display, 64); name != "" {
 		c.From = name + " <" + c.From + ">"
 	}
 	if number := strings.ReplaceAll(u.User, "-", ""); len(number) <= 20 && strings.Trim(number, "+0123456789") == "" {

@@ -42,11 +42,19 @@ var (
 	}
 )
 
+// owner returns the user of a mailbox, with the name if there is one.
+func owner(user, name string) string {
+	if name == "" {
+		return user
+	}
+	return user + " (" + name + ")"
+}
+
 func mailboxPage(ctx context.Context, c view.Context, q api.MediaListQuery) (rows view.Page[view.Item], _ error) {
 	page, err := c.Voicemail.Mailboxes(ctx, q)
 	for _, b := range page.Mailboxes {
 		rows.Rows = append(rows.Rows, view.Item{ID: b.User, Cells: []draw.Cell{
-			draw.Text(strings.TrimPrefix(b.User, "sip:")), draw.Text(fmt.Sprint(b.New)), draw.Text(fmt.Sprint(b.Messages, "/", b.MaxMessages)),
+			draw.Text(owner(strings.TrimPrefix(b.User, "sip:"), b.Name)), draw.Text(fmt.Sprint(b.New)), draw.Text(fmt.Sprint(b.Messages, "/", b.MaxMessages)),
 			draw.Text(Size(b.Bytes)), {Text: State(b, c.Now.Location()), Style: draw.Warn},
 		}})
 	}

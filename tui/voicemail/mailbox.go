@@ -166,7 +166,7 @@ func (s Screen) head(w int) []string {
 	for _, line := range append(Locks(box), Recipients(box)...) {
 		about = append(about, draw.Clean(line))
 	}
-	return append(lines, draw.Panel(box.User, note, draw.Indent(about), w, len(about)+2)...)
+	return append(lines, draw.Panel(draw.Clean(owner(box.User, box.Name)), note, draw.Indent(about), w, len(about)+2)...)
 }
 
 // View draws the mailbox's settings above its messages.

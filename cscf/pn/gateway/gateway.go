@@ -171,7 +171,7 @@ func (c FromCluster) Request(r *transaction.Request) {
 			return
 		}
 		if callee := ring.Callee(invite, resp); callee != "" { // for the call record
-			resp.Add(sipmsg.PAssertedIdentity, "<"+callee+">")
+			resp.Add(sipmsg.PAssertedIdentity, reach.Answerer(c.Env.State(), callee, resp))
 		}
 	})
 }

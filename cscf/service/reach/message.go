@@ -87,20 +87,6 @@ func addDiversion(m *sipmsg.Message, p Plan, reason Reason) {
 	private.MarkDiverted(m)
 }
 
-// showGroup writes a group's name before the caller's, since few phones show a Diversion.
-func showGroup(m *sipmsg.Message, name string) {
-	from, _ := m.From()
-	from.Display = name + ": " + cmp.Or(from.Display, dialplan.UserOf(from.URI))
-	m.Set(sipmsg.From, from.String())
-	asserted := slices.Collect(m.Elements(sipmsg.PAssertedIdentity))
-	m.Remove(sipmsg.PAssertedIdentity)
-	for _, element := range asserted {
-		a, _ := sipmsg.ParseNameAddr(element)
-		a.Display = from.Display
-		m.Add(sipmsg.PAssertedIdentity, a.String())
-	}
-}
-
 // WithoutReliability keeps the targets from each opening an early dialog that the caller must keep.
 func WithoutReliability(m *sipmsg.Message) {
 	options := slices.DeleteFunc(slices.Collect(m.Elements(sipmsg.Supported)), func(option string) bool { return option == "100rel" })

@@ -104,9 +104,14 @@ func (d *Dialog) RemoteURI() string {
 
 // Text makes any text fit for a header: one line of at most limit characters,
 // without control or format characters.
-func Text(s string, limit int) string {
+func Text(s string, limit int) string { return oneLine(s, limit, false) }
+
+// Name is Text for a person's name, which keeps the joiners that Persian and the Indic scripts need.
+func Name(s string, limit int) string { return oneLine(s, limit, true) }
+
+func oneLine(s string, limit int, joiners bool) string {
 	runes := []rune(strings.Join(strings.FieldsFunc(s, func(r rune) bool {
-		return unicode.IsSpace(r) || unicode.In(r, unicode.Cc, unicode.Cf)
+		return unicode.IsSpace(r) || unicode.In(r, unicode.Cc, unicode.Cf) && (!joiners || !unicode.Is(unicode.Join_Control, r))
 	}), " "))
 	return strings.TrimSpace(string(runes[:min(len(runes), limit)]))
 }

@@ -55,17 +55,20 @@ func (b *Mailbox) endDelivery(ctx context.Context, m Message) error {
 }
 
 // mailOf returns a message as a mail without a recipient. Every server gives it the same ID.
-func (b *Mailbox) mailOf(ctx context.Context, m Message) (email.Mail, error) {
+func (b *Mailbox) mailOf(ctx context.Context, m Message, name string) (email.Mail, error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	audio, err := m.Audio.Read(ctx, b.store)
-	number, _, _ := strings.Cut(strings.TrimPrefix(b.User, "sip:"), "@")
+	owner, _, _ := strings.Cut(strings.TrimPrefix(b.User, "sip:"), "@")
+	if name != "" {
+		owner = name + " (" + owner + ")"
+	}
 	received := m.Received.Local()
 	return email.Mail{
 		ID: fmt.Sprintf("voicemail.%d.%s.%s", received.Unix(), b.ID, m.ID), Date: received,
-		Subject: "Voice message for " + number + " from " + m.short(),
+		Subject: "Voice message for " + owner + " from " + m.short(),
 		Text: fmt.Sprintf("Mailbox: %s\nFrom: %s\nReceived: %s\nLength: %.0f s\n\nThe recording is attached.\n",
-			number, m.short(), received.Format("2006-01-02 15:04 MST"), ivr.Seconds(len(audio))),
+			owner, m.short(), received.Format("2006-01-02 15:04 MST"), ivr.Seconds(len(audio))),
 		FileName: received.Format("voicemail-20060102-150405.wav"), WAV: wav.Encode(g711.PCMU.Decode(nil, audio)),
 	}, err
 }

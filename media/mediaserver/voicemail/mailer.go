@@ -26,6 +26,8 @@ type MailerConfig struct {
 	// Pending returns the keys that have a Delivery and that this host serves.
 	Pending func() []string
 	Send    func(context.Context, email.Server, email.Mail) error
+	// NameOf returns the name of a mailbox's user, or "".
+	NameOf func(user string) string
 }
 
 // Mailer sends each message at least once to the addresses of its mailbox. Its queue is the
@@ -163,7 +165,7 @@ func (r *round) send(ctx context.Context, server email.Server, b *Mailbox, m Mes
 	case server == r.down:
 		return r.cause
 	}
-	mail, err := b.mailOf(ctx, m)
+	mail, err := b.mailOf(ctx, m, r.NameOf(b.User))
 	if err != nil {
 		return err
 	}

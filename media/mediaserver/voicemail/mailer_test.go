@@ -18,6 +18,7 @@ func (o *office) runMailer(d time.Duration, results map[string]error) (tried []e
 	m := NewMailer(MailerConfig{
 		Store: o.Store, Log: o.Log, Pending: func() []string { return []string{user} },
 		Options: func() options.Options { return options.Options{SMTP: email.Server{Address: "smtp.test:587"}} },
+		NameOf:  func(string) string { return "Front desk" },
 		Send: func(_ context.Context, _ email.Server, m email.Mail) error {
 			tried = append(tried, m)
 			return results[m.To]
@@ -44,7 +45,7 @@ func TestAMailIsRetriedAndOutlastsItsMailer(t *testing.T) {
 		sent, report := o.runMailer(time.Hour, nil)
 		o.equal(report, "1 tried, 0 left ")
 		o.equal(sent[0].ID, failed[0].ID)
-		o.equal(sent[0].Subject, "Voice message for 1001 from 20")
+		o.equal(sent[0].Subject, "Voice message for Front desk (1001) from 20")
 		o.equal(o.messages(), "[440 Hz, 1.0 s] [800 Hz, 1.0 s]")
 	})
 }

@@ -9,7 +9,10 @@ import (
 )
 
 func (s *store) newMailer() *voicemail.Mailer {
-	return voicemail.NewMailer(voicemail.MailerConfig{Store: s, Log: s.env.Log, Options: s.options, Pending: s.unmailed, Send: email.Client{Machine: s.env.Machine}.Send})
+	return voicemail.NewMailer(voicemail.MailerConfig{
+		Store: s, Log: s.env.Log, Options: s.options, Pending: s.unmailed, Send: email.Client{Machine: s.env.Machine}.Send,
+		NameOf: func(user string) string { return s.env.State().NameOf(user) },
+	})
 }
 
 func (s *store) options() options.Options { return options.Read(s.records(options.Key)) }

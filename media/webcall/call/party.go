@@ -36,7 +36,7 @@ func (c *Call) follow(l *leg) {
 		l.Connected = cmp.Or(c.env.AgentOf(p, l.Agent), p.URI)
 	}
 	if !p.Private {
-		l.Name = dialog.Text(cmp.Or(p.Name, ua.UserOf(l.peer())), 64)
+		l.Name = dialog.Name(cmp.Or(p.Name, ua.UserOf(l.peer())), 64)
 	}
 }
 
