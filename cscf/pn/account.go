@@ -90,6 +90,8 @@ var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 // account is what the ring has of a user.
 type account struct {
 	aor       string
+	since     uint64 // of the holder
+	name      string
 	password  []byte // an encoded Password; nil: the user is no subscriber
 	ofCluster bool   // the password is the cluster's
 	contacts  []registration.Contact
@@ -100,8 +102,13 @@ type account struct {
 func readAccount(aor string, records []kv.Record) account {
 	a, now := account{aor: aor, records: records}, time.Now()
 	for _, r := range records {
-		if r.Name == clusterPasswordName || r.Name == passwordName && !a.ofCluster {
-			a.password, a.ofCluster = r.Value, r.Name == clusterPasswordName
+		switch name, since := cutHolder(r.Name); {
+		case name == clusterPasswordName, name == passwordName && !a.ofCluster:
+			a.password, a.ofCluster = r.Value, name == clusterPasswordName
+		case name == holderName:
+			a.since = since
+		case name == displayNameName:
+			a.name = string(r.Value)
 		}
 		if !strings.HasPrefix(r.Name, contactPrefix) {
 			continue

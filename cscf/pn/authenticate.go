@@ -134,7 +134,7 @@ func (p *PN) authoritative(a account) bool {
 		return false
 	}
 	records, err := p.ring.Get(a.aor)
-	return err == nil && bytes.Equal(readAccount(a.aor, plain(records)).password, a.password)
+	return err == nil && bytes.Equal(readAccount(a.aor, plain(visible(a.aor, records))).password, a.password)
 }
 
 func (p *PN) forgetNonces(now time.Time) {

@@ -106,19 +106,29 @@ func (p *plan) copied(yield func(key, name string) bool) {
 
 // services returns what the ring and the cluster have set for a user. mu is held.
 func (p *plan) services(impi string) (own, copied state.MMTel) {
+	return p.servicesOf(impi, p.listing(impi))
+}
+
+// servicesOf is services for the holder of a listing.
+func (p *plan) servicesOf(impi string, l listing) (own, copied state.MMTel) {
 	key := mmtelKey(impi)
-	return decodeMMTel(impi, p.applied[key][impi]), decodeMMTel(impi, p.applied[copiedPrefix+key][impi])
+	return decodeMMTel(impi, p.applied[key][heldName(impi, l.Since)]), decodeMMTel(impi, p.applied[copiedPrefix+key][impi])
 }
 
 // extensions returns what the ring and the cluster have set for a number. mu is held.
 func (p *plan) extensions(number string) (own, copied state.Extension) {
-	key := extensionKey(number)
-	return decodeExtension(number, p.applied[key][number]), decodeExtension(number, p.applied[copiedPrefix+key][number])
+	return p.extensionsOf(number, p.listing(number+"@"+p.domain))
+}
+
+// extensionsOf is extensions for the holder of a listing.
+func (p *plan) extensionsOf(number string, l listing) (own, copied state.Extension) {
+	key, name := extensionKey(number), heldName(number, p.extensionHolder(number, l))
+	return decodeExtension(number, p.applied[key][name]), decodeExtension(number, p.applied[copiedPrefix+key][number])
 }
 
 // mmtel returns the services in force: each as the ring has set it, or else the cluster. mu is held.
-func (p *plan) mmtel(impi string) state.MMTel {
-	own, copied := p.services(impi)
+func (p *plan) mmtel(impi string, l listing) state.MMTel {
+	own, copied := p.servicesOf(impi, l)
 	return state.Merge(copied, &state.MMTel{IMPI: impi}, own)
 }
 
@@ -183,8 +193,8 @@ func (p *PN) logOverride(name string) {
 func (p *PN) Overrides() (warnings []string) {
 	p.plan.mu.Lock()
 	defer p.plan.mu.Unlock()
-	for key, name := range p.plan.copied {
-		if p.plan.applied[key[len(copiedPrefix):]][name] != nil && p.plan.overrides(name) {
+	for _, name := range p.plan.copied {
+		if p.plan.overrides(name) {
 			warnings = append(warnings, "the ring's setting for "+name+" overrides the cluster's for the ring's calls; remove one of them")
 		}
 	}

@@ -9,12 +9,14 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/service/replace"
 	"bellwether/ha/chord"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/voicemail"
 )
 
-// keepNightRight follows the merge of an extension, which may be nil. An owner of version 0.2.0
+// keepNightRight follows the merge of an extension. An owner of version 0.2.0
 // drops who may set the night switch, but stores a whole record as it is.
 func (p *PN) keepNightRight(ctx context.Context, edited *state.Extension) error {
-	if edited == nil || edited.Hours == nil || edited.Hours.NightBy == nil {
+	if edited.Hours == nil || edited.Hours.NightBy == nil {
 		return nil
 	}
 	p.plan.mu.Lock()
@@ -29,7 +31,7 @@ func (p *PN) keepNightRight(ctx context.Context, edited *state.Extension) error 
 
 // keepLaterServices is keepNightRight for call waiting and the pickup group.
 func (p *PN) keepLaterServices(ctx context.Context, edited *state.MMTel) error {
-	if edited == nil || !edited.NoCallWaiting && edited.PickupGroup == "" {
+	if !edited.NoCallWaiting && edited.PickupGroup == "" {
 		return nil
 	}
 	p.plan.mu.Lock()
@@ -61,3 +63,73 @@ func (p *PN) peersTakeOneToken() bool { return !p.ring.HasEarlierPeer() }
 
 // peersHideLeg is false beside a PN of 0.2.0, which passes P-Charging-Vector to its phones.
 func (p *PN) peersHideLeg() bool { return !p.ring.HasEarlierPeer() }
+
+// A PN of 0.2.0 reads only the records of the holder 0. So a ring has no other holder until all of its
+// PNs have answered holdersService, which a record of that name under indexKey then says.
+const holdersService = "holders"
+
+var errEarlierPN = errors.New("a PN of version 0.2.0 could not serve this subscriber; upgrade every PN, and forget those that are gone")
+
+func (p *PN) answerForHolders() {
+	handleAll(p, holdersService, func(struct{}) (struct{}, error) { return struct{}{}, nil })
+}
+
+// hasHolders reports whether the ring tells the holders of an identity apart.
+func (p *PN) hasHolders(ctx context.Context) bool {
+	_, agreed := kv.Find(p.Shared(indexKey), holdersService)
+	switch _, down := p.everyPN(); {
+	case p.plan.holders.Load():
+		return true
+	case p.ring.HasEarlierPeer():
+		return false
+	case agreed:
+		return true
+	case len(down) > 0, p.ring.Copy(indexKey).CutOff:
+		return false
+	}
+	if err := p.putKept(ctx, indexKey); err != nil { // for the list of ordinary nodes
+		return false
+	}
+	var answered []chord.Peer
+	silent := askAll(ctx, p, holdersService, struct{}{}, func(pn chord.Peer, _ struct{}) { answered = append(answered, pn) })
+	if len(silent) > 0 || slices.ContainsFunc(p.ordinaryNodes(), func(pn chord.Peer) bool { return !slices.Contains(answered, pn) }) {
+		return false
+	}
+	return p.putKept(ctx, indexKey, kv.Record{Name: holdersService, Value: []byte{1}}) == nil
+}
+
+// succeedAsEarlier is succeed in a ring in which every holder has the Since 0.
+func (p *PN) succeedAsEarlier(ctx context.Context, aor string, s succession, records []kv.Record) error {
+	clean := p.vacate
+	if s.Next == nil {
+		clean = p.setMailboxAside
+	} else if *s.Next != 0 {
+		return errEarlierPN
+	}
+	if err := clean(ctx, aor); err != nil {
+		return err
+	}
+	return p.Put(ctx, aor, append(records, kv.Record{Name: formerName})...)
+}
+
+func (p *PN) setMailboxAside(ctx context.Context, aor string) error {
+	box, err := voicemail.Open(ctx, p, aor)
+	if err != nil {
+		return err
+	}
+	return box.SetAside(ctx)
+}
+
+// vacate comes before an identity is given to a holder 0, whose records have the same names as those
+// of the last such holder. It clears what that one has left.
+func (p *PN) vacate(ctx context.Context, aor string) error {
+	changes := changeSet{}
+	if p.ring.Complete() && !p.servesAlone(aor) { // or else the subscriber may be with the PNs that are down
+		p.dropServices(changes, aor, []uint64{0}, !listingIn(p.state(), aor).Attendant)
+		p.dropNightRights(changes, aor)
+	}
+	if err := p.storePlan(ctx, changes); err != nil {
+		return err
+	}
+	return p.setMailboxAside(ctx, aor)
+}

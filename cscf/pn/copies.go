@@ -33,11 +33,11 @@ func (p *PN) localAccount(j *job, m *sipmsg.Message, s stage, aor string) (accou
 	if _, named := p.credentials(m, sipmsg.ProxyAuthorization); s == originating && anonymous(aor) && !named {
 		return account{aor: aor}, true // whose challenge any PN can send
 	}
-	c := p.ring.Copy(aor)
-	if !c.Kept {
+	records, kept := p.copyOf(aor)
+	if !kept {
 		return account{}, false
 	}
-	switch a := readAccount(aor, plain(c.Records)); s {
+	switch a := readAccount(aor, records); s {
 	case originating:
 		event := notifier.EventOf(m)
 		ownersEvent := m.Method() == "SUBSCRIBE" && (event == notifier.RegEvent || event == notifier.SummaryEvent)
@@ -73,8 +73,8 @@ func (p *PN) updateOwner(j *job, resp *sipmsg.Message) bool {
 		s, h = registrar, sipmsg.Authorization
 	}
 	aor := p.userOf(s, m)
-	c := p.ring.Copy(aor)
-	if _, answered := p.credentials(m, h); !answered || !c.Kept || p.contradicts(m, h, readAccount(aor, plain(c.Records))) {
+	records, kept := p.copyOf(aor)
+	if _, answered := p.credentials(m, h); !answered || !kept || p.contradicts(m, h, readAccount(aor, records)) {
 		return false
 	}
 	p.ring.PutCopy(aor, nil, func(error) {}) // the next refusal repeats it
@@ -89,7 +89,8 @@ func keeperOf(c registration.Contact) chord.Record {
 // resumeFlows goes on with the keep-alives of the phones that were registered before a restart.
 func (p *PN) resumeFlows(keys []string) {
 	for _, key := range keys {
-		for _, c := range readAccount(key, plain(p.ring.Copy(key).Records)).contacts {
+		records, _ := p.copyOf(key)
+		for _, c := range readAccount(key, records).contacts {
 			if t := readToken(c.Path[0]); t.PN == p.self && t.Transport == sipmsg.UDP {
 				p.sockets.registered(sipmsg.Flow{Transport: t.Transport, Remote: t.Remote}, !t.Direct, 0, c.Expires)
 				if !t.Direct {

@@ -27,7 +27,7 @@ const (
 	dialSettingsKey = dialPrefix + "settings" // values by name
 	trunkPrefix     = dialPrefix + "trunk/"   // and its name: a storedTrunk
 	routesPrefix    = dialPrefix + "routes/"  // and a shard: state.Routes
-	callersPrefix   = dialPrefix + "callers/" // and a shard: state.Callers by IMPI
+	callersPrefix   = dialPrefix + "callers/" // and a shard: state.Callers by the heldName of the IMPI
 	trunkName       = "trunk"
 
 	routeShards = 256
@@ -42,7 +42,9 @@ type storedTrunk struct {
 
 // plan is what a PN has applied to its state.
 type plan struct {
-	sites atomic.Pointer[dialplan.Sites]
+	sites   atomic.Pointer[dialplan.Sites]
+	holders atomic.Bool // the directory has had a Since other than 0
+	domain  string
 
 	mu      sync.Mutex                   // for a change of the state
 	applied map[string]map[string][]byte // the values by key and name
@@ -94,7 +96,6 @@ func (p *PN) applyCommands(cmds ...state.Command) error {
 func (p *PN) refreshPlan(keys ...string) {
 	p.plan.mu.Lock()
 	defer p.plan.mu.Unlock()
-	was := p.hasPlan()
 	for _, key := range keys {
 		before, now := p.plan.applied[key], map[string][]byte{}
 		for _, r := range p.Shared(key) {
@@ -130,19 +131,6 @@ func (p *PN) refreshPlan(keys ...string) {
 			p.cfg.Log.Warn("a part of the dial plan is not in force", "key", key, "err", err)
 		}
 	}
-	if !was && p.hasPlan() {
-		p.directory.auditSoon()
-	}
-}
-
-// hasPlan reports whether the ring has any part of a dial plan. plan.mu is held.
-func (p *PN) hasPlan() bool {
-	for key, records := range p.plan.applied {
-		if len(records) > 0 && isPlanKey(key) {
-			return true
-		}
-	}
-	return false
 }
 
 func (p *PN) applySettings(changed map[string][]byte) (err error) {
@@ -232,12 +220,18 @@ func (p *PN) changeRoutes(remove, put []state.Route) (err error) {
 // applyCallers leaves out those who are not in the directory yet.
 func (p *PN) applyCallers(changed map[string][]byte) error {
 	var cmds []state.Command
-	for impi, value := range changed {
+	for name := range changed {
+		impi, _ := cutHolder(name)
 		if _, ok := p.state().Subscription(impi); ok {
-			cmds = append(cmds, putCaller(impi, value))
+			cmds = append(cmds, putCaller(impi, p.plan.caller(impi, p.plan.listing(impi))))
 		}
 	}
 	return p.applyCommands(cmds...)
+}
+
+// caller returns the record of a listing's holder, or nil. mu is held.
+func (p *plan) caller(impi string, l listing) []byte {
+	return p.applied[shardOf(callersPrefix, impi, userShards)][heldName(impi, l.Since)]
 }
 
 func putCaller(impi string, value []byte) state.Command {
@@ -312,9 +306,9 @@ func (p *PN) ChangeDialPlan(ctx context.Context, cmds []state.Command, sites dia
 			return err
 		}
 		if c := d.PutCaller; c != nil && *c == (state.Caller{IMPI: c.IMPI}) {
-			puts.add(shardOf(callersPrefix, c.IMPI, userShards), c.IMPI, nil)
+			puts.add(shardOf(callersPrefix, c.IMPI, userShards), heldName(c.IMPI, p.listingNow(ctx, c.IMPI).Since), nil)
 		} else if c != nil {
-			puts.add(shardOf(callersPrefix, c.IMPI, userShards), c.IMPI, c)
+			puts.add(shardOf(callersPrefix, c.IMPI, userShards), heldName(c.IMPI, p.listingNow(ctx, c.IMPI).Since), c)
 		}
 	}
 	for _, changes := range []changeSet{leftovers, puts, removals, trunkRemovals} {

@@ -18,8 +18,8 @@ import (
 // Users' services and extensions are shared records of the dial plan. The owner of a key merges
 // the edits of its records one at a time, since the proposer's copy may be stale.
 const (
-	mmtelPrefix      = dialPrefix + "mmtel/"      // and a shard: state.MMTel by IMPI
-	extensionsPrefix = dialPrefix + "extensions/" // and a shard: state.Extension by number
+	mmtelPrefix      = dialPrefix + "mmtel/"      // and a shard: state.MMTel by the heldName of the IMPI
+	extensionsPrefix = dialPrefix + "extensions/" // and a shard: state.Extension by number; see extensionHolder
 )
 
 func mmtelKey(impi string) string { return shardOf(mmtelPrefix, impi, userShards) }
@@ -62,24 +62,59 @@ func (p *PN) storeServices(ctx context.Context, d *state.DialPlanChange) error {
 	if err := p.checkOwnEdit(d); err != nil {
 		return err
 	}
-	edits := map[string]state.DialPlanChange{}
-	if u := d.PutMMTel; u != nil {
-		edits[mmtelKey(u.IMPI)] = state.DialPlanChange{PutMMTel: u, BaseMMTel: d.BaseMMTel}
+	return errors.Join(p.storeMMTel(ctx, d.PutMMTel, d.BaseMMTel), p.storeExtension(ctx, d.PutExtension, d.BaseExtension))
+}
+
+func (p *PN) storeMMTel(ctx context.Context, u, base *state.MMTel) error {
+	if u == nil {
+		return nil
 	}
-	if e := d.PutExtension; e != nil {
-		edits[extensionKey(e.Number)] = state.DialPlanChange{PutExtension: e, BaseExtension: d.BaseExtension}
+	since := p.listingNow(ctx, u.IMPI).Since
+	if err := p.storeEdit(ctx, mmtelKey(u.IMPI), since, state.DialPlanChange{PutMMTel: u, BaseMMTel: base}); err != nil || since != 0 {
+		return err
 	}
-	for key, edit := range edits {
-		body, _ := cbor.Marshal(edit) // its types always encode
-		err := p.share(ctx, key)
-		if err == nil {
-			err = p.askAsKeeper(ctx, query{Op: mergeOp, Key: key, Body: body})
-		}
-		if p.refreshPlan(key); err != nil {
-			return fmt.Errorf("store the dial plan: %w", err)
-		}
+	return p.keepLaterServices(ctx, u)
+}
+
+func (p *PN) storeExtension(ctx context.Context, e, base *state.Extension) error {
+	if e == nil {
+		return nil
 	}
-	return errors.Join(p.keepNightRight(ctx, d.PutExtension), p.keepLaterServices(ctx, d.PutMMTel))
+	var l listing
+	if !e.Answers() && !strings.HasPrefix(e.Number, "+") {
+		l = p.listingNow(ctx, e.Number+"@"+p.cfg.Home.Domain)
+	}
+	p.plan.mu.Lock()
+	since := p.plan.extensionHolder(e.Number, l)
+	p.plan.mu.Unlock()
+	if err := p.storeEdit(ctx, extensionKey(e.Number), since, state.DialPlanChange{PutExtension: e, BaseExtension: base}); err != nil || since != 0 {
+		return err
+	}
+	return p.keepNightRight(ctx, e)
+}
+
+func (p *PN) storeEdit(ctx context.Context, key string, since uint64, edit state.DialPlanChange) error {
+	body, _ := cbor.Marshal(edit) // its types always encode
+	err := p.share(ctx, key)
+	if err == nil {
+		err = p.askAsKeeper(ctx, query{Op: mergeOp, Key: key, Body: body, Since: since})
+	}
+	if p.refreshPlan(key); err != nil {
+		return fmt.Errorf("store the dial plan: %w", err)
+	}
+	return nil
+}
+
+// extensionHolder returns the Since in the name of a number's record. A user's hours are the holder's.
+// A group, a room, and the hours of an attendant or of a public number's route are nobody's. mu is held.
+func (p *plan) extensionHolder(number string, l listing) uint64 {
+	if l.Since == 0 || strings.HasPrefix(number, "+") {
+		return 0
+	}
+	if e := decodeExtension(number, p.applied[extensionKey(number)][number]); e.Answers() || l.Attendant && !e.Empty() {
+		return 0
+	}
+	return l.Since
 }
 
 // merge answers a mergeOp.
@@ -99,16 +134,18 @@ func (p *PN) merge(ctx context.Context, q query) error {
 		return err
 	}
 	if u := d.PutMMTel; u != nil {
-		r, _ := kv.Find(stored, u.IMPI)
-		q.Records = append(q.Records, serviceRecord(u.IMPI, state.Merge(decodeMMTel(u.IMPI, r.Value), d.BaseMMTel, *u)))
+		name := heldName(u.IMPI, q.Since)
+		r, _ := kv.Find(stored, name)
+		q.Records = append(q.Records, serviceRecord(name, state.Merge(decodeMMTel(u.IMPI, r.Value), d.BaseMMTel, *u)))
 	}
 	if e := d.PutExtension; e != nil {
-		r, _ := kv.Find(stored, e.Number)
+		name := heldName(e.Number, q.Since)
+		r, _ := kv.Find(stored, name)
 		merged := state.Merge(decodeExtension(e.Number, r.Value), d.BaseExtension, *e)
 		if merged.Validate() != nil {
 			return fmt.Errorf("%s has been changed at the same time", e.Number)
 		}
-		q.Records = append(q.Records, serviceRecord(e.Number, merged))
+		q.Records = append(q.Records, serviceRecord(name, merged))
 	}
 	return p.put(ctx, q.Key, q.Records)
 }
@@ -116,10 +153,14 @@ func (p *PN) merge(ctx context.Context, q query) error {
 // serviceCommands returns what follows the listingCommands of an identity, which may drop its
 // services and hours: only their records say whether it has any. plan.mu is held.
 func (p *PN) serviceCommands(impi string, l listing) (cmds []state.Command) {
-	if u := p.plan.mmtel(impi); l.Subscriber && !u.Empty() {
+	if caller := p.plan.caller(impi, l); l.Subscriber && caller != nil {
+		cmds = append(cmds, putCaller(impi, caller))
+	}
+	if u := p.plan.mmtel(impi, l); l.Subscriber && !u.Empty() {
 		cmds = append(cmds, u.Put())
 	}
-	if own, copied := p.plan.extensions(userPart(impi)); !own.Empty() || !copied.Empty() {
+	_, had := p.state().Extension(userPart(impi))
+	if own, copied := p.plan.extensionsOf(userPart(impi), l); had || !own.Empty() || !copied.Empty() {
 		cmds = append(cmds, extensionInForce(own, copied, l.Subscriber || l.Attendant).Put())
 	}
 	return cmds
@@ -128,9 +169,10 @@ func (p *PN) serviceCommands(impi string, l listing) (cmds []state.Command) {
 // applyMMTel leaves the users who are not in the directory yet to applyDirectory.
 func (p *PN) applyMMTel(changed map[string][]byte) error {
 	var cmds []state.Command
-	for impi := range changed {
+	for name := range changed {
+		impi, _ := cutHolder(name)
 		if _, ok := p.state().Subscription(impi); ok {
-			cmds = append(cmds, p.plan.mmtel(impi).Put())
+			cmds = append(cmds, p.plan.mmtel(impi, p.plan.listing(impi)).Put())
 		}
 		p.logOverride(impi)
 	}
@@ -139,7 +181,8 @@ func (p *PN) applyMMTel(changed map[string][]byte) error {
 
 func (p *PN) applyExtensions(changed map[string][]byte) error {
 	var cmds []state.Command
-	for number := range changed {
+	for name := range changed {
+		number, _ := cutHolder(name)
 		own, copied := p.plan.extensions(number)
 		cmds = append(cmds, extensionInForce(own, copied, dialplan.HasUser(p.state(), "sip:"+number+"@"+p.cfg.Home.Domain)).Put())
 		p.logOverride(number)
@@ -147,27 +190,34 @@ func (p *PN) applyExtensions(changed map[string][]byte) error {
 	return p.applyCommands(cmds...)
 }
 
-// dropServices adds the deletion of what the dial plan has of a former subscriber to some changes.
-// The hours of a public number are those of its route.
-func (p *PN) dropServices(changes changeSet, aor string, withHours bool) {
+// dropServices adds the deletion of what the dial plan has of some former holders to some changes.
+// The holder 0 shares the name of its hours with others, so those go only with withHours.
+func (p *PN) dropServices(changes changeSet, aor string, ended []uint64, withHours bool) {
 	p.plan.mu.Lock()
 	defer p.plan.mu.Unlock()
 	impi := strings.TrimPrefix(aor, "sip:")
-	for _, key := range []string{shardOf(callersPrefix, impi, userShards), mmtelKey(impi)} {
-		if p.plan.applied[key][impi] != nil {
-			changes.add(key, impi, nil)
+	for _, since := range ended {
+		for _, key := range []string{shardOf(callersPrefix, impi, userShards), mmtelKey(impi)} {
+			if name := heldName(impi, since); p.plan.applied[key][name] != nil {
+				changes.replace(key, kv.Record{Name: name})
+			}
+		}
+		number := userPart(impi)
+		key, name := extensionKey(number), heldName(number, since)
+		e := decodeExtension(number, p.plan.applied[key][name])
+		if e.Hours != nil && (since != 0 || withHours && !e.Answers() && !strings.HasPrefix(number, "+")) {
+			changes.replace(key, kv.Record{Name: name})
 		}
 	}
-	if e, _ := p.plan.extensions(userPart(impi)); withHours && e.Hours != nil && !e.Answers() && !strings.HasPrefix(e.Number, "+") {
-		changes.replace(extensionKey(e.Number), kv.Record{Name: e.Number})
-	}
-	p.plan.dropNightRights(changes, impi)
 }
 
 // dropNightRights adds the extensions that name a subscriber for their night switch to some changes,
-// without that subscriber. mu is held.
-func (p *plan) dropNightRights(changes changeSet, impi string) {
-	for key, records := range p.applied {
+// without that subscriber.
+func (p *PN) dropNightRights(changes changeSet, aor string) {
+	p.plan.mu.Lock()
+	defer p.plan.mu.Unlock()
+	impi := strings.TrimPrefix(aor, "sip:")
+	for key, records := range p.plan.applied {
 		if !strings.HasPrefix(key, extensionsPrefix) {
 			continue
 		}
@@ -196,15 +246,4 @@ func (c changeSet) replace(key string, r kv.Record) {
 	} else {
 		c[key] = append(c[key], r)
 	}
-}
-
-// Vacate comes before an identity gets a new subscriber. It deletes the services and hours that the
-// last one has left, as in a branch that was cut off during the removal.
-func (p *PN) Vacate(ctx context.Context, aor string) error {
-	changes := changeSet{}
-	p.dropServices(changes, aor, !listingIn(p.state(), aor).Attendant)
-	if len(changes) == 0 || !p.ring.Complete() || p.servesAlone(aor) { // the subscriber may be with the PNs that are down
-		return nil
-	}
-	return p.storePlan(ctx, changes)
 }

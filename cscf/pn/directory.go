@@ -10,33 +10,47 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/media/mediaserver/kv"
-	"bellwether/media/mediaserver/voicemail"
 )
 
-// The dial plan has to know who exists without asking another PN. So while a ring has a dial
-// plan, the owner of each user keeps a listing of that user in shared records.
+// The dial plan has to know who exists without asking another PN. So the owner of each user
+// keeps a listing of that user in shared records.
 const directoryPrefix = "directory/" // and a shard: listings by IMPI, which is the identity without "sip:"
 
 // listing is what the dial plan reads of an identity.
 type listing struct {
-	Subscriber  bool `cbor:"1,keyasint,omitempty"`
-	RingSeconds int  `cbor:"2,keyasint,omitempty"`
-	Attendant   bool `cbor:"3,keyasint,omitempty"`
+	Subscriber  bool   `cbor:"1,keyasint,omitempty"`
+	RingSeconds int    `cbor:"2,keyasint,omitempty"`
+	Attendant   bool   `cbor:"3,keyasint,omitempty"`
+	Since       uint64 `cbor:"4,keyasint,omitempty"`
+	Name        string `cbor:"5,keyasint,omitempty"`
 }
 
 func listingOf(aor string, records []kv.Record) listing {
-	u := servicesIn(records)
-	return listing{readAccount(aor, records).password != nil, u.RingSeconds, u.Attendant}
+	u, a := servicesIn(records), readAccount(aor, records)
+	l := listing{RingSeconds: u.RingSeconds, Attendant: u.Attendant}
+	if a.password != nil {
+		l.Subscriber, l.Since, l.Name = true, a.since, a.name
+	}
+	return l
 }
 
 func listingIn(st *state.State, aor string) listing {
-	_, subscriber := st.SubscriptionByIdentity(aor)
+	sub, subscriber := st.SubscriptionByIdentity(aor)
 	u := st.UserServices(aor)
-	return listing{subscriber, u.RingSeconds, u.Attendant}
+	return listing{subscriber, u.RingSeconds, u.Attendant, sub.Since, sub.Name}
 }
 
-func isListed(name string) bool {
-	return name == passwordName || name == clusterPasswordName || name == servicesName
+// listing returns that of an IMPI; none, or a damaged one, is nobody. mu is held.
+func (p *plan) listing(impi string) (l listing) {
+	if value := p.applied[shardOf(directoryPrefix, impi, userShards)][impi]; value != nil {
+		_ = decoding.Unmarshal(value, &l)
+	}
+	return l
+}
+
+func isListed(stored string) bool {
+	name, _ := cutHolder(stored)
+	return isIdentifying(name) || name == formerName || name == clusterPasswordName || name == servicesName
 }
 
 // directory is the listings that this PN is yet to write.
@@ -73,12 +87,16 @@ func (d *directory) note(key string, records []kv.Record) {
 // listingCommands returns what gives an identity a listing in a state.
 func listingCommands(st *state.State, impi string, l listing) (cmds []state.Command) {
 	aor := "sip:" + impi
-	switch was := listingIn(st, aor).Subscriber; {
-	case l.Subscriber && !was:
-		sub := state.Subscriber{IMPI: impi, Identities: []state.Identity{{URI: aor}}}
-		cmds = append(cmds, state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}}})
-	case !l.Subscriber && was:
+	was := listingIn(st, aor)
+	stays := was.Subscriber && l.Subscriber && was.Since == l.Since
+	if was.Subscriber && !stays {
 		cmds = append(cmds, state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: impi}})
+	}
+	if l.Subscriber && !stays {
+		sub := state.Subscriber{IMPI: impi, Identities: []state.Identity{{URI: aor}}, Since: l.Since, Name: l.Name}
+		cmds = append(cmds, state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}, Restore: true}})
+	} else if stays && was.Name != l.Name {
+		cmds = append(cmds, state.Command{Rename: &state.Rename{IMPI: impi, Name: l.Name}})
 	}
 	u := state.UserServices{RingSeconds: l.RingSeconds, Attendant: l.Attendant}
 	if u.Mailbox() {
@@ -90,13 +108,12 @@ func listingCommands(st *state.State, impi string, l listing) (cmds []state.Comm
 // applyDirectory is called with plan.mu held.
 func (p *PN) applyDirectory(changed map[string][]byte) error {
 	var cmds []state.Command
-	for impi, value := range changed {
-		var l listing
-		_ = decoding.Unmarshal(value, &l) // none, or a damaged one, is nobody
-		cmds = append(cmds, listingCommands(p.state(), impi, l)...)
-		if caller := p.plan.applied[shardOf(callersPrefix, impi, userShards)][impi]; caller != nil && l.Subscriber {
-			cmds = append(cmds, putCaller(impi, caller))
+	for impi := range changed {
+		l := p.plan.listing(impi)
+		if l.Since != 0 {
+			p.plan.holders.Store(true)
 		}
+		cmds = append(cmds, listingCommands(p.state(), impi, l)...)
 		cmds = append(cmds, p.serviceCommands(impi, l)...)
 	}
 	return p.applyCommands(cmds...)
@@ -135,6 +152,22 @@ func (p *PN) ListUser(st *state.State, name string, fresh bool) (string, *state.
 	return aor, st, nil
 }
 
+// listingNow returns the listing of the holder whom a change is for. The directory may be a moment
+// behind. A copy comes before the owner, since the user's phone was authenticated by it.
+func (p *PN) listingNow(ctx context.Context, impi string) listing {
+	aor := "sip:" + impi
+	records, kept := p.copyOf(aor)
+	if !kept {
+		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+		defer cancel()
+		records, _ = p.Get(ctx, aor) // then the directory has to do
+	}
+	if l := listingOf(aor, records); l.Subscriber {
+		return l
+	}
+	return listingIn(p.state(), aor)
+}
+
 // keepDirectory writes the listings of this PN's users until the PN is closed.
 func (p *PN) keepDirectory() {
 	audits := time.NewTimer(auditInterval)
@@ -167,18 +200,14 @@ func (p *PN) keepDirectory() {
 func (p *PN) directoryChanges(changed map[string]bool, audit bool) changeSet {
 	users, changes := slices.Collect(maps.Keys(changed)), changeSet{}
 	p.plan.mu.Lock()
-	wanted := p.hasPlan()
 	for key, records := range p.plan.applied {
-		if audit && wanted && strings.HasPrefix(key, directoryPrefix) {
+		if audit && strings.HasPrefix(key, directoryPrefix) {
 			for impi := range records {
 				users = append(users, "sip:"+impi)
 			}
 		}
 	}
 	p.plan.mu.Unlock()
-	if !wanted {
-		return nil
-	}
 	if audit {
 		for _, r := range p.ring.Select(func(_, name string) bool { return isListed(name) }) {
 			users = append(users, r.Key)
@@ -186,20 +215,29 @@ func (p *PN) directoryChanges(changed map[string]bool, audit bool) changeSet {
 	}
 	slices.Sort(users)
 	for _, aor := range slices.Compact(users) {
-		records, err := p.get(aor)
-		if err != nil || voicemail.IsSetAside(aor) || !strings.HasPrefix(aor, "sip:") {
+		stored, err := p.ofAllHolders(aor)
+		if err != nil || !isUserKey(aor) {
 			continue
 		}
-		have, want := listingIn(p.state(), aor), listingOf(aor, records)
-		removed, written := changed[aor]
+		ended := holdersOf(stored).ended
+		have, want := listingIn(p.state(), aor), listingOf(aor, plain(visible(aor, stored)))
+		deleted, written := changed[aor]
+		removed := deleted || have.Subscriber && slices.Contains(ended, have.Since)
 		if have != want && !removed && !p.ring.Complete() { // the records may be with the PNs that are down
-			if want.Subscriber = want.Subscriber || have.Subscriber; !written && have != (listing{}) {
+			if !written && have != (listing{}) {
 				continue
+			}
+			if !want.Subscriber {
+				want.Subscriber, want.Since, want.Name = have.Subscriber, have.Since, have.Name
 			}
 		}
 		p.list(changes, aor, want)
+		if deleted || !want.Subscriber {
+			ended = append(ended, 0)
+		}
+		p.dropServices(changes, aor, ended, (removed || have.Subscriber) && !want.Attendant)
 		if removed || !want.Subscriber {
-			p.dropServices(changes, aor, (removed || have.Subscriber) && !want.Attendant)
+			p.dropNightRights(changes, aor)
 		}
 	}
 	return changes

@@ -133,7 +133,7 @@ func (p *PN) ringChanged() {
 func (p *PN) scanUsers() {
 	for sleep(p.ctx, scanDelay) {
 		p.notifier.UpdateAll() // which forgets the users of other owners
-		for _, r := range slices.Concat(p.ring.Owned(passwordName), p.ring.Owned(clusterPasswordName)) {
+		for _, r := range p.ring.Select(func(_, name string) bool { return isPassword(name) }) {
 			p.scanUser(r.Key)
 		}
 		select {

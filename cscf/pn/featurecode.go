@@ -14,7 +14,7 @@ import (
 const codeTimeout = 10 * time.Second
 
 // applyCode stores what the feature code of an authenticated request sets, and then has it confirmed.
-// The directory may lack the users: it is only kept while the ring has a dial plan.
+// The directory may still lack the users.
 func (p *PN) applyCode(j *job, m *sipmsg.Message, code string) {
 	call, invite := p.callOf(m), m.Clone()
 	call.Caller = j.caller

@@ -25,11 +25,13 @@ func (p *PN) markInternalTargets() {
 	var extensions []state.Extension
 	p.plan.mu.Lock()
 	for key, records := range p.plan.applied {
-		for name, value := range records {
-			if strings.HasPrefix(key, mmtelPrefix) {
-				users = append(users, decodeMMTel(name, value))
+		for stored := range records {
+			if name, _ := cutHolder(stored); strings.HasPrefix(key, mmtelPrefix) {
+				own, _ := p.plan.services(name)
+				users = append(users, own)
 			} else if strings.HasPrefix(key, extensionsPrefix) {
-				extensions = append(extensions, decodeExtension(name, value))
+				own, _ := p.plan.extensions(name)
+				extensions = append(extensions, own)
 			}
 		}
 	}

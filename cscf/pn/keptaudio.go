@@ -31,7 +31,8 @@ func (a *ringAudio) keepAudio() {
 	for retry := keepRetry; sleep(a.ctx, keepDelay); {
 		var blobs []kv.Blob
 		for _, key := range a.ring.Kept() {
-			for _, ref := range mediaserver.Blobs(plain(a.ring.Copy(key).Records)) {
+			records, _ := a.copyOf(key)
+			for _, ref := range mediaserver.Blobs(records) {
 				blobs = append(blobs, ref.Blob)
 			}
 		}
@@ -73,7 +74,7 @@ func (a *ringAudio) alone() bool { return a.serving.Load() && a.ring.Copy("").Cu
 
 // isForEveryPN reports whether a record bears on shareAttendant.
 func isForEveryPN(r kv.Record) bool {
-	return strings.HasPrefix(r.Name, attendant.Prefix) || r.Name == kv.OptionsName || r.Name == voicemail.MembersName
+	return strings.HasPrefix(r.Name, attendant.Prefix) || r.Name == kv.OptionsName || isNamed(r.Name, voicemail.MembersName)
 }
 
 // shareAttendant has every PN keep a key while that has an attendant, a team's mailbox or the

@@ -112,7 +112,7 @@ func (p *PN) watch(j *job, m *sipmsg.Message, a account) bool {
 func (p *PN) knownAccount(aor string) account {
 	records, err := p.get(aor)
 	if err != nil {
-		records = plain(p.ring.Copy(aor).Records)
+		records, _ = p.copyOf(aor)
 	}
 	return readAccount(aor, records)
 }

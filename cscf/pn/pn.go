@@ -163,6 +163,7 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, logGuess: rate.Sometimes{Interval: time.Second},
 		calls: cfg.Calls, entered: make(chan struct{}), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
 	}
+	p.plan.domain = cfg.Home.Domain
 	p.copies.init()
 	p.initTrunks()
 	p.audio = newRingAudio(p)
@@ -185,7 +186,9 @@ func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
 	p.startNotifier()
 	p.loadCalls()
 	p.Handle(usersService, p.answerUsers)
-	cfg.Ring.IsUser = func(_, name string) bool { return name == passwordName || name == clusterPasswordName }
+	p.answerForHolders()
+	cfg.Ring.IsUser = func(_, name string) bool { return isPassword(name) }
+	cfg.Ring.RefusesEarlier = p.plan.holders.Load
 	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
 	cfg.Ring.Changed = p.copies.add
 	cfg.Ring.Down = func(peer chord.Peer) {

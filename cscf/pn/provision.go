@@ -91,14 +91,14 @@ func differences(have, wanted checksums) (users []string) {
 	return users
 }
 
-// newOwners returns the users with an unchanged password who may be other subscribers than in
-// an earlier state; all of them if that is nil.
+// newOwners returns the users with an unchanged password who may be other subscribers, or have other
+// names, than in an earlier state; all of them if that is nil.
 func newOwners(before, now *state.State, have, wanted checksums) (users []string) {
 	if before != nil && before.SameSubscribers(now) {
 		return nil
 	}
 	for user, sum := range wanted {
-		if have[user] == sum && (before == nil || before.OwnerOf(user) != now.OwnerOf(user)) {
+		if have[user] == sum && (before == nil || before.OwnerOf(user) != now.OwnerOf(user) || before.NameOf(user) != now.NameOf(user)) {
 			users = append(users, user)
 		}
 	}
@@ -137,7 +137,7 @@ func (p *PN) Provision(ctx context.Context, current func() *state.State) {
 		var copies errgroup.Group
 		copies.SetLimit(provisionWidth)
 		for _, user := range append(differences(have, wanted), newOwners(copied, st, have, wanted)...) {
-			copies.Go(func() error { return p.copyPassword(ctx, user, passwords[user], cmp.Or(current(), st).OwnerOf(user)) })
+			copies.Go(func() error { return p.copyPassword(ctx, user, passwords[user], cmp.Or(current(), st)) })
 		}
 		err := cmp.Or(errAudit, copies.Wait(), errAnnounce)
 		if err != nil {
@@ -196,8 +196,9 @@ func (p *PN) checksumsOf(ctx context.Context, pns []api.PN, name string) (checks
 // ownChecksums returns those of this PN's users that have a record of a name: the first
 // limit of them after a user.
 func (p *PN) ownChecksums(name, after string, limit int) checksums {
-	records := slices.DeleteFunc(p.ring.Owned(name), func(r chord.Record) bool { return r.Key <= after })
+	records := p.ring.Select(func(key, stored string) bool { return isNamed(stored, name) && key > after })
 	slices.SortFunc(records, func(a, b chord.Record) int { return cmp.Compare(a.Key, b.Key) })
+	records = slices.CompactFunc(records, func(a, b chord.Record) bool { return a.Key == b.Key })
 	own := checksums{}
 	for _, r := range records[:min(limit, len(records))] {
 		own[r.Key] = checksum(r.Key, r.Value)
@@ -205,28 +206,32 @@ func (p *PN) ownChecksums(name, after string, limit int) checksums {
 	return own
 }
 
-// copyPassword stores a user's password. If that is nil, the user's registrations end, too.
-func (p *PN) copyPassword(ctx context.Context, user string, password []byte, owner state.Owner) error {
+// copyPassword stores a user's password, and the holder and name that it has in a cluster's state.
+// If the password is nil, the user's registrations end, too.
+func (p *PN) copyPassword(ctx context.Context, user string, password []byte, st *state.State) error {
 	records, err := p.Get(ctx, user)
-	a := readAccount(user, records)
-	if err != nil || a.ofCluster && bytes.Equal(a.password, password) && clusterOwner(records) == owner {
+	a, owner, last, name := readAccount(user, records), st.OwnerOf(user), clusterOwner(records), st.NameOf(user)
+	if err != nil || a.ofCluster && bytes.Equal(a.password, password) && last == owner && a.name == name {
 		return err
-	}
-	if last := clusterOwner(records); password != nil && (a.password == nil || last != state.Owner{} && !last.Keeps(owner)) {
-		if err := p.Vacate(ctx, user); err != nil {
-			return err
-		}
 	}
 	ownerRecord, err := p.changeOwner(ctx, a, owner)
 	if err != nil {
 		return err
 	}
 	// A password that was set at the ring must not come back when the cluster's is removed.
-	changes := []kv.Record{ownerRecord, {Name: clusterPasswordName, Value: password}}
-	for _, r := range records {
-		if r.Name == passwordName || password == nil && (strings.HasPrefix(r.Name, contactPrefix) || strings.HasPrefix(r.Name, subscriptionPrefix)) {
-			changes = append(changes, kv.Record{Name: r.Name})
-		}
+	changes := append(deletions(records, func(name string) bool {
+		return isNamed(name, passwordName) || password == nil && (strings.HasPrefix(name, contactPrefix) || strings.HasPrefix(name, subscriptionPrefix))
+	}), ownerRecord, kv.Record{Name: clusterPasswordName, Value: password})
+	// A user who is barred stays the same holder, and so does one of the ring whom the cluster takes over.
+	same := last.Keeps(owner) || last == state.Owner{} && a.password != nil && password != nil
+	if !same && password == nil {
+		return p.succeed(ctx, user, succession{}, append(changes, nameRecord(a.since, ""))...)
 	}
-	return p.Put(ctx, user, changes...)
+	if same {
+		return p.Put(ctx, user, append(changes, nameRecord(a.since, name))...)
+	}
+	if !p.hasHolders(ctx) {
+		owner.Since = 0
+	}
+	return p.succeed(ctx, user, succession{Next: &owner.Since}, append(changes, nameRecord(owner.Since, name))...)
 }

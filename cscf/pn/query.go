@@ -28,18 +28,19 @@ const (
 	forgetOp // Peer
 	leaveOp  // with Force
 	promoteOp
-	getOp       // Key, at its owner
-	putOp       // Records of Key, at its owner
-	_           // version 0.2.0 sends it, and ignores the reply
-	totalOp     // of the checksums of the cluster's users
-	checksumsOp // of a page of the users with a record Name, after Key
-	chargeOp    // Calls, at a PN of the cluster
-	membersOp   // the PNs that it knows
-	keysOp      // a page of its keys with mailboxes or attendants, after Key
-	audioOp     // Audio is a request of package filestore
-	serviceOp   // Body is a request for the service Name; see Handle
-	sharedOp    // the same as putOp
-	mergeOp     // sharedOp, and Body is a state.DialPlanChange of a record of Key
+	getOp        // Key, at its owner
+	putOp        // Records of Key, at its owner
+	_            // version 0.2.0 sends it, and ignores the reply
+	totalOp      // of the checksums of the cluster's users
+	checksumsOp  // of a page of the users with a record Name, after Key
+	chargeOp     // Calls, at a PN of the cluster
+	membersOp    // the PNs that it knows
+	keysOp       // a page of its keys with mailboxes or attendants, after Key
+	audioOp      // Audio is a request of package filestore
+	serviceOp    // Body is a request for the service Name; see Handle
+	sharedOp     // the same as putOp
+	mergeOp      // sharedOp, and Body is a state.DialPlanChange of a record of Key
+	successionOp // putOp, and Body is a succession
 )
 
 // query is what one PN asks of another. Its CBOR keys are on the wire.
@@ -56,6 +57,7 @@ type query struct {
 	// Version 0.2.0 sends a boolean with the key 20.
 	Audio []byte `cbor:"23,keyasint,omitempty"`
 	Body  []byte `cbor:"24,keyasint,omitempty"`
+	Since uint64 `cbor:"25,keyasint,omitzero"` // of the holder whose record a mergeOp changes
 
 	from chord.Peer
 }
@@ -226,6 +228,8 @@ func (p *PN) answer(ctx context.Context, q query) reply {
 		err = p.put(ctx, q.Key, q.Records)
 	case mergeOp:
 		err = p.merge(ctx, q)
+	case successionOp:
+		err = p.answerSuccession(ctx, q)
 	case totalOp:
 		r.Total = p.ownChecksums(clusterPasswordName, "", math.MaxInt).total()
 	case checksumsOp:

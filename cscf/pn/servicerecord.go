@@ -86,16 +86,19 @@ func (p *PN) withServices(key string, changes []kv.Record) []kv.Record {
 func (p *PN) auditServices() {
 	for pause := time.Second; sleep(p.ctx, pause); pause = auditInterval {
 		seen := map[string]bool{}
-		for _, r := range p.ring.Select(func(_, name string) bool { return name == servicesName || kv.Listed(name) }) {
+		for _, r := range p.ring.Select(func(_, name string) bool {
+			base, _ := cutHolder(name)
+			return base == servicesName || base == formerName || base == holderName || kv.Listed(name)
+		}) {
 			if seen[r.Key] || voicemail.IsSetAside(r.Key) {
 				continue
 			}
 			seen[r.Key] = true
+			_ = p.dropLeftovers(p.ctx, r.Key) // the next audit repeats what fails
 			records, err := p.get(r.Key)
 			if err != nil {
 				continue
 			}
-			// The next audit repeats what fails.
 			_ = p.shareAttendant(p.ctx, r.Key, records)
 			if hasOtherOwner(voicemail.OwnerOf(records), records) {
 				_ = voicemail.Read(p, r.Key, records).SetAside(p.ctx)

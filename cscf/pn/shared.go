@@ -88,7 +88,8 @@ func (p *PN) watchCopies() {
 // Shared returns this PN's copy of a key that every PN keeps. It waits for no other PN.
 func (p *PN) Shared(key string) []kv.Record {
 	<-p.entered
-	return slices.DeleteFunc(plain(p.ring.Copy(key).Records), func(r kv.Record) bool { return chord.IsKeeper(r.Name) })
+	records, _ := p.copyOf(key)
+	return slices.DeleteFunc(records, func(r kv.Record) bool { return chord.IsKeeper(r.Name) })
 }
 
 // SharedKeys returns, in order, the keys with a prefix that every PN keeps.
@@ -151,6 +152,7 @@ func (p *PN) keepShared() {
 			}
 		}
 		fetches.Go(func() error { return p.listSelf(p.ctx) })
+		fetches.Go(func() error { p.hasHolders(p.ctx); return nil }) // before a partition hides some PNs
 		pause := auditInterval
 		if err := fetches.Wait(); err != nil {
 			pause = keepRetry

@@ -35,6 +35,8 @@ type User struct {
 	Mailbox  bool       `cbor:"5,keyasint,omitzero"`
 	Owner    chord.Peer `cbor:"6,keyasint"`
 	Phones   []Phone    `cbor:"7,keyasint,omitempty"`
+	Since    uint64     `cbor:"8,keyasint,omitzero"` // as in state.Subscriber, but random
+	Name     string     `cbor:"9,keyasint,omitzero"`
 }
 
 // Phone is a registered contact.
@@ -65,7 +67,7 @@ func (u User) PN() chord.Peer {
 
 // UserQuery selects subscribers. Its CBOR keys are on the wire.
 type UserQuery struct {
-	Match      string     `cbor:"1,keyasint,omitzero"` // a part of the AOR, in any case
+	Match      string     `cbor:"1,keyasint,omitzero"` // a part of the AOR or the name, in any case
 	Registered bool       `cbor:"2,keyasint,omitzero"`
 	PN         chord.Peer `cbor:"3,keyasint,omitzero"` // it owns the user, or holds a flow
 	Order      string     `cbor:"4,keyasint,omitzero"` // a column of api.UserColumns or api.SubscriberColumns
@@ -98,8 +100,8 @@ func (q UserQuery) compare(a, b string) int {
 	return cmp.Compare(a, b)
 }
 
-func (q UserQuery) matches(aor string) bool {
-	return strings.Contains(strings.ToLower(aor), strings.ToLower(strings.TrimSpace(q.Match)))
+func (q UserQuery) matches(text string) bool {
+	return strings.Contains(strings.ToLower(text), strings.ToLower(strings.TrimSpace(q.Match)))
 }
 
 // page returns the users that q selects, each once.
@@ -122,7 +124,7 @@ func (q UserQuery) page(users []User) []User {
 func readUser(aor string, owner chord.Peer, records []kv.Record, secrets bool) User {
 	a := readAccount(aor, records)
 	_, mailbox := kv.Find(records, mailboxName)
-	u := User{AOR: aor, Revision: checksum(aor, a.password), Cluster: a.ofCluster, Mailbox: mailbox, Owner: owner}
+	u := User{AOR: aor, Revision: checksum(aor, a.password), Cluster: a.ofCluster, Mailbox: mailbox, Owner: owner, Since: a.since, Name: a.name}
 	if a.password != nil {
 		u.Password = Password{}
 		_ = decoding.Unmarshal(a.password, &u.Password) // a damaged one has no hashes
@@ -155,7 +157,7 @@ func (p *PN) User(ctx context.Context, name string) (User, error) {
 // AOR returns the user that a name of LookupUser means, or ErrNoUser.
 func (p *PN) AOR(name string) (string, error) { return p.aorOf(name) }
 
-func isPassword(name string) bool { return name == passwordName || name == clusterPasswordName }
+func isPassword(name string) bool { return isNamed(name, passwordName) || name == clusterPasswordName }
 
 // CountUsers counts those that this PN owns or serves alone.
 func (p *PN) CountUsers() (subscribers, registered int) {
@@ -194,15 +196,17 @@ func (p *PN) ownUsers(q UserQuery) (page usersPage) {
 	if !p.ring.Complete() {
 		page.Share = 0
 	}
-	for _, aor := range p.ring.Served(func(name string) bool { return isPassword(name) || name == mailboxName }) {
-		if !q.matches(aor) || voicemail.IsSetAside(aor) {
+	for _, aor := range p.ring.Served(func(name string) bool { return isPassword(name) || isNamed(name, mailboxName) }) {
+		if voicemail.IsSetAside(aor) {
 			continue
 		}
 		records, err := p.get(aor)
 		if err != nil { // it has moved meanwhile
 			page.Share = 0
 		}
-		page.Users = append(page.Users, readUser(aor, p.self, records, q.Secrets))
+		if q.matches(aor) || q.matches(readAccount(aor, records).name) {
+			page.Users = append(page.Users, readUser(aor, p.self, records, q.Secrets))
+		}
 	}
 	page.Users = q.page(page.Users)
 	size := 0

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -12,9 +13,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver"
-	"bellwether/media/mediaserver/attendant"
 	"bellwether/media/mediaserver/kv"
-	"bellwether/media/mediaserver/voicemail"
 )
 
 // ErrNoUser means that a name is no user of the ring's domain.
@@ -38,13 +37,18 @@ func (p *PN) aorOf(name string) (string, error) {
 
 // LookupUser is that of api.RingSource.
 func (p *PN) LookupUser(ctx context.Context, name string) (api.RingUser, error) {
+	u, _, err := p.lookUp(ctx, name)
+	return u, err
+}
+
+func (p *PN) lookUp(ctx context.Context, name string) (api.RingUser, account, error) {
 	aor, err := p.aorOf(name)
 	if err != nil {
-		return api.RingUser{}, err
+		return api.RingUser{}, account{}, err
 	}
 	r, found, err := p.askOwner(ctx, query{Op: getOp, Key: aor})
 	if err != nil {
-		return api.RingUser{}, err
+		return api.RingUser{}, account{}, err
 	}
 	a := readAccount(aor, r.Records)
 	u := api.RingUser{
@@ -61,7 +65,7 @@ func (p *PN) LookupUser(ctx context.Context, name string) (api.RingUser, error) 
 			Expires: int(time.Until(c.Expires).Round(time.Second).Seconds()),
 		})
 	}
-	return u, nil
+	return u, a, nil
 }
 
 // Subscribers lists the ring's subscribers, and those of the cluster, in order.
@@ -82,48 +86,70 @@ func (p *PN) Subscribers(ctx context.Context) ([]string, error) {
 	return slices.Compact(users), nil
 }
 
-// ownUser is LookupUser for a user that may be changed at the ring.
-func (p *PN) ownUser(ctx context.Context, name string) (api.RingUser, error) {
-	u, err := p.LookupUser(ctx, name)
+// ownUser is lookUp for a user that may be changed at the ring.
+func (p *PN) ownUser(ctx context.Context, name string) (api.RingUser, account, error) {
+	u, a, err := p.lookUp(ctx, name)
 	if u.Cluster {
 		err = fmt.Errorf("%s is a subscriber of the cluster; change it there, with bellwether subscriber", u.AOR)
 	}
-	return u, err
+	return u, a, err
 }
 
 // SetPassword adds a subscriber or changes its password, and returns the user as before.
 func (p *PN) SetPassword(ctx context.Context, name, password string) (api.RingUser, error) {
-	u, err := p.ownUser(ctx, name)
+	u, a, err := p.ownUser(ctx, name)
 	if err != nil {
 		return u, err
 	}
-	return u, p.PutPassword(ctx, u.AOR, newPassword(u.AOR, p.cfg.Home.Domain, password), !u.Subscriber)
+	return u, p.PutSubscriber(ctx, readUser(u.AOR, "", a.records, false), newPassword(u.AOR, p.cfg.Home.Domain, password), "")
 }
 
-// PutPassword stores the password of a user who is not the cluster's. With setAside it first sets
-// aside the mailbox, and deletes the services, that a former subscriber may have left.
-func (p *PN) PutPassword(ctx context.Context, aor string, password Password, setAside bool) error {
-	if p.servesAlone(aor) {
+// PutSubscriber stores the password and the name of a user who is not the cluster's; an empty one
+// stays as it is. old is the user as it was read. If that is no subscriber, a new holder is added.
+func (p *PN) PutSubscriber(ctx context.Context, old User, password Password, name string) error {
+	if old.Password == nil {
+		u := User{AOR: old.AOR, Password: password, Name: name}
+		if p.hasHolders(ctx) {
+			u.Since = 1 + rand.Uint64N(vacant-1)
+		}
+		return p.AddHolder(ctx, u)
+	}
+	var changes []kv.Record
+	if len(password) > 0 {
+		changes = append(changes, passwordRecord(old.Since, password))
+	}
+	if name != "" && name != old.Name {
+		changes = append(changes, nameRecord(old.Since, name))
+	}
+	switch {
+	case len(changes) == 0:
+		return nil
+	case p.servesAlone(old.AOR):
 		return errAlone
 	}
-	if setAside {
-		if err := p.Vacate(ctx, aor); err != nil {
-			return err
-		}
-		if err := p.setMailboxAside(ctx, aor); err != nil {
-			return err
-		}
-	}
-	value, _ := passwordEncoding.Marshal(password) // its types always encode
-	return p.Put(ctx, aor, kv.Record{Name: passwordName, Value: value})
+	return p.Put(ctx, old.AOR, changes...)
 }
 
-func (p *PN) setMailboxAside(ctx context.Context, aor string) error {
-	box, err := voicemail.Open(ctx, p, aor)
-	if err != nil {
-		return err
+// AddHolder gives an identity without a subscriber to one with the Password, Since and Name of u.
+func (p *PN) AddHolder(ctx context.Context, u User) error {
+	if p.servesAlone(u.AOR) {
+		return errAlone
 	}
-	return box.SetAside(ctx)
+	records := []kv.Record{passwordRecord(u.Since, u.Password)}
+	if u.Name != "" {
+		records = append(records, nameRecord(u.Since, u.Name))
+	}
+	return p.succeed(ctx, u.AOR, succession{Next: &u.Since}, records...)
+}
+
+// Rename sets the name of a subscriber as it was read. "" removes it.
+func (p *PN) Rename(ctx context.Context, u User, name string) error {
+	return p.Put(ctx, u.AOR, nameRecord(u.Since, name))
+}
+
+func passwordRecord(since uint64, password Password) kv.Record {
+	value, _ := passwordEncoding.Marshal(password) // its types always encode
+	return kv.Record{Name: heldName(passwordName, since), Value: value}
 }
 
 var errIncomplete = errors.New("three or more PNs are down or still rejoining, and would restore the subscriber when they return; wait for them, or run bellwether pn forget")
@@ -144,33 +170,35 @@ func (p *PN) RemoveSubscriber(ctx context.Context, aor string) error {
 	if err := p.checkRemoval(aor); err != nil {
 		return err
 	}
-	if err := p.setMailboxAside(ctx, aor); err != nil {
+	records, err := p.Get(ctx, aor)
+	if err != nil {
 		return err
 	}
-	_, err := p.deleteRecords(ctx, aor, func(name string) bool { return !strings.HasPrefix(name, attendant.Prefix) && name != servicesName })
-	return err
+	return p.succeed(ctx, aor, succession{}, deletions(records, func(name string) bool { return !kv.Listed(name) && name != servicesName })...)
 }
 
 // Deregister removes the contacts of a user, and returns how many there were.
 func (p *PN) Deregister(ctx context.Context, aor string) (int, error) {
-	return p.deleteRecords(ctx, aor, func(name string) bool { return strings.HasPrefix(name, contactPrefix) })
-}
-
-func (p *PN) deleteRecords(ctx context.Context, key string, match func(name string) bool) (int, error) {
-	records, err := p.Get(ctx, key)
-	if records = slices.DeleteFunc(records, func(r kv.Record) bool { return !match(r.Name) }); err != nil || len(records) == 0 {
+	records, err := p.Get(ctx, aor)
+	if records = deletions(records, func(name string) bool { return strings.HasPrefix(name, contactPrefix) }); err != nil || len(records) == 0 {
 		return 0, err
 	}
-	for i, r := range records {
-		records[i] = kv.Record{Name: r.Name}
+	return len(records), p.Put(ctx, aor, records...)
+}
+
+func deletions(records []kv.Record, match func(name string) bool) (changes []kv.Record) {
+	for _, r := range records {
+		if match(r.Name) {
+			changes = append(changes, kv.Record{Name: r.Name})
+		}
 	}
-	return len(records), p.Put(ctx, key, records...)
+	return changes
 }
 
 // Remove deletes a subscriber with its contacts and its mailbox, and returns the user as
 // before. Without force the mailbox must be empty.
 func (p *PN) Remove(ctx context.Context, name string, force bool) (api.RingUser, error) {
-	u, err := p.ownUser(ctx, name)
+	u, a, err := p.ownUser(ctx, name)
 	if err != nil || !u.Subscriber {
 		return u, err
 	}
@@ -188,6 +216,5 @@ func (p *PN) Remove(ctx context.Context, name string, force bool) (api.RingUser,
 	if err != nil {
 		return u, err
 	}
-	_, err = p.deleteRecords(ctx, u.AOR, func(string) bool { return true })
-	return u, err
+	return u, p.succeed(ctx, u.AOR, succession{}, deletions(a.records, func(string) bool { return true })...)
 }

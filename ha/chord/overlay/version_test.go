@@ -62,6 +62,22 @@ func TestAPeerWithoutARevisionIsEarlierWhileItsSessionLasts(t *testing.T) {
 	})
 }
 
+func TestAnEarlierPeerGetsNoLinkWhileItCannotReadTheRecords(t *testing.T) {
+	inNetwork(t, func(t *testing.T, w *network) {
+		h, old := w.hosts[0], w.hosts[1]
+		w.start(h, "", func(cfg *Config) { cfg.RefusesEarlier = func() bool { return true } })
+		raw, err := w.dial(t.Context(), old, h)
+		must(t, err)
+		conn := tls.Client(raw, (&Overlay{cfg: w.config(old, "")}).tlsConfig())
+		must(t, writeFrame(conn, hello{Self: old.name, Joined: true, identity: identity{Instance: 1}}))
+		if readFrame(conn, new(hello)) == nil || h.log.count("it runs version 0.2.0") != 1 {
+			t.Errorf("its hello is answered, or the log lacks the cause:\n%s", &h.log.b)
+		}
+		must(t, raw.Close())
+		w.start(old, string(h.name)) // once it is upgraded
+	})
+}
+
 func TestANewPeerDoesNotJoinAnOldRing(t *testing.T) {
 	inNetwork(t, func(t *testing.T, w *network) {
 		old, h := w.hosts[0], w.hosts[1]

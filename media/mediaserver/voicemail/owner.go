@@ -72,13 +72,22 @@ func (b *Mailbox) asideRecords() (kept []kv.Record) {
 // the retention time, and PIN, members and deliveries are deleted.
 // After an error it can be read and set aside again.
 func (b *Mailbox) SetAside(ctx context.Context) error {
-	if b.Exists() {
-		if err := b.store.Put(ctx, b.asideKey(), b.asideRecords()...); err != nil {
-			return fmt.Errorf("set the mailbox of %s aside: %w", b.User, err)
-		}
+	if err := b.CopyAside(ctx); err != nil {
+		return err
 	}
 	if err := b.deleteRecords(ctx); !errors.Is(err, ErrRemoved) { // another PN may have been first
 		return err
+	}
+	return nil
+}
+
+// CopyAside is SetAside for a store that deletes the records itself.
+func (b *Mailbox) CopyAside(ctx context.Context) error {
+	if !b.Exists() {
+		return nil
+	}
+	if err := b.store.Put(ctx, b.asideKey(), b.asideRecords()...); err != nil {
+		return fmt.Errorf("set the mailbox of %s aside: %w", b.User, err)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func (s *Source) readStored(ctx context.Context) (stored, error) {
 func withSecrets(u pn.User, domain string) api.NewSubscriber {
 	impi := impiOf(u)
 	return api.NewSubscriber{
-		IMPI: impi, Realm: domain, Identities: []api.Identity{{URI: u.AOR}},
+		IMPI: impi, Name: u.Name, Realm: domain, Identities: []api.Identity{{URI: u.AOR}},
 		HA1: u.Password.Credentials(impi), ShortHA1: u.Password.Credentials(api.ShortName(impi)),
 	}
 }
@@ -69,12 +69,8 @@ func (s *Source) store(ctx context.Context, have stored, all []api.NewSubscriber
 	count := 0
 	done, err := inParallel(ctx, all, func(n api.NewSubscriber) error {
 		old := have.users[n.IMPI]
-		if old.Password == nil {
-			if err := s.pn.Vacate(ctx, "sip:"+n.IMPI); err != nil {
-				return err
-			}
-		}
-		if err := s.pn.PutPassword(ctx, "sip:"+n.IMPI, pn.PasswordOf(n), old.Password == nil && old.Mailbox); err != nil {
+		old.AOR = "sip:" + n.IMPI
+		if err := s.pn.PutSubscriber(ctx, old, pn.PasswordOf(n), n.Name); err != nil {
 			return err
 		}
 		mu.Lock()

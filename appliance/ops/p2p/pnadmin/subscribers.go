@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/pn"
 	"bellwether/ha/chord"
 )
@@ -30,7 +31,7 @@ func (s *Source) exported(u pn.User) api.Subscriber {
 		}
 	}
 	return api.Subscriber{
-		IMPI: impiOf(u), Realm: s.cfg.Domain, Identities: []api.Identity{{URI: u.AOR}},
+		IMPI: impiOf(u), Name: u.Name, Realm: s.cfg.Domain, Identities: []api.Identity{{URI: u.AOR}},
 		Algorithms: u.Algorithms(), UserNames: slices.Sorted(maps.Keys(names)),
 	}
 }
@@ -123,6 +124,9 @@ func (s *Source) checkFit(n api.NewSubscriber) *api.Error {
 	refuse := func(has, instead string, args ...any) *api.Error {
 		return api.Errorf(api.Invalid, "%s has "+has, append([]any{n.IMPI}, args...)...).Advise(instead)
 	}
+	if err := state.CheckUserName(n.Name); err != nil {
+		return api.Errorf(api.Invalid, "subscriber %s: %v", n.IMPI, err)
+	}
 	aor, err := s.pn.AOR(n.IMPI)
 	switch {
 	case n.AKA != nil:
@@ -160,13 +164,32 @@ func (s *Source) AddSubscriber(ctx context.Context, n api.NewSubscriber, replace
 		return api.Errorf(api.Conflict, "%s was changed concurrently", n.IMPI).Advise("review the current values")
 	case n.Keep && !exists:
 		return api.Errorf(api.NotFound, "there is no subscriber %q", n.IMPI).Advise("add it with 'bellwether subscriber add'")
-	case !n.HasPassword():
+	case !n.HasPassword() && (n.Name == "" || !exists):
 		return nil // it keeps all that a ring has
 	}
-	if err := s.pn.PutPassword(context.WithoutCancel(ctx), old.AOR, pn.PasswordOf(n), old.Password == nil); err != nil {
+	if err := s.pn.PutSubscriber(context.WithoutCancel(ctx), old, pn.PasswordOf(n), n.Name); err != nil {
 		return unavailable(err)
 	}
 	s.Record(ctx, "subscriber add", n.IMPI, fmt.Sprint("replace ", replace))
+	return nil
+}
+
+// RenameSubscriber sets the name of a subscriber. "" removes it.
+func (s *Source) RenameSubscriber(ctx context.Context, impi, name string) error {
+	if err := state.CheckUserName(name); err != nil {
+		return api.Errorf(api.Invalid, "subscriber %s: %v", impi, err)
+	}
+	u, err := s.subscriber(ctx, impi)
+	switch {
+	case err != nil:
+		return err
+	case u.Cluster:
+		return ofCluster(u)
+	}
+	if err := s.pn.Rename(context.WithoutCancel(ctx), u, name); err != nil {
+		return unavailable(err)
+	}
+	s.Record(ctx, "subscriber rename", impi, "")
 	return nil
 }
 

@@ -75,7 +75,8 @@ func TestASlowWANDelaysNoCallWithinABranch(t *testing.T) {
 }
 
 // TestRandomCutsHealsAndRestarts: whatever happens to the WAN, also in one direction, the phones of
-// a branch register and call each other. In the end all branches call each other again.
+// a branch register and call each other. In the end all branches call each other again, and agree on the
+// users that were added, changed and removed meanwhile.
 //
 //test:long
 func TestRandomCutsHealsAndRestarts(t *testing.T) {
@@ -87,6 +88,7 @@ func TestRandomCutsHealsAndRestarts(t *testing.T) {
 			}
 			return picked
 		}
+		users := turnover{firm: f, names: map[string][]string{}}
 		for range randomSteps {
 			switch side := some(1 + random.IntN(4)); random.IntN(5) {
 			case 0, 1:
@@ -107,9 +109,14 @@ func TestRandomCutsHealsAndRestarts(t *testing.T) {
 			time.Sleep(time.Duration(random.Int64N(int64(4 * time.Second))))
 			f.must(f.callWithinEach())
 			f.must(f.register())
+			for _, b := range some(2) {
+				users.act(b, random)
+			}
 		}
 		f.net.Restore()
 		f.within(time.Minute, f.callAcross)
+		time.Sleep(time.Minute) // for the owners' audits
+		f.must(users.check())
 	})
 }
 

@@ -109,7 +109,7 @@ func TestServicesAndHoursEndWithTheirSubscriber(t *testing.T) {
 		hours.Hours.Night = true
 		f.must(ship.store(state.MMTel{IMPI: user.IMPI, DoNotDisturb: true}.Put(), hours.Put()))
 		f.net.Restore()
-		f.agree(noServices, hours)
+		f.agree(noServices, noHours)
 		time.Sleep(5 * time.Second)
 		hq.setPassword("21", password)
 		time.Sleep(time.Second)
