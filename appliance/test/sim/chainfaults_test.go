@@ -89,6 +89,9 @@ func (s *chainStage) prepare(f chain.Fault) (strike func() chain.Damage) {
 
 // serving returns the node that has a role.
 func (s *chainStage) serving(role, user string) *node {
+	if user != "" && s.passwords[user] == "" {
+		return s.all[0]
+	}
 	if user != "" {
 		u, err := s.admin.User(s.t.Context(), user)
 		s.must(err)

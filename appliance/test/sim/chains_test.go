@@ -110,14 +110,14 @@ func TestKeptChains(t *testing.T) {
 }
 
 // playChains plays the chains of some seeds, and returns the pairs of actions that have not occurred.
-func playChains(t *testing.T, first, n uint64) (missing []chain.Pair) {
+func playChains(t *testing.T, draw func(uint64, chain.Faults, chain.Pace) chain.Script, first, n uint64) (missing []chain.Pair) {
 	var mu sync.Mutex
 	missing = chain.AllPairs()
 	t.Run("chains", func(t *testing.T) {
 		for seed := first; seed < first+n; seed++ {
 			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 				t.Parallel()
-				done := chain.Pairs(wantChain(t, chain.Draw(seed, chainFaults(), chainPace), os.Getenv("CHAIN_SHRINK") != "").Done)
+				done := chain.Pairs(wantChain(t, draw(seed, chainFaults(), chainPace), os.Getenv("CHAIN_SHRINK") != "").Done)
 				mu.Lock()
 				defer mu.Unlock()
 				missing = slices.DeleteFunc(missing, func(p chain.Pair) bool { return slices.Contains(done, p) })
@@ -128,4 +128,7 @@ func playChains(t *testing.T, first, n uint64) (missing []chain.Pair) {
 }
 
 //test:long
-func TestFixedChains(t *testing.T) { playChains(t, 1, 30) }
+func TestFixedChains(t *testing.T) { playChains(t, chain.Draw, 1, 30) }
+
+//test:long
+func TestFixedChainsWithOperator(t *testing.T) { playChains(t, chain.DrawWithOperator, 1, 12) }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -42,6 +43,9 @@ type chainStage struct {
 	hosts  map[string]*virtual.Host
 	began  time.Time
 
+	passwords map[string]string             // of the users who exist
+	former    map[string][]*deskphone.Agent // the phones of removed users, by number
+
 	outage struct{ from, to time.Time } // of the fault that may end calls
 
 	mu       sync.Mutex
@@ -59,6 +63,7 @@ func newChainStage(t *testing.T, story *story, site chain.Site, seed uint64) *ch
 	habits := site["site"]
 	nodes, _ := strconv.Atoi(cmp.Or(habits.Value("nodes"), "1")) // else no node starts
 	s := &chainStage{site: site, agents: map[string]*deskphone.Agent{}, hosts: map[string]*virtual.Host{}}
+	s.passwords, s.former = map[string]string{}, map[string][]*deskphone.Agent{}
 	s.cluster = newCluster(t, setup{seed, nodes, cmp.Or(habits.Value("method"), methods[0])}, story)
 	if s.private = habits.Has("office"); s.private {
 		s.net.AddNAT(netip.MustParseAddr("203.0.113.1"), netip.PrefixFrom(lanAddress(0), 24), false)
@@ -78,6 +83,11 @@ func newChainStage(t *testing.T, story *story, site chain.Site, seed uint64) *ch
 	s.Operator = operator.Operator{Context: t.Context(), Admin: s.admin}
 	s.must(s.Connect(site, providerAddress, chainPassword))
 	s.must(s.Provision(site))
+	for _, user := range chain.Users {
+		if s.passwords[user] = chainPassword; site[user].Value("name") != "" {
+			s.must(s.rename(user, chain.Names[site[user].Value("name")]))
+		}
+	}
 	for i, name := range append(slices.Clone(site.Phones()), watcher) {
 		s.openParty(name, 1+i)
 	}
@@ -110,7 +120,7 @@ func (s *chainStage) nodeOf(party string) int {
 
 // openParty puts a phone into the office or the Internet, and perhaps behind a router of its own.
 func (s *chainStage) openParty(name string, i int) {
-	cfg := deskphone.Config{Name: name, Site: s.site, Domain: domain, Password: chainPassword, Trace: s.trace}
+	cfg := deskphone.Config{Name: name, Site: s.site, Domain: domain, Password: cmp.Or(s.passwords[chain.UserOf(name)], chainPassword), Trace: s.trace}
 	switch {
 	case name == "provider":
 		cfg.Local = providerAddress
@@ -137,10 +147,21 @@ func (s *chainStage) openParty(name string, i int) {
 }
 
 func (s *chainStage) closeParties() {
-	for name, a := range s.agents {
+	for _, a := range s.allAgents() {
 		a.Close()
-		s.hosts[name].PowerOff()
 	}
+	for _, h := range s.parties {
+		h.PowerOff()
+	}
+}
+
+func (s *chainStage) allAgents() []*deskphone.Agent {
+	return slices.AppendSeq(slices.Concat(slices.Collect(maps.Values(s.former))...), maps.Values(s.agents))
+}
+
+// present returns the parties, without the phones of removed users.
+func (s *chainStage) present() []string {
+	return slices.DeleteFunc(s.site.Parties(), func(name string) bool { return !chain.IsOutside(name) && s.agents[name] == nil })
 }
 
 func (s *chainStage) party(name string) *deskphone.Party {
@@ -208,7 +229,11 @@ func (s *chainStage) inOutage(t time.Time) bool {
 }
 
 func (s *chainStage) begin(a chain.Action) error {
-	switch {
+	switch user, former := chain.FormerOf(a.Party); {
+	case former:
+		s.beginFormer(user, a)
+	case a.Party == chain.Operator:
+		return s.operate(a)
 	case a.IsSetting():
 		return s.Set(a)
 	case a.Verb == "unplug":
@@ -222,23 +247,32 @@ func (s *chainStage) begin(a chain.Action) error {
 
 func (s *chainStage) refresh() {
 	for _, name := range s.site.Phones() {
-		s.agents[name].Register()
+		if a := s.agents[name]; a != nil {
+			a.Register()
+		}
 	}
 }
 
 func (s *chainStage) Listen(d time.Duration) map[string]chain.View {
-	for _, name := range s.site.Parties() {
+	for _, name := range s.present() {
 		s.party(name).Listen()
 	}
 	time.Sleep(d)
 	views := map[string]chain.View{}
-	for _, name := range s.site.Parties() {
+	for _, name := range s.present() {
 		views[name] = s.party(name).View(int(d.Seconds() * chain.Rate))
+	}
+	for user, phones := range s.former {
+		views[chain.Former(user)] = formerView(phones)
 	}
 	return views
 }
 
-func (s *chainStage) HangUp(party string, ringing bool) { s.party(party).HangUp(ringing) }
+func (s *chainStage) HangUp(party string, ringing bool) {
+	if slices.Contains(s.present(), party) {
+		s.party(party).HangUp(ringing)
+	}
+}
 
 func (s *chainStage) Leftovers() error {
 	errs := []error{s.Operator.Leftovers()}
@@ -250,7 +284,7 @@ func (s *chainStage) Leftovers() error {
 	if lit := s.agents[watcher].LitLamps(); len(lit) > 0 {
 		errs = append(errs, fmt.Errorf("the lamps of %v are still lit", lit))
 	}
-	for _, a := range s.agents {
+	for _, a := range s.allAgents() {
 		errs = append(errs, a.Complaints(s.inOutage))
 	}
 	return errors.Join(errs...)

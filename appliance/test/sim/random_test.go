@@ -82,9 +82,14 @@ func (c *cluster) drawChange() change {
 // TestRandomChains draws SIM_CHAINS chains, from the seed SIM_SEED on.
 func TestRandomChains(t *testing.T) {
 	n, all := number(t, "SIM_CHAINS", 30), len(chain.AllPairs())
-	missing := playChains(t, number(t, "SIM_SEED", rand.Uint64N(1e9)), n)
+	missing := playChains(t, chain.Draw, number(t, "SIM_SEED", rand.Uint64N(1e9)), n)
 	t.Logf("%d of %d pairs of actions have occurred", all-len(missing), all)
 	if n >= 3*uint64(all) && len(missing) > 0 { // a fault can take its turn from a pair
 		t.Errorf("these pairs have not occurred: %v", missing)
 	}
+}
+
+// TestRandomChainsWithOperator is TestRandomChains for those in which an operator acts too.
+func TestRandomChainsWithOperator(t *testing.T) {
+	playChains(t, chain.DrawWithOperator, number(t, "SIM_SEED", rand.Uint64N(1e9)), number(t, "SIM_CHAINS", 30))
 }

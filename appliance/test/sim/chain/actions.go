@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -64,14 +65,27 @@ func verbNamed(name string) (verb, bool) {
 }
 
 func (w *world) possible(a Action) bool {
+	if user, ok := FormerOf(a.Party); ok {
+		return w.former[user]
+	}
+	if t, _ := taskNamed(a.Verb); a.Party == Operator {
+		return t.possible(w, a)
+	}
 	v, _ := verbNamed(a.Verb)
 	p := w.party(a.Party)
 	return (a.Verb == "wait" || p != nil && p.can(a.Verb)) && v.possible(w, p, a.Target)
 }
 
 func (w *world) apply(a Action) {
+	t, _ := taskNamed(a.Verb)
 	v, _ := verbNamed(a.Verb)
-	v.apply(w, w.party(a.Party), a)
+	switch _, former := FormerOf(a.Party); {
+	case former: // nothing comes of it
+	case a.Party == Operator:
+		t.apply(w, a)
+	default:
+		v.apply(w, w.party(a.Party), a)
+	}
 }
 
 // lacks reports whether a party's program cannot do a verb, or:
@@ -89,7 +103,7 @@ func (p *party) can(verb string) bool {
 	case verb == "dial" && ringing > 0 && p.lacks("dial-ringing"), verb == "answer" && ringing > 1 && p.lacks("answer-two"):
 		return false
 	}
-	return !p.unplugged && !p.lacks(verb)
+	return !p.unplugged && !p.removed && !p.lacks(verb)
 }
 
 func isRinging(_ *world, p *party, _ string) bool { return p.incoming() != nil }
@@ -110,6 +124,9 @@ func (w *world) beginCall(p *party, a Action) {
 	w.hold(p)
 	l := p.addLeg()
 	w.noteDial(l, a.Target)
+	if p.outside() {
+		a.Target = cmp.Or(w.routes[a.Target], a.Target)
+	}
 	w.dial(&call{caller: l, target: a.Target})
 }
 
@@ -123,7 +140,7 @@ func (w *world) answerCall(p *party, _ Action) {
 	l := p.incoming()
 	h := l.ringing
 	h.legs, l.ringing = without(h.legs, l), nil
-	w.answer(h.call, l)
+	w.answer(h.call, l, h.diverters)
 }
 
 func (w *world) reject(p *party, _ Action) {
@@ -235,6 +252,7 @@ func (w *world) join(p *party, _ Action) {
 	w.remove(held)
 	w.remove(second)
 	w.connect(a, b)
+	a.through = append(a.through, UserOf(p.name))
 	a.remote, b.remote = Dialled("", b.user()), a.user()
 	w.handOver(a)
 	w.handOver(b)
@@ -258,7 +276,7 @@ func (w *world) toPickUp(p *party, user string) (found *leg) {
 }
 
 func (w *world) shareGroup(a, b string) bool {
-	members := w.site.Members(Group)
+	members := w.members[Group]
 	return slices.Contains(members, a) && slices.Contains(members, b) || w.services[a]["pickup-group"] != "" && w.services[b]["pickup-group"] != ""
 }
 
@@ -279,9 +297,9 @@ func (w *world) canPickUp(p *party, user string) bool {
 }
 
 func (w *world) pickUp(p *party, a Action) {
-	c := w.toPickUp(p, a.Target).ringing.call
+	h := w.toPickUp(p, a.Target).ringing
 	w.hold(p)
-	w.answer(c, p.addLeg())
+	w.answer(h.call, p.addLeg(), h.diverters)
 }
 
 func canPress(_ *world, p *party, _ string) bool {
@@ -292,14 +310,14 @@ func (w *world) press(p *party, a Action) {
 	menu := p.current().peer
 	w.stop(menu.timer)
 	w.event.to += announcement
-	w.transferTo(menu, MenuKeys[a.Target])
+	w.transferTo(menu, w.menu[a.Target])
 }
 
 func (w *world) wait(*party, Action) { w.settling = w.nextTimer().from - w.event.to }
 
 func canSet(service string) func(*world, *party, string) bool {
 	return func(w *world, p *party, target string) bool {
-		user, isMailbox := strings.CutPrefix(target, MailboxPrefix)
+		isMailbox := strings.HasPrefix(target, MailboxPrefix)
 		switch {
 		case !slices.Contains(Users, p.name), target == p.name:
 			return false
@@ -308,11 +326,12 @@ func canSet(service string) func(*world, *party, string) bool {
 		case target == "off":
 			return w.services[p.name][service] != ""
 		}
-		return (!isMailbox || w.hasMailbox(user)) && w.services[p.name][service] != target
+		return w.canName(target) && w.services[p.name][service] != target
 	}
 }
 
 func (w *world) set(a Action) {
+	w.dropLapsed(a.Party)
 	w.services[a.Party][a.Verb] = a.Target
 	if a.Target == "off" {
 		delete(w.services[a.Party], a.Verb)

@@ -14,9 +14,13 @@ var (
 )
 
 func TestADrawnChainReadsBackAsItself(t *testing.T) {
-	for seed := range uint64(20) {
-		text := Draw(seed, someFaults, somePace).String()
-		if again := Draw(seed, someFaults, somePace).String(); again != text {
+	for seed := range uint64(40) {
+		draw := Draw
+		if seed >= 20 {
+			draw = DrawWithOperator
+		}
+		text := draw(seed, someFaults, somePace).String()
+		if again := draw(seed, someFaults, somePace).String(); again != text {
 			t.Fatalf("the seed %d gives\n%s\nand then\n%s", seed, text, again)
 		}
 		if script, err := Parse(text); err != nil || script.String() != text {
@@ -26,7 +30,7 @@ func TestADrawnChainReadsBackAsItself(t *testing.T) {
 }
 
 func TestAMistakeInAScriptIsNamed(t *testing.T) {
-	for _, line := range []string{"21: tpc", "26: tcp", "21 dail 22", "26 dial 22", "21 dial 22 | worker killed", "site: nat=outer", "22b dial 21"} {
+	for _, line := range []string{"21: tpc", "26: tcp", "21 dail 22", "26 dial 22", "21 dial 22 | worker killed", "site: nat=outer", "22b dial 21", "operator dial 21", "21 remove 22", "22old answer"} {
 		if _, err := Parse("21 dial 22\n" + line); err == nil || !strings.Contains(err.Error(), line) {
 			t.Errorf("%q: got the error %v", line, err)
 		}

@@ -13,7 +13,8 @@ type Faults struct{ Cluster, Ring []string }
 
 type generator struct {
 	*rand.Rand
-	equipment Site // nil: it is drawn too
+	equipment Site   // nil: it is drawn too
+	focus     string // the number that a chain with the Operator is about
 }
 
 func (g generator) chance(percent int) bool { return g.IntN(100) < percent }
@@ -35,7 +36,7 @@ func Draw(seed uint64, faults Faults, pace Pace) Script {
 
 // DrawFor returns a chain without a fault for some equipment, as in Site.With.
 func DrawFor(seed uint64, equipment Site, pace Pace) Script {
-	g := generator{rand.New(rand.NewPCG(seed, 3)), equipment}
+	g := generator{Rand: rand.New(rand.NewPCG(seed, 3)), equipment: equipment}
 	return g.chainWith(pick(g, AllPairs()), false, false, Faults{}, pace)
 }
 
@@ -58,19 +59,14 @@ func (g generator) chain(ring, faulty bool, pair Pair, faults Faults, pace Pace)
 	if g.equipment != nil {
 		s.Site = s.Site.With(g.equipment)
 	}
-	weights := map[string]int{}
-	for _, v := range allVerbs { // half of them are off, so that rare ones meet
-		if v.name == "dial" || v.name == "answer" || slices.Contains(pair[:], kindOf(v.name)) || g.chance(50) {
-			weights[v.name] = v.weight
-		}
-	}
+	weights := g.weights(pair)
 	w, now, length := newWorld(s.Site, pace), time.Duration(0), 5+g.IntN(11)
 	struck := 1 + g.IntN(length-1)
 	for i := range length {
 		var took time.Duration
 		var fault *Fault
 		if faulty && i == struck {
-			now, took = w.awaitQuiet(now), 2*time.Second
+			now, took = w.awaitQuiet(now, faultGuard), 2*time.Second
 			fault = g.fault(ring, faults)
 		}
 		var wanted string
@@ -89,6 +85,17 @@ func (g generator) chain(ring, faulty bool, pair Pair, faults Faults, pace Pace)
 		now = w.settle(0) + pace.Listen
 	}
 	return s
+}
+
+// weights draws those of the verbs, among which are the pair's.
+func (g generator) weights(pair Pair) map[string]int {
+	weights := map[string]int{}
+	for _, v := range allVerbs { // half of them are off, so that rare ones meet
+		if v.name == "dial" || v.name == "answer" || slices.Contains(pair[:], kindOf(v.name)) || g.chance(50) {
+			weights[v.name] = v.weight
+		}
+	}
+	return weights
 }
 
 func (g generator) habits(table []habit) (h Habits) {
@@ -166,7 +173,7 @@ func (g generator) action(w *world, weights map[string]int, wanted string) (Acti
 			v = pick(g, some)
 		}
 		if all := w.choices(v); len(all) > 0 {
-			return pick(g, all), true
+			return pick(g, g.focused(w, all)), true
 		}
 		urn = slices.DeleteFunc(urn, func(other verb) bool { return other.name == v.name })
 	}

@@ -22,6 +22,7 @@ const (
 type call struct {
 	caller     *leg
 	target     string
+	name       string // that the caller had when it began
 	transferor *party // nil: none, or the menu
 	recall     bool   // it returns to the transferor
 	replaces   *leg   // of the transferor, with a phone that ignores Replaces
@@ -77,12 +78,17 @@ type hunt struct {
 func (w *world) dial(c *call) {
 	c.caller.remote = Dialled("", c.target) // an outside party's calls come from another domain
 	c.caller.call, c.began = c, w.event.from
+	if h := w.holders[c.caller.user()]; h != nil {
+		c.name = h.name
+	}
 	c.timer = w.after(timerC, 10*time.Second, func() { w.fail(c) })
 	c.root = &hunt{call: c, steps: []step{{targets: []string{c.target}}}}
 	w.advance(c.root)
 }
 
-func (w *world) hasMailbox(user string) bool { return w.site[user].Has("mailbox") }
+func (w *world) hasMailbox(user string) bool {
+	return w.holders[user] != nil && w.holders[user].mailbox
+}
 
 // isCaller reports whether a target is the caller, as far as the office knows.
 func (c *call) isCaller(target string) bool { return UserOf(c.caller.party.name) == target }
@@ -124,7 +130,7 @@ func (w *world) plan(h *hunt) []step {
 }
 
 func (w *world) groupPlan(h *hunt) (steps []step) {
-	members, habits := w.site.Members(h.number), w.site[h.number]
+	members, habits := w.members[h.number], w.site[h.number]
 	together := len(members)
 	if habits.Has("linear") {
 		together = 1
@@ -133,7 +139,7 @@ func (w *world) groupPlan(h *hunt) (steps []step) {
 		steps = append(steps, step{targets: some, members: true, ring: RingTime})
 	}
 	if !h.member {
-		steps = append(steps, step{targets: []string{habits.Value("overflow")}})
+		steps = append(steps, step{targets: []string{w.overflow[h.number]}})
 	}
 	return steps
 }
@@ -165,7 +171,7 @@ func (w *world) advance(h *hunt) {
 		h.timers = append(h.timers, w.after(h.step.ring, w.pace.Slack/2, func() { w.next(h, noAnswer) }))
 	}
 	for _, p := range w.parties {
-		if h.step.phones && UserOf(p.name) == h.number {
+		if h.step.phones && UserOf(p.name) == h.number && !p.removed {
 			h.pending++
 			w.offer(h, p)
 		}
@@ -257,7 +263,7 @@ func (w *world) patience(h *hunt, p *party) time.Duration {
 	}
 	for ; h != nil; h = h.parent {
 		for _, s := range h.steps {
-			if s.on <= unreachable && slices.ContainsFunc(s.targets, func(t string) bool { return t != "" && !slices.Contains(h.diverters, t) }) {
+			if s.on <= unreachable && slices.ContainsFunc(s.targets, func(t string) bool { return t != "" && !w.leadsNowhere(t) && !slices.Contains(h.diverters, t) }) {
 				return wait
 			}
 		}
@@ -281,14 +287,14 @@ func (w *world) try(h *hunt, target string) {
 	}
 	user, isMailbox := strings.CutPrefix(target, MailboxPrefix)
 	switch {
-	case isMailbox && (member || !w.hasMailbox(user)), target == Room && member:
+	case w.leadsNowhere(target), isMailbox && (member || !w.hasMailbox(user)), target == Room && member:
 	case isMailbox:
-		w.answer(c, w.newMailbox(user))
+		w.answer(c, w.newMailbox(user), append(slices.Clone(diverters), user))
 	case h.step.members && c.isCaller(target), slices.Contains(diverters, target), len(h.diverters) >= maxDiversions:
 	case target == Room:
-		w.answer(c, w.newRoom())
+		w.answer(c, w.newRoom(), diverters)
 	case target == Menu:
-		w.answer(c, w.newMenu())
+		w.answer(c, w.newMenu(), diverters)
 	default:
 		next := &hunt{call: c, parent: h, number: target, member: member, diverters: diverters}
 		next.steps = w.plan(next)
@@ -344,7 +350,10 @@ func (w *world) abandon(c *call) {
 	w.noteMiss(c)
 }
 
-func (w *world) answer(c *call, by *leg) {
+func (w *world) answer(c *call, by *leg, through []string) {
+	if c.caller.through = slices.Concat(c.caller.through, through); c.transferor != nil {
+		c.caller.through = append(c.caller.through, UserOf(c.transferor.name))
+	}
 	if by.party == nil {
 		c.rung = slices.DeleteFunc(c.rung, func(p *party) bool { // the answer may come before their first ring
 			return first(p.legs, func(l *leg) bool { return l.ringing != nil && l.since == w.event.from }) != nil

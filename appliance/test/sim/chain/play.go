@@ -22,6 +22,8 @@ type Stage interface {
 	// Talks returns the calls in progress that are answered.
 	Talks() ([]Talk, error)
 	Messages(user string) (int, error)
+	// Belongings names what a user has beside a phone and a name.
+	Belongings(user string) ([]string, error)
 }
 
 // Damage is what a fault may cost beside time.
@@ -78,15 +80,13 @@ func Play(s Script, stage Stage, pace Pace) (r Result) {
 	time.Sleep(pace.Slack)
 	p := &player{world: newWorld(s.Site, pace), stage: stage, began: time.Now()}
 	for _, a := range s.Actions {
-		if a.Fault != nil {
-			time.Sleep(p.awaitQuiet(p.now()) - p.now())
-		}
+		time.Sleep(p.awaitQuiet(p.now(), p.guard(a)) - p.now())
 		if !p.possible(a) {
 			continue
 		}
 		r.Done = append(r.Done, a)
 		if err := p.step(a); err != nil {
-			r.Err, r.At = fmt.Errorf("after %q:\n%w", a, err), Action{Party: a.Party, Verb: a.Verb, Target: a.Target}
+			r.Err, r.At = fmt.Errorf("after %q:\n%w", a, err), Action{Party: a.Party, Verb: a.Verb, Target: a.Target, Value: a.Value}
 			return r
 		}
 	}
@@ -96,15 +96,27 @@ func Play(s Script, stage Stage, pace Pace) (r Result) {
 	return r
 }
 
-// awaitQuiet lets the ring times end that a fault could put before or after its action.
-func (w *world) awaitQuiet(now time.Duration) time.Duration {
-	for {
-		t := first(w.timers, func(t *timer) bool { return !t.harmless && t.from < now+faultGuard })
+// guard returns for how long an action may be under way.
+func (w *world) guard(a Action) (d time.Duration) {
+	if a.Fault != nil {
+		d = faultGuard
+	}
+	if a.removes() {
+		d += releaseTime + w.pace.Slack
+	}
+	return d
+}
+
+// awaitQuiet lets the ring times end that could come before or after an action with some guard.
+func (w *world) awaitQuiet(now, guard time.Duration) time.Duration {
+	for guard > 0 {
+		t := first(w.timers, func(t *timer) bool { return !t.harmless && t.from < now+guard })
 		if t == nil {
-			return now
+			break
 		}
 		now = w.settle(t.from) + w.pace.Listen
 	}
+	return now
 }
 
 func (p *player) step(a Action) error {
@@ -129,6 +141,17 @@ func (p *player) step(a Action) error {
 		p.giveUp(append(exposed, p.exposed(damage, a)...))
 	}
 	time.Sleep(p.settle(0) - p.now())
+	if err := p.checkArrival(p.stage, a); err != nil {
+		return err
+	}
+	if doubtful := p.doubtful; doubtful != nil {
+		if err := checkFormer(p.stage.Listen(0)); err != nil {
+			return err
+		}
+		p.doubtful = nil
+		p.giveUp(append(doubtful, p.exposed(Damage{}, a)...))
+		time.Sleep(p.settle(0) - p.now())
+	}
 	if p.raced {
 		p.raced = false
 		time.Sleep(Retransmission)
@@ -204,12 +227,16 @@ func (p *player) hangUpAll(parties []*party) {
 	for _, ringing := range []bool{false, true} {
 		p.event = span{p.now(), p.now() + p.pace.Slack}
 		for _, q := range parties {
-			for len(q.lines()) > 0 {
-				p.end(q.lines()[0])
-			}
+			p.hangUpLines(q)
 			p.stage.HangUp(q.name, ringing)
 		}
 		time.Sleep(p.pace.Slack)
+	}
+}
+
+func (w *world) hangUpLines(p *party) {
+	for len(p.lines()) > 0 {
+		w.end(p.lines()[0])
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 //	22: tcp nat=outer mailbox
 //	x1 dial 22
 //	22 answer | worker killed | at s-cscf of 22 | after 3
+//	operator replace 22 anna
+//	22old dial 21
 type Script struct {
 	Site    Site
 	Actions []Action
@@ -25,6 +27,7 @@ type Action struct {
 	Party  string // "" for wait
 	Verb   string
 	Target string
+	Value  string // of the Operator: a key of Names, or targets with commas
 	Fault  *Fault
 }
 
@@ -41,7 +44,7 @@ func (a Action) IsSetting() bool {
 }
 
 func (a Action) String() string {
-	text := strings.TrimSpace(a.Party + " " + a.Verb + " " + a.Target)
+	text := strings.TrimSpace(a.Party + " " + a.Verb + " " + a.Target + " " + a.Value)
 	if f := a.Fault; f != nil {
 		text += fmt.Sprintf(" | %s | at %s | after %d", f.Name, f.At, f.After)
 	}
@@ -82,13 +85,26 @@ func Parse(text string) (Script, error) {
 	return s, nil
 }
 
+// has reports whether the site has the party of an action, and that party its verb.
+func (s Site) has(a Action) bool {
+	_, isTask := taskNamed(a.Verb)
+	_, isVerb := verbNamed(a.Verb)
+	switch _, former := FormerOf(a.Party); {
+	case former:
+		return a.Verb == "dial" || a.Verb == "register"
+	case a.Party == Operator:
+		return isTask
+	}
+	return isVerb && (a.Verb == "wait" || slices.Contains(s.Parties(), a.Party))
+}
+
 func (s *Script) addAction(parts []string) error {
-	words := append(strings.Fields(parts[0]), "", "")
+	words := append(strings.Fields(parts[0]), "", "", "")
 	if words[0] == "wait" {
 		words = slices.Insert(words, 0, "")
 	}
-	a := Action{Party: words[0], Verb: words[1], Target: words[2]}
-	if _, known := verbNamed(a.Verb); !known || a.Verb != "wait" && !slices.Contains(s.Site.Parties(), a.Party) {
+	a := Action{Party: words[0], Verb: words[1], Target: words[2], Value: words[3]}
+	if !s.Site.has(a) {
 		return errors.New("it is no action of a party")
 	}
 	if len(parts) > 1 {

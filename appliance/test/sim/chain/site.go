@@ -201,11 +201,11 @@ func (s Site) check(subject string) error {
 	case subject == "provider":
 		known = providerHabits
 	case subject == Group || subject == Route:
-		further = []string{"members", "linear", "overflow"}
+		further = []string{"members", "linear", "overflow", "team"}
 	case IsOutside(subject):
 		further = []string{"anonymous"}
 	case slices.Contains(s.Phones(), subject):
-		known, further = phoneHabits, slices.Concat([]string{"node", "mailbox"}, Switches, Services)
+		known, further = phoneHabits, slices.Concat([]string{"node", "mailbox", "name", "own-name"}, Switches, Services)
 	default:
 		return fmt.Errorf("%q is no part of an office", subject)
 	}

@@ -20,7 +20,7 @@ const (
 
 // View is what a party sees and hears.
 type View struct {
-	Ringing []string // the callers that a phone shows, sorted; "" for each call of an outside party
+	Ringing []string // the numbers and names that a phone shows, sorted; "" for each call of an outside party
 	Held    int      // by the party, also for its transfer
 	State   State
 	Tones   []string // the sources of Hz that it hears
@@ -58,14 +58,20 @@ func (e expectation) allows(v View) bool {
 		v.State = Alerting
 	}
 	unexpected := slices.ContainsFunc(v.Tones, func(tone string) bool { return !slices.Contains(e.Tones, tone) })
-	return slices.Equal(v.Ringing, e.Ringing) && v.Held == e.Held && v.State == e.State && !unexpected && len(v.Tones) >= e.leastTones && (v.Sound || !e.Sound) && !v.Garbled
+	return slices.EqualFunc(v.Ringing, e.Ringing, showsCaller) && v.Held == e.Held && v.State == e.State && !unexpected && len(v.Tones) >= e.leastTones && (v.Sound || !e.Sound) && !v.Garbled
+}
+
+// showsCaller allows a long name to lose its end.
+func showsCaller(got, want string) bool {
+	number, isLong := strings.CutSuffix(want, Names[longName])
+	return got == want || isLong && len(got) > len(number) && strings.HasPrefix(want, got)
 }
 
 func (w *world) expect(p *party) (e expectation) {
 	for _, l := range p.legs {
 		switch {
 		case l.ringing != nil:
-			e.Ringing = append(e.Ringing, w.shown(p, l.ringing.call.caller.party))
+			e.Ringing = append(e.Ringing, shown(p, l.ringing.call))
 			slices.Sort(e.Ringing)
 		case l.held:
 			e.Held++
@@ -81,8 +87,9 @@ func (w *world) expect(p *party) (e expectation) {
 	return e
 }
 
-// shown returns the number by which a party sees a caller.
-func (w *world) shown(to, caller *party) string {
+// shown returns the number and the name by which a party sees a caller.
+func shown(to *party, c *call) string {
+	caller := c.caller.party
 	switch {
 	case to.outside():
 		return ""
@@ -90,6 +97,10 @@ func (w *world) shown(to, caller *party) string {
 		return "anonymous"
 	case caller.outside():
 		return Public(caller.name)
+	case c.name != "":
+		return UserOf(caller.name) + " " + c.name
+	case caller.habits.Has("own-name"):
+		return UserOf(caller.name) + " " + OwnName
 	}
 	return UserOf(caller.name)
 }
@@ -130,10 +141,21 @@ func (w *world) hasMusic(l *leg) bool {
 
 // compare returns the differences between what the parties see and what they expect.
 func (w *world) compare(views map[string]View) error {
-	var errs []error
+	errs := []error{checkFormer(views)}
 	for _, p := range w.parties {
 		if got, want := views[p.name], w.expect(p); !p.unplugged && !want.allows(got) {
 			errs = append(errs, fmt.Errorf("%s %v; want: %v", p.name, got, want.View))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkFormer wants the phones of removed users to be idle.
+func checkFormer(views map[string]View) error {
+	var errs []error
+	for _, user := range Users {
+		if got := views[Former(user)]; !(expectation{}).allows(got) {
+			errs = append(errs, fmt.Errorf("%s %v; want: is idle", Former(user), got))
 		}
 	}
 	return errors.Join(errs...)

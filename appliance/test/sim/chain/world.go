@@ -2,6 +2,7 @@ package chain
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 )
@@ -17,6 +18,17 @@ type world struct {
 	records  []*record
 	misses   []miss
 	messages map[string]*count // by user
+
+	holders  map[string]*holder  // by number, unless that is vacant
+	members  map[string][]string // of the Group and the Route
+	overflow map[string]string   // likewise
+	routes   map[string]string   // whom the public number of a user rings
+	menu     map[string]string   // by key
+	former   map[string]bool     // the numbers that have Former phones
+	backup   map[string]*saved   // the last one
+	serial   int                 // of the last new holder
+	arrived  string              // the number that the present action has given a holder
+	doubtful []*party            // whose calls the present action may have ended
 
 	hadFault bool
 	raced    bool          // two branches of a call have reached a party at once, and who else rings depends on their order
@@ -34,6 +46,7 @@ type party struct {
 	habits    Habits
 	legs      []*leg // the oldest first
 	unplugged bool
+	removed   bool // its user is, and has no such phone since
 }
 
 // leg is one end of a call: a party's, or that of the mailbox, room or menu that has answered.
@@ -42,7 +55,8 @@ type leg struct {
 	peer  *leg   // once it is answered; nil again if a transferor has left
 	held  bool   // by its own party
 
-	remote   string // whom its party's phone takes for the far end
+	remote   string   // whom its party's phone takes for the far end
+	through  []string // the users who have diverted or transferred the call, or whose mailbox has it
 	answered bool
 	hasHeld  bool // while its peer has held too
 
@@ -69,7 +83,11 @@ func newWorld(site Site, pace Pace) *world {
 	for _, name := range site.Parties() {
 		w.parties = append(w.parties, &party{name: name, habits: site[name]})
 	}
+	w.holders, w.routes, w.former, w.menu = map[string]*holder{}, map[string]string{}, map[string]bool{}, maps.Clone(MenuKeys)
+	w.members = map[string][]string{Group: site.Members(Group), Route: site.Members(Route)}
+	w.overflow = map[string]string{Group: site[Group].Value("overflow"), Route: site[Route].Value("overflow")}
 	for _, user := range Users {
+		w.holders[user], w.routes[user] = &holder{name: Names[site[user].Value("name")], mailbox: site[user].Has("mailbox")}, user
 		w.services[user], w.messages[user] = map[string]string{}, &count{}
 		for _, a := range site.settings(user) {
 			w.set(a)

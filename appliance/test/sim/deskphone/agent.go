@@ -67,6 +67,7 @@ type Agent struct {
 
 	registration dialog
 	registered   bool
+	disowned     bool             // its user is removed
 	contact      string           // that is registered
 	lamps        map[string]*lamp // by Call-ID
 }
@@ -109,6 +110,9 @@ func (a *Agent) isProvider() bool { return a.cfg.Name == "provider" }
 func (a *Agent) Party(name string) *Party {
 	return first(a.parties, func(p *Party) bool { return p.name == name })
 }
+
+// User returns the party of a phone.
+func (a *Agent) User() *Party { return a.parties[0] }
 
 func first[T any](all []*T, matches func(*T) bool) *T {
 	if i := slices.IndexFunc(all, matches); i >= 0 {

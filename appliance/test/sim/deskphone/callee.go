@@ -61,6 +61,9 @@ func (a *Agent) serveInvite(s *server) {
 		replaces = ""
 	}
 	old := a.replaced(replaces)
+	if a.disowned {
+		a.complain("is called, although its user is removed")
+	}
 	if a.reusesCallID(m) {
 		a.complain("is called with the Call-ID of one of its calls")
 	}

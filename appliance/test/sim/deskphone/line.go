@@ -85,6 +85,9 @@ func (p *Party) callFrom(from, target string, headers ...string) *line {
 	if from != "" {
 		d.from = "<" + from + ">;tag=" + newID()
 	}
+	if p.habits.Has("own-name") {
+		d.from = `"` + chain.OwnName + `" ` + d.from
+	}
 	if p.cfg.Site[p.name].Has("anonymous") {
 		d.from, headers = `"Anonymous" <sip:anonymous@anonymous.invalid>;tag=`+newID(), append(headers, "Privacy", "id")
 		if p.isProvider() {

@@ -35,6 +35,24 @@ func (a *Agent) Registered() (is bool) {
 	return is
 }
 
+// Disown says that the phone's user is removed. After some time it must neither register nor ring.
+func (a *Agent) Disown(after time.Duration) { a.after(after, func() { a.disowned = true }) }
+
+// MayWatchMailbox fetches the summary of a mailbox (RFC 3842), and reports whether it gets it.
+func (a *Agent) MayWatchMailbox(number string) bool {
+	status := make(chan int, 1)
+	a.mu.Lock()
+	d := a.newDialog(chain.UserOf(a.cfg.Name), a.uri(number))
+	a.lamps[d.callID] = &lamp{user: number}
+	a.send(&d, a.nextRequest(&d, "SUBSCRIBE", "Event", "message-summary", "Expires", "0"), func(_, m *sipmsg.Message) {
+		if m.Status() >= 200 && len(status) == 0 {
+			status <- m.Status()
+		}
+	})
+	a.mu.Unlock()
+	return <-status < 300
+}
+
 var expires = regexp.MustCompile(`(?i)expires=(\d+)`)
 
 func (a *Agent) register(then func()) {
@@ -58,6 +76,8 @@ func (a *Agent) register(then func()) {
 		case m.Status() < 200:
 		case m.Status() != 200:
 			a.after(time.Second, latest)
+		case a.disowned:
+			a.complain("registers, although its user is removed")
 		default:
 			a.contact, _ = sent.Value(sipmsg.Contact)
 			if outer := sourceIn(m); a.habits.Value("nat") != "inner" && a.habits.Value("nat") != "" && outer.IsValid() && outer != a.addr {

@@ -1,12 +1,13 @@
 package deskphone
 
 import (
-	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"bellwether/appliance/test/sim/chain"
+	"bellwether/cscf/sipmsg"
 )
 
 // calls returns the lines that do not ring.
@@ -99,14 +100,24 @@ func (p *Party) HangUp(alsoRinging bool) {
 	})
 }
 
-// caller returns the number that a ringing phone shows.
+// groupNames are what precedes the caller's name in a call to a group.
+var groupNames = regexp.MustCompile(`^((Sales|\+\d+): )*`)
+
+// caller returns the number and the name that a ringing phone shows.
 func (l *line) caller() string {
 	if l.isProvider() {
 		return ""
 	}
-	asserted, _, _ := strings.Cut(header(l.incoming.request, "P-Asserted-Identity"), ">,")
-	address := cmp.Or(asserted, l.to)
-	return userPart(address[strings.Index(address, "<")+1:])
+	from, _ := l.incoming.request.From()
+	number, name := userPart(from.URI), groupNames.ReplaceAllString(from.Display, "")
+	if name == number || name == "Anonymous" {
+		name = ""
+	}
+	for asserted := range l.incoming.request.Elements(sipmsg.PAssertedIdentity) {
+		number = userPart(uriOf(asserted))
+		break
+	}
+	return strings.TrimSpace(number + " " + name)
 }
 
 // Listen begins what View hears.

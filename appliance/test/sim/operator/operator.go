@@ -67,7 +67,7 @@ func (o Operator) Connect(site chain.Site, provider netip.Addr, password string)
 
 // Provision adds the site's numbers and mailboxes, as the office guide does.
 func (o Operator) Provision(site chain.Site) error {
-	ctx, ring := o.Context, int(chain.RingTime.Seconds())
+	ctx, ring := o.Context, ringSeconds
 	group := api.RingGroupChange{
 		Number: chain.Group, Name: new("Sales"), Members: dialled(site.Members(chain.Group)...), RingSeconds: &ring,
 		Overflow: &dialled(site[chain.Group].Value("overflow"))[0], Strategy: new(state.RingAll),
@@ -86,12 +86,15 @@ func (o Operator) Provision(site chain.Site) error {
 	errs := []error{errorOf(o.Admin.SetRoom(ctx, api.RoomChange{Number: chain.Room}))}
 	for _, user := range chain.Users {
 		if site[user].Has("mailbox") {
-			box := api.MailboxChange{RingSeconds: ring, Greeting: Recording(chain.MailboxPrefix+user, chain.GreetingTime)}
-			errs = append(errs, eventually.Poll(patience, func() error { return errorOf(o.Admin.SetMailbox(ctx, user, box)) }))
+			errs = append(errs, o.addMailbox(user))
 		}
 	}
+	if errs = append(errs, errorOf(o.Admin.SetRingGroup(ctx, group))); site[chain.Group].Has("team") {
+		errs = append(errs, eventually.Poll(patience, func() error {
+			return errorOf(o.Admin.SetMailbox(ctx, chain.Group, api.MailboxChange{Members: chain.Users}))
+		}))
+	}
 	return errors.Join(append(errs,
-		errorOf(o.Admin.SetRingGroup(ctx, group)),
 		eventually.Poll(patience, func() error { return errorOf(o.Admin.SetAttendant(ctx, chain.Menu, menu)) }),
 		eventually.Poll(patience, func() error { return errorOf(o.Admin.PutRoutes(ctx, api.RouteChange{Routes: routes})) }))...)
 }

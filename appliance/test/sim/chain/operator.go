@@ -1,0 +1,261 @@
+package chain
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// Operator is the party who adds, changes and removes users, groups and routes.
+	Operator = "operator"
+	// TeamMailbox is among the Belongings of a user who shares the Group's mailbox, as all do at first.
+	TeamMailbox = "the team's mailbox"
+	// OwnName is what a phone with the habit own-name calls its user.
+	OwnName = "Desk"
+
+	formerSuffix = "old"
+	gonePrefix   = "gone:"
+	longName     = "long"
+	// releaseTime is how long the calls of a user may outlast the removal.
+	releaseTime = 10 * time.Second
+)
+
+// Names are those of users, by the words that stand for them in a script. A phone may be shown only the
+// beginning of the long one.
+var Names = map[string]string{"anna": "Anna", "zoe": `Zoë "Z" <\`, "li": "=李, 明", longName: strings.Repeat("𠮷", 64)}
+
+// Former returns the party that stands for the phones of a number's removed holders. They stay on.
+func Former(user string) string { return user + formerSuffix }
+
+// FormerOf returns the number of a Former party.
+func FormerOf(party string) (user string, ok bool) {
+	user, ok = strings.CutSuffix(party, formerSuffix)
+	return user, ok && slices.Contains(Users, user)
+}
+
+// holder is the person who has a number, from the addition to the removal.
+type holder struct {
+	serial  int // 0 for those of the site
+	name    string
+	mailbox bool
+}
+
+// saved is what a backup has of a user.
+type saved struct {
+	holder
+	services map[string]string
+	messages count
+	later    *count // the mailbox as it has gone on
+}
+
+// task is a kind of action of the Operator.
+type task struct {
+	name     string
+	weight   int // of the generator
+	possible func(w *world, a Action) bool
+	apply    func(w *world, a Action)
+}
+
+func tasks() []task {
+	held := func(w *world, a Action) bool { return w.holders[a.Target] != nil }
+	vacant := func(w *world, a Action) bool { return w.isVacant(a.Target) }
+	return []task{
+		{"rename", 4, held, (*world).rename},
+		{"remove", 8, held, (*world).removeUser},
+		{"add", 24, vacant, (*world).addUser},
+		{"replace", 8, held, func(w *world, a Action) { w.removeUser(a); w.addUser(a) }},
+		{"import", 4, func(w *world, a Action) bool { return held(w, a) || vacant(w, a) }, (*world).importUsers},
+		{"mailbox", 3, func(w *world, a Action) bool { return held(w, a) && !w.hasMailbox(a.Target) }, func(w *world, a Action) { w.holders[a.Target].mailbox = true }},
+		{"route", 2, held, func(w *world, a Action) { w.routes[a.Target] = a.Target }},
+		{"members", 4, (*world).canSetMembers, func(w *world, a Action) { w.members[a.Target] = strings.Split(a.Value, ",") }},
+		{"overflow", 2, func(w *world, a Action) bool { return a.Target == Group && w.canName(a.Value) }, func(w *world, a Action) { w.overflow[Group] = a.Value }},
+		{"backup", 0, func(*world, Action) bool { return true }, (*world).backUp},
+		{"restore", 0, func(w *world, a Action) bool { return vacant(w, a) && w.backup[a.Target] != nil }, (*world).restore},
+	}
+}
+
+var allTasks = tasks()
+
+func taskNamed(name string) (task, bool) {
+	i := slices.IndexFunc(allTasks, func(t task) bool { return t.name == name })
+	return allTasks[max(i, 0)], i >= 0
+}
+
+// removes reports whether an action ends a holder.
+func (a Action) removes() bool {
+	return a.Party == Operator && (a.Verb == "remove" || a.Verb == "replace")
+}
+
+func (w *world) isVacant(number string) bool {
+	return slices.Contains(Users, number) && w.holders[number] == nil
+}
+
+// leadsNowhere reports whether a target is a number that nobody holds, or was named for a removed holder.
+func (w *world) leadsNowhere(target string) bool {
+	return strings.HasPrefix(target, gonePrefix) || w.isVacant(target)
+}
+
+// canName reports whether a target may be stored.
+func (w *world) canName(target string) bool {
+	user, isMailbox := strings.CutPrefix(target, MailboxPrefix)
+	return target != "" && !w.isVacant(user) && (!isMailbox || w.hasMailbox(user))
+}
+
+func (w *world) canSetMembers(a Action) bool {
+	members := strings.Split(a.Value, ",")
+	return (a.Target == Group || a.Target == Route && len(members) > 1) && !slices.ContainsFunc(members, func(m string) bool { return !w.canName(m) })
+}
+
+func (w *world) rename(a Action) { w.holders[a.Target].name = Names[a.Value] }
+
+// importUsers takes a file with all present users, and one row that is changed or new.
+func (w *world) importUsers(a Action) {
+	if w.isVacant(a.Target) {
+		w.addUser(a)
+	}
+	w.rename(a)
+}
+
+// addUser gives a number to a new holder, with one new phone.
+func (w *world) addUser(a Action) {
+	w.serial++
+	w.moveIn(a.Target, holder{serial: w.serial, name: Names[a.Value]})
+}
+
+func (w *world) moveIn(user string, h holder) {
+	w.holders[user], w.arrived = &h, user
+	p := w.party(user)
+	p.removed, p.unplugged = false, false
+}
+
+// gone returns what a reference to a user becomes at the removal.
+func gone(target string, h holder) string { return fmt.Sprint(gonePrefix, h.serial, ":", target) }
+
+// removeUser ends all that a holder has. The number's phones become Former ones.
+func (w *world) removeUser(a Action) {
+	user := a.Target
+	h := *w.holders[user]
+	w.doubt(user)
+	w.rewrite(map[string]string{user: gone(user, h), MailboxPrefix + user: gone(MailboxPrefix+user, h)})
+	delete(w.holders, user)
+	w.services[user], w.messages[user] = map[string]string{}, &count{}
+	phones := slices.DeleteFunc(slices.Clone(w.parties), func(p *party) bool { return UserOf(p.name) != user })
+	if first(phones, func(p *party) bool { return len(p.legs) > 0 }) != nil || len(w.doubtful) > 0 {
+		w.event.to += releaseTime
+	}
+	for _, own := range w.hunts() {
+		if own.number == user {
+			own.steps = nil
+		}
+	}
+	for _, p := range phones {
+		w.former[user] = w.former[user] || !p.removed && !p.unplugged
+		p.removed = true
+		w.hangUpLines(p)
+	}
+	for _, p := range phones {
+		for p.incoming() != nil {
+			w.refuse(p.incoming(), unreachable)
+		}
+	}
+}
+
+// doubt notes the parties whose calls may or may not end with a user, who is not at either end: those
+// at the user's mailbox, and those whom the user has diverted or is transferring.
+func (w *world) doubt(user string) {
+	for _, p := range w.parties {
+		for _, l := range p.legs {
+			if slices.Contains(l.through, user) || l.call != nil && l.call.isTransferor(user) || l.call != nil && l.peer != nil && UserOf(p.name) == user {
+				w.doubtful = append(w.doubtful, withPeers([]*party{p})...)
+			}
+		}
+	}
+}
+
+// hunts returns all that are under way.
+func (w *world) hunts() (all []*hunt) {
+	for _, p := range w.parties {
+		for _, l := range p.legs {
+			if l.call != nil {
+				all = append(all, l.call.root)
+			}
+		}
+	}
+	for i := 0; i < len(all); i++ {
+		all = append(all, all[i].hunts...)
+	}
+	return all
+}
+
+// rewrite changes targets wherever they are stored, also for the next steps of calls.
+func (w *world) rewrite(to map[string]string) {
+	stores := []map[string]string{w.routes, w.overflow, w.menu}
+	for _, user := range Users {
+		if stores = append(stores, w.services[user]); w.backup[user] != nil {
+			stores = append(stores, w.backup[user].services)
+		}
+	}
+	for _, store := range stores {
+		for key, target := range store {
+			store[key] = cmp.Or(to[target], target)
+		}
+	}
+	rewritten := func(targets []string) (all []string) {
+		for _, target := range targets {
+			all = append(all, cmp.Or(to[target], target))
+		}
+		return all
+	}
+	for number, members := range w.members {
+		w.members[number] = rewritten(members)
+	}
+	for _, h := range w.hunts() {
+		for i, s := range h.steps {
+			h.steps[i].targets = rewritten(s.targets)
+		}
+	}
+}
+
+// dropLapsed is part of each edit of a user's services: it removes the targets whose number has a new holder.
+func (w *world) dropLapsed(user string) {
+	maps.DeleteFunc(w.services[user], func(_, target string) bool {
+		return strings.HasPrefix(target, gonePrefix) && !w.isVacant(target[strings.LastIndex(target, ":")+1:])
+	})
+}
+
+func (w *world) backUp(Action) {
+	w.backup = map[string]*saved{}
+	for user, h := range w.holders {
+		w.backup[user] = &saved{*h, maps.Clone(w.services[user]), *w.messages[user], w.messages[user]}
+	}
+}
+
+// restore brings a holder back, for whom all references hold again.
+func (w *world) restore(a Action) {
+	user, s := a.Target, w.backup[a.Target]
+	w.moveIn(user, s.holder)
+	w.services[user], w.messages[user] = maps.Clone(s.services), &count{s.messages.least, s.later.most}
+	w.rewrite(map[string]string{gone(user, s.holder): user, gone(MailboxPrefix+user, s.holder): MailboxPrefix + user})
+}
+
+// checkArrival wants nothing for a new holder, and the team's mailbox for a first one who is restored.
+func (w *world) checkArrival(stage Stage, a Action) error {
+	user := w.arrived
+	if w.arrived = ""; user == "" {
+		return nil
+	}
+	got, err := stage.Belongings(user)
+	switch inTeam := slices.Contains(got, TeamMailbox); {
+	case err != nil:
+		return err
+	case a.Verb != "restore" && len(got) > 0:
+		return fmt.Errorf("the new holder of %s has %s", user, strings.Join(got, ", "))
+	case inTeam != (w.holders[user].serial == 0):
+		return fmt.Errorf("the restored holder of %s has %q, and had %s: %t", user, got, TeamMailbox, !inTeam)
+	}
+	return nil
+}
