@@ -40,7 +40,7 @@ func (a *app) setup() *cobra.Command {
 			"Two nodes need a witness for automatic failover: with one other node, also answer witness (NAME=ADDRESS or none).\n" +
 			"The witness itself answers cluster: witness, token and fingerprint.\n\n" +
 			"For a private mobile network (cluster: mobile), answer mcc, mnc, hss and pcrf (an address, or none) in place of domain;\n" +
-			"hss_identity and pcrf_identity are optional. The setup switches IPsec on, and prints what to enter in Open5GS.\n\n" +
+			"hss_identity and pcrf_identity, if given, must match the peers. The setup switches IPsec on, and prints what to enter in Open5GS.\n\n" +
 			"Or make it a PN that creates or joins a P2P-SIP ring, and runs as the service bellwether-pn.\n\n" +
 			"Or let it take web calls for an existing PBX (cluster: webcall). Its certificate is acme (with acme_directory), import, or\n" +
 			"proxy (with proxy_address); presence (yes or no), port, address, public_address and administrator are optional.\n\n" +
@@ -179,7 +179,7 @@ func (a *app) answers(ctx context.Context, in *bufio.Reader, file string, plain 
 	if err != nil {
 		return nil, err
 	}
-	return wizard.Given(script, given)
+	return setup.Given(script, given)
 }
 
 // health waits until a node serves, unless that takes others, and says how it is; "" if it

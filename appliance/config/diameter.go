@@ -91,6 +91,9 @@ func (r *reader) diameterPeers(n *yaml.Node, d *Diameter) {
 			"accept":  wordList(parsed(r, path+".accept", &p.Accept, "write addresses or networks, such as [10.0.0.9, 10.0.1.0/24]", addressesOrNetworks)),
 			"tls":     parsed(r, path+".tls", &p.TLS, "write true or false", boolean),
 		})
+		if p.AnyHost = p.Host == "" && len(p.Connect) > 0 && !p.TLS; p.AnyHost {
+			p.Host = p.Connect[0]
+		}
 		switch {
 		case len(r.problems) > before:
 		case p.Host == "" || p.Role == "":

@@ -23,7 +23,7 @@ func newGateway(cfg *config.Config) *gateway.Gateway {
 		HSSRealm: d.HSSRealm, ServerName: d.ServerName,
 		Embedded: hss.Config{Realm: cfg.SIP.Domain, Node: cfg.Node.Name, Clock: aka.NewClock()},
 		Node: diameter.Config{
-			Identity: diameter.Identity{Host: d.Host, Realm: d.Realm}, Peers: d.Peers, Watchdog: d.Watchdog,
+			Identity: diameter.Identity{Host: d.Host, Realm: d.Realm}, Peers: d.Peers, Watchdog: d.Watchdog, Member: cfg.Node.Name,
 		},
 	}
 	if d.Certificate != "" {

@@ -107,7 +107,7 @@ func (s *Backend) countRemaining(ctx context.Context, v *plan.View, node string)
 }
 
 // finishRemovals removes each leaving node that two checks in a row find empty. The interval
-// lets the last transactions end.
+// lets the last transactions end. Until then, it has the handsets of such a node asked to move.
 func (s *Backend) finishRemovals(ctx context.Context, _ consensus.Leadership) {
 	var empty []string
 	for {
@@ -118,6 +118,9 @@ func (s *Backend) finishRemovals(ctx context.Context, _ consensus.Leadership) {
 		}
 		st, before := s.cfg.Controller.State(), empty
 		empty = nil
+		if slices.ContainsFunc(slices.Collect(st.Nodes()), func(n state.Node) bool { return st.Leaving(n.Name) && hasUsers(st, n.Name) }) {
+			s.askToReregister(ctx, st)
+		}
 		for n := range st.Nodes() {
 			if !st.Leaving(n.Name) || hasUsers(st, n.Name) { // spares the workers the list of their calls
 				continue

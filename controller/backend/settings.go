@@ -31,6 +31,7 @@ var settings = append([]api.Setting{
 	{Name: rx.RequiredSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: a handset's call is ended if the PCRF gives it no voice bearer; off: it goes on, with an alarm"},
 	{Name: membership.WaitSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the voter of two nodes serves after a start only when the other answers, or after a takeover; on in new clusters"},
 	{Name: ipsec.ModeSetting, Value: ipsec.Off, Words: []string{ipsec.Off, ipsec.On, ipsec.PreferNull}, Text: "on: a SIM must register with IPsec; null: the same without encryption, so that captures can be read"},
+	{Name: ipsec.OptionalSetting, Value: "", Text: "IMSIs of the SIMs that may register without IPsec although ipsec.mode requires it; empty: none"},
 	trunking.DSCPSetting,
 	{Name: api.OffloadSetting, Value: api.OffloadAuto, Words: []string{api.OffloadAuto, api.OffloadOn, api.OffloadOff}, Text: "auto: the kernel forwards plain RTP where root has enabled bellwether-offload.socket; on: other nodes raise an alarm"},
 	{Name: state.MediaPortsSetting, Value: state.DefaultMediaPorts, Text: "UDP ports of the media relay at each service address; a relayed phone takes four for each stream"},
@@ -101,6 +102,9 @@ func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, err
 		}
 	}
 	err := state.CheckMediaSetting(c.Name, c.Value)
+	if c.Name == ipsec.OptionalSetting {
+		err = ipsec.CheckOptional(c.Value)
+	}
 	if err == nil {
 		c.Value, err = dialplan.ParseSetting(s.cfg.Controller.State(), c.Name, c.Value)
 	}

@@ -453,6 +453,40 @@ func TestAPCRFThatRefusesOrIsSilent(t *testing.T) {
 		c.wantFailure("bearer_video_refused", "QCI 2")
 		k.end(c.dave, c.erin)
 	})
+	runBearers(t, "a call that begins with video gets filters for its audio, also after they change", func(t *testing.T, c *bearerRig) {
+		var noted, installed sync.Map                          // the first filter of each session
+		c.pcrf.Decide(func(r rxtest.Request) diameter.Result { // as Open5GS without a rule for QCI 2
+			before, _ := noted.Swap(r.Session, r.Flows[0])
+			if len(r.Flows) > 4 {
+				return diameter.ServiceNotAuthorized
+			}
+			if before != r.Flows[0] {
+				installed.Store(r.Session, r.Flows[0])
+			}
+			return diameter.Success
+		})
+		wantFilters := func(bearers ...string) {
+			t.Helper()
+			c.wantBearers(bearers...)
+			for _, s := range c.pcrf.Sessions() {
+				if got, _ := installed.Load(s.Session); got != s.Flows[0] {
+					t.Errorf("the gateway has the filter %v, want %s", got, s.Flows[0])
+				}
+			}
+		}
+		const video = "m=video 4002 RTP/AVP 34\r\n"
+		sent := withAudio(c.dave.Request("INVITE", erinsURI), c.dave, video)
+		c.dave.Send(sent)
+		c.erin.Send(withAudio(c.erin.Response(c.erin.Expect(0, "INVITE"), 200), c.erin, video))
+		ok := c.dave.Expect(200, "INVITE")
+		wantFilters("4:4000 5:4000 enabled", "5:4000 4:4000 enabled")
+		c.wantFailure("bearer_video_refused", "QCI 2")
+		update := withAudio(c.dave.InDialog("UPDATE", sent, ok), c.dave, video)
+		update.SetBody("application/sdp", bytes.Replace(update.Body(), []byte("4000"), []byte("4004"), 1))
+		c.reoffer(update, 200, video)
+		wantFilters("4:4004 5:4000 enabled", "5:4000 4:4004 enabled")
+		trunkCall{sent: sent, ok: ok}.end(c.dave, c.erin)
+	})
 	runBearers(t, "a RAR reports a lost bearer", func(t *testing.T, c *bearerRig) {
 		c.talk()
 		aar := c.pcrf.Sessions()[0]

@@ -59,6 +59,43 @@ func TestASIMMustUseIPsec(t *testing.T) {
 	})
 }
 
+func TestANamedSIMMayRegisterWithoutIPsec(t *testing.T) {
+	except := func(c *ims, sims string) {
+		c.Apply(state.Command{Set: &state.Set{Name: ipsec.OptionalSetting, Value: sims}})
+	}
+	for _, sims := range []string{"dave", "001010000000001, dave@ims.test"} {
+		runVoLTE(t, "it is called beside a handset with IPsec: "+sims, func(t *testing.T, c *ims, h *volte) {
+			except(c, sims)
+			h.exchange(answerBySIM(t, h.Phone, h.sim, h.exchange(h.RegisterRequest(), 401)), 200)
+			erin := c.volte(t, "erin", "192.0.2.5")
+			erin.exchange(erin.RegisterRequest(), 421)
+			erin.diagnosed(ipsec.OptionalSetting)
+			erin.authenticate()
+			erin.Send(erin.secure(erin.Request("INVITE", h.AOR)))
+			h.Answer(h.Expect(0, "INVITE"), 200)
+			erin.Expect(200, "INVITE")
+		})
+	}
+	runVoLTE(t, "it gets IPsec if it offers that", func(_ *testing.T, c *ims, h *volte) {
+		except(c, "dave")
+		h.authenticate()
+		h.setsLeft(1)
+	})
+	runVoLTE(t, "its name excepts no other SIM", func(t *testing.T, c *ims, h *volte) {
+		erin := c.volte(t, "erin", "192.0.2.5")
+		except(c, "erin dave@other.test")
+		h.exchange(h.RegisterRequest("Authorization: "+erin.credentials), 421)
+		erin.exchange(erin.RegisterRequest("Authorization: "+erin.credentials, "Authorization: "+h.credentials), 421)
+		h.exchange(h.RegisterRequest(), 421)
+	})
+	runVoLTE(t, "the exception ends with the setting", func(t *testing.T, c *ims, h *volte) {
+		except(c, "dave")
+		m := answerBySIM(t, h.Phone, h.sim, h.exchange(h.RegisterRequest(), 401))
+		except(c, "")
+		h.exchange(m, 421)
+	})
+}
+
 func TestAResponseCountsOnlyOverTheSetOfItsChallenge(t *testing.T) {
 	for _, tt := range []struct {
 		name      string

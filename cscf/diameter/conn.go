@@ -29,6 +29,7 @@ var (
 type conn struct {
 	node   *Node
 	peer   *peer
+	own    Identity // of our CER or CEA
 	socket net.Conn
 	r      *bufio.Reader
 	w      *bufio.Writer
@@ -54,7 +55,7 @@ type outcome struct {
 
 func newConn(n *Node, p *peer, socket net.Conn, r *bufio.Reader, w io.Writer) *conn {
 	c := &conn{
-		node: n, peer: p, socket: socket, r: r, w: bufio.NewWriter(w), opened: time.Now(),
+		node: n, peer: p, own: n.cfg.Identity, socket: socket, r: r, w: bufio.NewWriter(w), opened: time.Now(),
 		out: make(chan []byte, sendQueue), heard: make(chan struct{}, 1), pending: map[uint32]chan outcome{},
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
@@ -76,7 +77,7 @@ func (c *conn) run(ctx context.Context) {
 	case <-ctx.Done():
 		c.node.setState(c.peer, c, Down, errStopped.Error())
 		last, cancel := context.WithTimeout(c.ctx, closeTimeout)
-		_, _ = c.roundTrip(last, c.node.baseRequest(DisconnectPeer, DisconnectCause.Uint32(rebooting)))
+		_, _ = c.roundTrip(last, c.node.baseRequest(c.own, DisconnectPeer, DisconnectCause.Uint32(rebooting)))
 		cancel()
 		c.close(errStopped)
 	}

@@ -2,9 +2,12 @@ package diameter
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -51,7 +54,25 @@ func (n *Node) redial(ctx context.Context, p *peer) {
 	}
 }
 
+// rejection is a peer's refusal of our CER: by its CEA, or by closing the connection.
+type rejection struct{ error }
+
+func (r rejection) Unwrap() error { return r.error }
+
 func (n *Node) dial(ctx context.Context, p *peer, address string) (*conn, error) {
+	c, err := n.dialAs(ctx, n.cfg.Identity, p, address)
+	if n.cfg.Member == "" || !errors.As(err, new(rejection)) {
+		return c, err
+	}
+	member := Identity{Host: MemberHost(n.cfg.Member, n.cfg.Host), Realm: n.cfg.Realm}
+	c, again := n.dialAs(ctx, member, p, address)
+	if again != nil {
+		return nil, fmt.Errorf("%w; as %s: %w", err, member.Host, cmp.Or(errors.Unwrap(again), again))
+	}
+	return c, nil
+}
+
+func (n *Node) dialAs(ctx context.Context, own Identity, p *peer, address string) (*conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	socket, err := n.cfg.Dial(ctx, address)
@@ -59,7 +80,7 @@ func (n *Node) dial(ctx context.Context, p *peer, address string) (*conn, error)
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Now()) })()
-	c, err := n.initiate(p, socket)
+	c, err := n.initiate(own, p, socket)
 	if err != nil {
 		_ = socket.Close()
 		return nil, fmt.Errorf("exchange capabilities with %s: %w", address, err)
@@ -68,7 +89,7 @@ func (n *Node) dial(ctx context.Context, p *peer, address string) (*conn, error)
 }
 
 // initiate is the initiator's half of the handshake (RFC 6733 §5.3).
-func (n *Node) initiate(p *peer, socket net.Conn) (*conn, error) {
+func (n *Node) initiate(own Identity, p *peer, socket net.Conn) (*conn, error) {
 	stream := socket
 	if p.TLS {
 		cfg, err := n.tlsConfig()
@@ -78,12 +99,14 @@ func (n *Node) initiate(p *peer, socket net.Conn) (*conn, error) {
 		cfg.ServerName = p.Host
 		stream = tls.Client(socket, cfg)
 	}
-	if _, err := stream.Write(n.baseRequest(CapabilitiesExchange, n.capabilities(socket)...).Encode()); err != nil {
+	if _, err := stream.Write(n.baseRequest(own, CapabilitiesExchange, n.capabilities(socket)...).Encode()); err != nil {
 		return nil, err
 	}
 	r := bufio.NewReader(stream)
 	frame, err := readFrame(r, maxHandshakeSize)
-	if err != nil {
+	if errors.Is(err, io.EOF) {
+		return nil, rejection{err}
+	} else if err != nil {
 		return nil, err
 	}
 	cea, err := Parse(frame)
@@ -91,13 +114,13 @@ func (n *Node) initiate(p *peer, socket net.Conn) (*conn, error) {
 	case err != nil:
 		return nil, err
 	case cea.Command != CapabilitiesExchange || cea.IsRequest() || !cea.Result().OK():
-		return nil, fmt.Errorf("the peer sent %s %s", cea.Name(), cea.Result())
-	case !strings.EqualFold(cea.Text(OriginHost), p.Host):
+		return nil, rejection{fmt.Errorf("the peer sent %s %s", cea.Name(), cea.Result())}
+	case !p.AnyHost && !strings.EqualFold(cea.Text(OriginHost), p.Host):
 		return nil, fmt.Errorf("the peer's Origin-Host is %.100q", cea.Text(OriginHost))
 	case !supports(cea.AVPs, n.cfg.Application):
 		return nil, &Error{Result: NoCommonApplication}
 	}
 	c := newConn(n, p, socket, r, stream)
-	c.realm, c.serves = cea.Text(OriginRealm), serves(cea.AVPs, n.cfg.Application)
+	c.own, c.realm, c.serves = own, cea.Text(OriginRealm), serves(cea.AVPs, n.cfg.Application)
 	return c, nil
 }

@@ -21,12 +21,13 @@ const DefaultWatchdog = 2 * time.Second
 
 // Peer is an entry of the peer table (RFC 6733 §2.6).
 type Peer struct {
-	Host     string         // its Origin-Host
+	Host     string         // its Origin-Host, or with AnyHost a label
 	Role     string         // a label for its status
 	Connect  []string       // host:port, tried in turn; none: the peer connects to us
 	Accept   []netip.Prefix // where it may connect from; none: anywhere, but only with TLS
 	TLS      bool           // it must present a certificate for Host
 	Commands []Command      // the requests that it may send
+	AnyHost  bool           // it is dialled, and its CEA may have any Origin-Host
 }
 
 // Config describes a Node.
@@ -35,6 +36,10 @@ type Config struct {
 	Application uint32 // of 3GPP
 	Peers       []Peer
 	Watchdog    time.Duration // 0: DefaultWatchdog
+
+	// Member is this machine's name, if several share Host. A dialled peer that refuses Host is
+	// offered MemberHost: freeDiameter refuses a host until it has given up its last connection.
+	Member string
 
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// TLS returns our Certificates and the peers' RootCAs, for each handshake.
@@ -196,7 +201,7 @@ func (n *Node) setState(p *peer, c *conn, state State, cause string) {
 }
 
 // baseRequest returns a request of the base protocol.
-func (n *Node) baseRequest(command Command, avps ...AVP) *Message {
+func (n *Node) baseRequest(from Identity, command Command, avps ...AVP) *Message {
 	id := n.identifier.Add(1)
-	return &Message{Flags: FlagRequest, Command: command, HopByHop: id, EndToEnd: id, AVPs: append(n.cfg.origin(), avps...)}
+	return &Message{Flags: FlagRequest, Command: command, HopByHop: id, EndToEnd: id, AVPs: append(from.origin(), avps...)}
 }

@@ -44,11 +44,11 @@ func (c *conn) receive(ctx context.Context) error {
 		case !m.IsRequest():
 			c.complete(m.HopByHop, outcome{answer: m})
 		case m.Command == CapabilitiesExchange:
-			c.send(n.cfg.Answer(m, Success, n.capabilities(c.socket)...).Encode())
+			c.send(c.own.Answer(m, Success, n.capabilities(c.socket)...).Encode())
 		case m.Command == DeviceWatchdog:
-			c.send(n.cfg.Answer(m, Success).Encode())
+			c.send(c.own.Answer(m, Success).Encode())
 		case m.Command == DisconnectPeer:
-			c.send(n.cfg.Answer(m, Success).Encode())
+			c.send(c.own.Answer(m, Success).Encode())
 			return c.linger(errDisconnected)
 		default:
 			c.handle(ctx, m, int64(handlerCost+len(frame)))
@@ -73,7 +73,7 @@ func (n *Node) admit(p *peer, m *Message) *Error {
 		}
 	}
 	switch {
-	case m.Has(DestinationHost) && strings.EqualFold(m.Text(DestinationHost), n.cfg.Host): // Open5GS adds its own realm
+	case m.Has(DestinationHost) && n.answersTo(m.Text(DestinationHost)): // Open5GS adds its own realm
 	case !strings.EqualFold(m.Text(DestinationRealm), n.cfg.Realm):
 		return &Error{Result: RealmNotServed}
 	case m.Has(DestinationHost):
@@ -85,7 +85,7 @@ func (n *Node) admit(p *peer, m *Message) *Error {
 func (c *conn) refuse(m *Message, fault *Error) {
 	c.peer.invalid.Add(1)
 	if m.IsRequest() {
-		c.send(c.node.cfg.Answer(m, fault.Result, fault.failedAVP()...).Encode())
+		c.send(c.own.Answer(m, fault.Result, fault.failedAVP()...).Encode())
 	} else {
 		c.complete(m.HopByHop, outcome{err: fault})
 	}
@@ -95,15 +95,19 @@ func (c *conn) handle(ctx context.Context, m *Message, cost int64) {
 	n := c.node
 	c.peer.received.Add(1)
 	if c.handling.Load()+cost > maxHandling {
-		c.send(n.cfg.Answer(m, TooBusy).Encode())
+		c.send(c.own.Answer(m, TooBusy).Encode())
 		return
 	}
 	c.handling.Add(cost)
 	c.wg.Go(func() {
 		defer c.handling.Add(-cost)
-		answer := n.duplicates.Answer(m, func() *Message { return n.cfg.Handle(ctx, c.peer.Host, m) })
+		answer := n.duplicates.Answer(m, func() *Message {
+			answer := *n.cfg.Handle(ctx, c.peer.Host, m)
+			answer.AVPs = c.withOwnHost(answer.AVPs)
+			return &answer
+		})
 		if len(answer) > MaxSize {
-			answer = n.cfg.Answer(m, UnableToComply).Encode()
+			answer = c.own.Answer(m, UnableToComply).Encode()
 		}
 		c.send(answer)
 	})

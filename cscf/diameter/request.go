@@ -44,7 +44,7 @@ func (n *Node) Request(ctx context.Context, peers []string, request *Message) (*
 			break
 		}
 		tried = append(tried, c)
-		m.AVPs = WithDefaultRealm(request.AVPs, c.serverRealm())
+		m.AVPs = c.withOwnHost(WithDefaultRealm(request.AVPs, c.serverRealm()))
 		c.peer.sent.Add(1)
 		switch answer, err := n.attempt(ctx, c, &m); {
 		case err != nil:

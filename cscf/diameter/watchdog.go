@@ -28,7 +28,7 @@ func (c *conn) watch() error {
 		switch {
 		case silent == 1:
 			select {
-			case c.out <- n.baseRequest(DeviceWatchdog).Encode():
+			case c.out <- n.baseRequest(c.own, DeviceWatchdog).Encode():
 			default: // the peer has enough to answer
 			}
 		case silent == 2 && len(c.peer.Connect) < 2:

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/ipsec"
 	"bellwether/cscf/sipmsg"
@@ -23,13 +24,34 @@ const (
 	sealParam = "seal"
 	sealSize  = 10 // bytes
 
-	ipsecRequired = "it registers with its SIM without IPsec (no usable Security-Client); switch IPsec on in its IMS settings and any SIP ALG off"
+	ipsecRequired = "it registers with its SIM without IPsec (no usable Security-Client); switch IPsec on in its IMS settings and any SIP ALG off, or add its IMSI to the setting " + ipsec.OptionalSetting
 )
 
 func (c *CSCF) ipsecOn() bool {
 	st := c.core.State()
 	mode, _ := st.Setting(ipsec.ModeSetting)
 	return ipsec.Enabled(mode)
+}
+
+// needsIPsec reports whether a REGISTER may use a SIM only with IPsec. It need not if the operator
+// has excepted every private identity that it could register: its user names, and the owner of aor.
+func (c *CSCF) needsIPsec(register *sipmsg.Message, aor string) bool {
+	optional, _ := c.core.State().Setting(ipsec.OptionalSetting)
+	if on := c.ipsecOn(); !on || optional == "" {
+		return on
+	}
+	sims := ipsec.OptionalFor(optional)
+	listed := func(username string) bool {
+		impi := hss.ClaimedIMPI(username, aor, c.cfg.Domain)
+		return slices.ContainsFunc(sims, func(sim string) bool { return sim == impi || sim == strings.TrimSuffix(impi, "@"+c.cfg.Domain) })
+	}
+	for v := range register.Values(sipmsg.Authorization) {
+		if cred, err := digest.Parse(v); err == nil && cred.Username != "" && !listed(cred.Username) {
+			return true
+		}
+	}
+	first, _ := firstCredentials(register)
+	return !listed(c.handsetIMPI(aor, first.Username))
 }
 
 func isAKAChallenge(value string) bool {
@@ -45,7 +67,7 @@ func (c *CSCF) admitWithoutIPsec(r *transaction.Request, m *sipmsg.Message, reg 
 		return true
 	}
 	for v := range m.Values(sipmsg.Authorization) {
-		if cred, err := digest.Parse(v); err == nil && cred.Algorithm == digest.AKAv1MD5 {
+		if cred, err := digest.Parse(v); err == nil && cred.Algorithm == digest.AKAv1MD5 && c.needsIPsec(r.Message, reg.aor) {
 			r.ReplyStateless(c.requireIPsec(r.Message, reg), "", addRequirement)
 			return false
 		}
@@ -56,7 +78,7 @@ func (c *CSCF) admitWithoutIPsec(r *transaction.Request, m *sipmsg.Message, reg 
 // challengeWithoutIPsec edits a 401 that makes no set: its AKA challenge is removed.
 // If no challenge is left, m becomes the refusal.
 func (c *CSCF) challengeWithoutIPsec(r *transaction.Request, m *sipmsg.Message, reg *registration) {
-	if !c.ipsecOn() {
+	if !c.needsIPsec(r.Message, reg.aor) {
 		return
 	}
 	values := slices.Collect(m.Values(sipmsg.WWWAuthenticate))

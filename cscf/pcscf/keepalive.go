@@ -30,14 +30,15 @@ const (
 )
 
 // answerKeep gives the keep parameter in the Via of a 200 to REGISTER its value
-// (RFC 6223 §4.4), and reports whether the phone has offered keep-alives.
-func (c *CSCF) answerKeep(m *sipmsg.Message, flow sipmsg.Flow) bool {
+// (RFC 6223 §4.4), and reports whether the phone has offered keep-alives. A handset that is
+// not behind a NAT gets no value, since each keep-alive would wake its radio for nothing.
+func (c *CSCF) answerKeep(m *sipmsg.Message, reg *registration) bool {
 	via, _ := m.TopVia()
-	if c.cfg.KeepAlive <= 0 || !via.Params.Has("keep") {
+	if c.cfg.KeepAlive <= 0 || !via.Params.Has("keep") || reg.flow.Protected() || reg.sim && !reg.nat {
 		return false
 	}
 	seconds := strconv.Itoa(int(c.cfg.KeepAlive / time.Second))
-	if flow.Transport.Reliable() {
+	if reg.flow.Transport.Reliable() {
 		seconds = strconv.Itoa(connectionKeepAlive)
 	}
 	for v := range m.Named("Flow-Timer") { // the two must agree (RFC 6223 §5)

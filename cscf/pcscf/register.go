@@ -110,7 +110,7 @@ func (c *CSCF) registered(r *transaction.Request, t *transaction.Target, m *sipm
 		r.Reply(494, "", nil)
 		return transaction.Hold
 	}
-	reg.keepsAlive = c.answerKeep(m, reg.flow)
+	reg.keepsAlive = c.answerKeep(m, &reg)
 	now := time.Now()
 	for v := range m.Elements(sipmsg.Contact) {
 		contact, err := sipmsg.ParseNameAddr(v)

@@ -37,7 +37,7 @@ type Client struct {
 func NewClient(node string, cfg diameter.Config) *Client {
 	c := &Client{cfg: cfg, cluster: cfg.Host}
 	// A PCRF refuses a second connection of one host until it has given up the first.
-	c.cfg.Host, c.cfg.Application, c.cfg.Handle, c.cfg.Peers = node+"."+cfg.Host, Application, c.handle, nil
+	c.cfg.Host, c.cfg.Application, c.cfg.Handle, c.cfg.Peers = diameter.MemberHost(node, cfg.Host), Application, c.handle, nil
 	for _, p := range cfg.Peers {
 		if p.Role == Role {
 			p.Commands = []diameter.Command{diameter.AbortSession, diameter.ReAuth}

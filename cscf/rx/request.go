@@ -74,15 +74,7 @@ func (t *Sessions) authorize(s *session) bool {
 		s.decided = wanted
 		return true
 	}
-	result, err := t.ask(s, wanted)
-	// A refusal of video must not cost the audio its bearer. Open5GS also forgets the session
-	// of a refused update, and would keep its rule for ever.
-	voice := service{slices.DeleteFunc(slices.Clone(wanted.Components), isVideo), wanted.Forked}
-	if err == nil && !result.OK() && !transient(result) && len(voice.Components) > 0 && !voice.equal(wanted) {
-		if result, err = t.ask(s, voice); result.OK() {
-			t.report(s.Handset, videoRefused)
-		}
-	}
+	result, err := t.askAudioFirst(s, wanted)
 	f, decided := unanswered, err == nil && !transient(result)
 	if decided {
 		s.decided = wanted
@@ -102,6 +94,30 @@ func (t *Sessions) authorize(s *session) bool {
 		}
 	}
 	return decided
+}
+
+// askAudioFirst is ask, at which a refusal of video does not cost the audio its bearer.
+func (t *Sessions) askAudioFirst(s *session, wanted service) (diameter.Result, error) {
+	voice := service{slices.DeleteFunc(slices.Clone(wanted.Components), isVideo), wanted.Forked}
+	if len(voice.Components) == 0 || voice.equal(wanted) {
+		return t.ask(s, wanted)
+	}
+	// Open5GS notes the filters of a refused AAR, and leaves them out of its later rules. So new
+	// filters of audio do not travel with video that has yet to be granted.
+	if !slices.ContainsFunc(s.Granted, isVideo) && !slices.Equal(voice.Components, s.Granted) {
+		if result, err := t.ask(s, voice); !result.OK() {
+			return result, err
+		}
+	}
+	result, err := t.ask(s, wanted)
+	if err != nil || result.OK() || transient(result) {
+		return result, err
+	}
+	// It also forgets the session of a refused update, and would keep its rule for ever.
+	if result, err = t.ask(s, voice); result.OK() {
+		t.report(s.Handset, videoRefused)
+	}
+	return result, err
 }
 
 func (t *Sessions) ask(s *session, wanted service) (diameter.Result, error) {

@@ -24,6 +24,7 @@ func (c *CSCF) Queries() role.Handlers {
 		role.Handle(pickup.Query, c.respondPickup),
 		role.Handle(replace.Query, c.respondReplace),
 		role.Handle(service.DeactivateQuery, c.beforeRemoval),
+		role.Handle(service.ReregisterQuery, c.reregisterLeaving),
 		role.Handle(service.DeregisterQuery, func(_ context.Context, d service.Deregistration) (int, error) {
 			if event := document.ContactEvent(d.Event); event == document.Rejected || event == document.Deactivated {
 				return c.deregister(d.IMPI, event)

@@ -28,6 +28,9 @@ var (
 	DeregisterQuery = role.Query[Deregistration, int]{Name: "deregister", Encoding: role.Words, Idempotent: true}
 	// DeactivateQuery ends the subscriptions that depend on a worker, before its removal.
 	DeactivateQuery = role.Query[Removal, role.None]{Name: "deactivate", Encoding: role.Words, Idempotent: true}
+	// ReregisterQuery asks some handsets of leaving nodes, at most the given number, to register
+	// again. It returns how many users it has asked.
+	ReregisterQuery = role.Query[int, int]{Name: "reregister", Encoding: role.JSON, Idempotent: true}
 )
 
 // The queries for a voicemail worker.

@@ -1,9 +1,9 @@
 package setup
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"strings"
 
@@ -55,15 +55,13 @@ func networkQuestions(a wizard.Answers) []wizard.Question {
 	if a[cluster] != mobile {
 		return []wizard.Question{domainQuestion()}
 	}
-	realm := "epc." + networkDomain(a)
-	all := []wizard.Question{
+	return []wizard.Question{
 		{Key: mcc, Title: "MCC", Check: digits(3, "an MCC; write three digits, such as 001"), Text: []string{
 			"What is the mobile country code? It is the first three digits of your IMSIs: 001 in a test network, 999 in a private one."}},
 		{Key: mnc, Title: "MNC", Check: digits(2, "an MNC; write two or three digits, such as 01"), Text: []string{
 			"What is the mobile network code? It is the next two or three digits, as in plmn_id of Open5GS's mme.yaml."}},
 		{Key: hss, Title: "HSS", Check: checkPeerAddress, Text: []string{"The SIP domain is " + domainOf(a) + ".", "",
 			"At which address do all nodes reach the HSS? Add :PORT unless it is 3868."}},
-		identityQuestion(hssIdentity, hss, realm, ""),
 		{Key: pcrf, Title: "PCRF", Text: []string{
 			"At which address do all nodes reach the PCRF? Add :PORT unless it is 3868.",
 			"Enter none if there is no PCRF, as in a 5G core. Calls then get no voice bearer.",
@@ -77,11 +75,6 @@ func networkQuestions(a wizard.Answers) []wizard.Question {
 			return checkPeerAddress(s)
 		}},
 	}
-	if !hasPCRF(a) {
-		return all
-	}
-	_, ofHSS, _ := strings.Cut(a[hssIdentity], ".")
-	return append(all, identityQuestion(pcrfIdentity, pcrf, cmp.Or(ofHSS, realm), a[hssIdentity]))
 }
 
 func hasPCRF(a wizard.Answers) bool { return !strings.EqualFold(a[pcrf], none) }
@@ -95,18 +88,31 @@ func digits(fewest int, what string) func(string) error {
 	}
 }
 
-func identityQuestion(key, role, realm, taken string) wizard.Question {
-	return wizard.Question{Key: key, Title: strings.ToUpper(role) + " identity", Default: role + "." + realm, Text: []string{
-		"What is Identity in its /etc/freeDiameter/" + role + ".conf?", "In an unchanged Open5GS it is " + role + ".localdomain.",
-	}, Check: func(s string) error {
-		if config.CheckDomain(s) != nil || len(s) > maxPeerText {
-			return fmt.Errorf("%.60q is not a Diameter identity; write a name such as %s.localdomain", s, role)
+// Given is wizard.Given that also takes the Diameter identities of a mobile network. Nobody is
+// asked for them: without one, a peer has the identity that it names.
+func Given(s wizard.Script, given wizard.Answers) (wizard.Answers, error) {
+	if !strings.EqualFold(given[cluster], mobile) {
+		return wizard.Given(s, given)
+	}
+	asked := maps.Clone(given)
+	delete(asked, hssIdentity)
+	delete(asked, pcrfIdentity)
+	a, err := wizard.Given(s, asked)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range []string{hssIdentity, pcrfIdentity} {
+		switch host := strings.TrimSpace(given[key]); {
+		case host == "":
+		case config.CheckDomain(host) != nil || len(host) > maxPeerText:
+			return nil, fmt.Errorf("%s: %.60q is not a Diameter identity; leave the key out", key, host)
+		case strings.EqualFold(host, a[hssIdentity]):
+			return nil, fmt.Errorf("%s: that is the identity of the HSS; leave the key out", key)
+		default:
+			a[key] = host
 		}
-		if strings.EqualFold(s, taken) {
-			return errors.New("that is the identity of the HSS; write that of the PCRF")
-		}
-		return nil
-	}}
+	}
+	return a, nil
 }
 
 // peerAddress returns an answer as HOST:PORT, or "" if it is no address.
@@ -146,7 +152,11 @@ func appendDiameter(b []byte, a wizard.Answers) []byte {
 		if i == 0 {
 			b = fmt.Appendf(b, "diameter:\n  host: %q\n  peers:\n", joining.MobileHost(nodeOf(a).Domain))
 		}
-		b = fmt.Appendf(b, "    - {host: %q, role: %q, connect: %q}\n", p.Host, p.Role, p.Connect)
+		b = append(b, "    - {"...)
+		if p.Host != "" {
+			b = fmt.Appendf(b, "host: %q, ", p.Host)
+		}
+		b = fmt.Appendf(b, "role: %q, connect: %q}\n", p.Role, p.Connect)
 	}
 	return b
 }
@@ -156,7 +166,7 @@ func mobileReview(a wizard.Answers) (lines []string) {
 		return nil
 	}
 	for _, p := range mobilePeers(a) {
-		lines = append(lines, fmt.Sprintf("%s %s at %s", strings.ToUpper(p.Role), p.Host, p.Connect))
+		lines = append(lines, fmt.Sprintf("%s at %s", strings.ToUpper(p.Role), p.Connect))
 	}
 	return append(lines, "IPsec: "+espUnit+" gives the node raw sockets for ESP")
 }

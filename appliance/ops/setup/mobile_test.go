@@ -22,19 +22,19 @@ const (
 func TestTheAnswersOfAMobileNetwork(t *testing.T) {
 	with := func(old, new string) string { return strings.Replace(mobileFounder, old, new, 1) }
 	for text, want := range map[string]string{
-		mobileFounder: `{host: "hss.epc.mnc001.mcc001.3gppnetwork.org", role: "hss", connect: "192.0.2.8:3868"}`,
-		mobileFounder + "hss_identity: hss.localdomain": `{host: "pcrf.localdomain", role: "pcrf", connect: "192.0.2.9:3868"}`,
-		with("cluster: mobile\n", ""):                   mobileHost,
-		with("mnc: 01", "mnc: 410"):                     `domain: "ims.mnc410.mcc001.3gppnetwork.org"`,
-		with("192.0.2.8", "2001:db8::8"):                `"[2001:db8::8]:3868"`,
-		with("192.0.2.9", "None"):                       "8:3868\"}\nsip:",
-		with("mcc: 001", "mcc: 01"):                     `mcc: "01" is not an MCC`,
-		with("mnc: 01", "mnc: 1"):                       `mnc: "1" is not an MNC`,
-		with("2.8", "2.8:99999"):                        `hss: "192.0.2.8:99999" is not an address`,
-		with("192.0.2.8", "none"):                       `hss: "none" is not an address`,
-		with("2.9", "2.8:3868"):                         "pcrf: the HSS has that address and port",
-		mobileFounder + "hss_identity: a b":             `hss_identity: "a b" is not a Diameter identity`,
-		mobileFounder + "hss_identity: pcrf.test":       "pcrf_identity: that is the identity of the HSS",
+		mobileFounder: `{role: "hss", connect: "192.0.2.8:3868"}`,
+		mobileFounder + "hss_identity: hss.localdomain":     `{host: "hss.localdomain", role: "hss", connect: "192.0.2.8:3868"}`,
+		with("cluster: mobile\n", ""):                       mobileHost,
+		with("mnc: 01", "mnc: 410"):                         `domain: "ims.mnc410.mcc001.3gppnetwork.org"`,
+		with("192.0.2.8", "2001:db8::8"):                    `"[2001:db8::8]:3868"`,
+		with("192.0.2.9", "None"):                           "8:3868\"}\nsip:",
+		with("mcc: 001", "mcc: 01"):                         `mcc: "01" is not an MCC`,
+		with("mnc: 01", "mnc: 1"):                           `mnc: "1" is not an MNC`,
+		with("2.8", "2.8:99999"):                            `hss: "192.0.2.8:99999" is not an address`,
+		with("192.0.2.8", "none"):                           `hss: "none" is not an address`,
+		with("2.9", "2.8:3868"):                             "pcrf: the HSS has that address and port",
+		mobileFounder + "hss_identity: a b":                 `hss_identity: "a b" is not a Diameter identity`,
+		mobileFounder + "hss_identity: a\npcrf_identity: A": "pcrf_identity: that is the identity of the HSS",
 	} {
 		a, err := answer(text)
 		got := fmt.Sprint(err)
@@ -74,7 +74,7 @@ func TestNodesThatJoinAMobileNetwork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"p-cscf:\n    - 192.0.2.11", `ListenOn = "192.0.2.8";`, `"` + mobileHost, `"n1.` + mobileHost, `"n2.` + mobileHost, "QCI 5", "QCI 1", "no NAT", "protocol 50"} {
+	for _, want := range []string{"p-cscf:\n    - 192.0.2.11", `ListenOn = "192.0.2.8";`, `"` + mobileHost, `"n1.` + mobileHost, `"n2.` + mobileHost, "QCI 5", "QCI 1", "192.0.2.11, the service address", "192.0.2.1 and this machine", "protocol 50"} {
 		if got := Open5GS(first); !strings.Contains(got, want) || strings.Contains(got, `"w.`) {
 			t.Errorf("got %s, want %s and no witness", got, want)
 		}
@@ -93,7 +93,7 @@ func TestNodesThatJoinAMobileNetwork(t *testing.T) {
 		if cfg, err := config.Parse("joiner", Config(a)); err != nil || !reflect.DeepEqual(cfg.Diameter, want.Diameter) {
 			t.Errorf("%s gets %s%v", tt.name, Config(a), err)
 		}
-		if IsMobile(a) != tt.serves || StartsIPsec(a) != tt.starts || strings.Contains(Open5GS(a), tt.in.Node+"."+mobileHost) != tt.serves {
+		if IsMobile(a) != tt.serves || StartsIPsec(a) != tt.starts || (strings.Count(Open5GS(a), tt.in.Node+"."+mobileHost) == 2) != tt.serves {
 			t.Errorf("%s: ESP %t, setting %t, and %s", tt.name, IsMobile(a), StartsIPsec(a), Open5GS(a))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"bellwether/appliance/trust/joining"
+	"bellwether/cscf/diameter"
 	"bellwether/tui/wizard"
 )
 
@@ -15,6 +16,16 @@ For each subscriber, in the WebUI:
   an MSISDN, with its country code
   the APN ims with QCI 5, and in it a PCC rule with QCI 1 and 128 kbit/s
   as GBR and MBR in both directions
+`
+
+// networkText takes the service address and the machine's own.
+const networkText = `
+Between the handsets and this machine:
+  a route on this machine to their subnet, through the UPF
+  no NAT: exempt from the UPF's masquerading
+    %s, the service address
+    %s and this machine's other addresses, or voicemail records nothing
+  firewalls that pass ESP (IP protocol 50), SIP and RTP
 `
 
 // Open5GS returns what to enter in Open5GS for this machine; "" unless IsMobile.
@@ -27,16 +38,12 @@ func Open5GS(a wizard.Answers) string {
 	host := joining.MobileHost(n.Domain)
 	fmt.Fprintf(&b, "\nAdd this to Open5GS, and restart the daemons whose files change.\n\n/etc/open5gs/smf.yaml, under smf:\n  p-cscf:\n    - %s\n", a[service])
 	for _, p := range mobilePeers(a) {
-		if p.Role != pcrf && !founder {
-			continue
-		}
-		fmt.Fprintf(&b, "\n/etc/freeDiameter/%s.conf (%s):\n", p.Role, p.Host)
+		fmt.Fprintf(&b, "\n/etc/freeDiameter/%s.conf:\n", p.Role)
 		if founder {
 			b.WriteString(listenOn(p.Connect))
 		}
-		if p.Role == hss {
+		if founder && p.Role == hss {
 			b.WriteString(connectPeer(host, n.own().Addr()))
-			continue
 		}
 		serving := []joining.Member{{Name: n.name, Addr: n.own().String()}}
 		if founder {
@@ -45,14 +52,13 @@ func Open5GS(a wizard.Answers) string {
 			b.WriteString("  # unless it lists this node already\n")
 		}
 		for _, m := range serving {
-			b.WriteString(connectPeer(m.Name+"."+host, addrOf(m).Addr()))
+			b.WriteString(connectPeer(diameter.MemberHost(m.Name, host), addrOf(m).Addr()))
 		}
 	}
 	if founder {
 		b.WriteString(subscriberText)
 	}
-	fmt.Fprintf(&b, "\nBetween the handsets and %s:\n  a route on this machine to their subnet, through the UPF\n"+
-		"  no NAT: exempt that address from the UPF's masquerading\n  firewalls that pass ESP (IP protocol 50), SIP and RTP\n", a[service])
+	fmt.Fprintf(&b, networkText, a[service], n.own().Addr())
 	return b.String()
 }
 

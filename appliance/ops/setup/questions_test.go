@@ -32,7 +32,7 @@ func answer(text string) (wizard.Answers, error) {
 			return 0, nil
 		},
 	}
-	return wizard.Given(m.Next, given)
+	return Given(m.Next, given)
 }
 
 func joiner(cluster, own string) string {

@@ -45,6 +45,7 @@ var samples = []sample{
 	pin(release.CallsQuery, state.SCSCF, `release {"Audit":["a"]}`, `{"Unknown":["a"]}`),
 	pin(service.DeregisterQuery, state.SCSCF, "deregister rejected a b@c", "2"),
 	pin(service.DeactivateQuery, state.SCSCF, "deactivate p9 ", ""),
+	pin(service.ReregisterQuery, state.SCSCF, "reregister 100", "2"),
 	pin(pickup.Query, state.SCSCF, `pickup {"users":["a"],"picker":"","phone":null}`, `[{"call_id":"","user":"","since":"0001-01-01T00:00:00Z"}]`),
 	pin(replace.Query, state.SCSCF, "replace \xa2\x01\xa4fCallIDaaeToTagabgFromTagaciEarlyOnly\xf4\x02\x81ad", "\xa2\x01\x05\x02ae"),
 	pin(notifier.Query, state.SCSCF, "notifier \xa2\x01\x09\x02\xf5", "\xa1\x03\xf5"),

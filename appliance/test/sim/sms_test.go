@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -246,6 +247,9 @@ func (h *handset) listen() {
 			}
 		case m.IsRequest():
 			_, _ = h.conn.WriteToUDPAddrPort(m.Response(200, "", "1").Bytes(), from)
+			if m.Method() == "NOTIFY" && bytes.Contains(m.Body(), []byte(`event="deactivated"`)) {
+				h.arrived("deactivated", m)
+			}
 			if via, _ := m.TopVia(); m.Method() == "MESSAGE" && !seen[via.Branch()] {
 				seen[via.Branch()] = true
 				h.receive(m)

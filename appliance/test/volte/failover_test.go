@@ -150,6 +150,27 @@ func (f *failover) round(t *testing.T, aliceHangsUp bool, inject func()) (bye, s
 	return bye, str, call
 }
 
+// forgetfulRound unplugs the node of a handset that hangs up by TCP at once, and does not repeat its
+// BYE over the next connection. It returns the sessions that the PCRF has until the other side hangs up.
+func (f *failover) forgetfulRound(t *testing.T) (bearers int) {
+	t.Helper()
+	f.awaitBearers(t, 0)
+	f.alice.Transport, f.alice.Forgetful = sipmsg.TCP, true
+	ours, theirs := connect(t, f.alice, f.bob)
+	f.awaitBearers(t, 2)
+	f.lan.Unplug(t, 1)
+	bye := ours.Bye()
+	outgoing, incoming := connect(t, f.bob, f.alice)
+	outgoing.HangUp()
+	incoming.AwaitBye()
+	f.heal(t)
+	if bearers = len(f.pcrf.Sessions()); !bye.Answered() {
+		theirs.HangUp()
+	}
+	f.awaitBearers(t, 0)
+	return bearers
+}
+
 func TestAHandsetOutlivesItsNode(t *testing.T) {
 	f := newFailover(t)
 	kill := func(process string) func() {
@@ -179,6 +200,7 @@ func TestAHandsetOutlivesItsNode(t *testing.T) {
 			e2e.Progress("%s, %d times: all three after %d ms in the median, %d ms at most", fault.name, len(outages), outages[len(outages)/2], slices.Max(outages))
 		}
 	}
+	e2e.Progress("node unplugged, BYE by TCP that is not repeated: %d of 2 bearers stay until the other side hangs up", f.forgetfulRound(t))
 	for _, h := range append(f.bystanders, f.alice, f.bob) {
 		leave(t, h)
 	}

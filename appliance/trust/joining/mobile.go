@@ -15,7 +15,7 @@ const (
 // MobilePeer is the HSS or the PCRF of a mobile network.
 type MobilePeer struct {
 	_                   struct{} `cbor:",toarray"`
-	Host, Role, Connect string   // as in diameter.peers
+	Host, Role, Connect string   // as in diameter.peers, so Host may be empty
 }
 
 // MobileHost returns the diameter.host that marks a cluster as set up for a mobile network.
@@ -30,6 +30,9 @@ func mobilePeers(cfg *config.Config) (peers []MobilePeer) {
 	}
 	for i, p := range d.Peers {
 		connect := strings.Join(p.Connect, " ")
+		if p.AnyHost {
+			p.Host = ""
+		}
 		if size += len(p.Host) + len(connect); p.TLS || connect == "" || size > maxMobileBytes || i == maxMobilePeers {
 			return nil
 		}

@@ -1,5 +1,5 @@
 // Package gateway gives the cluster one face on Cx: one Origin-Host, and one
-// connection to each peer.
+// connection to each peer. A peer that refuses that Origin-Host is offered the node's own.
 //
 // Every worker process with an I-CSCF has a Diameter node, which accepts the listed
 // CSCFs. Only the process that serves the oldest I-CSCF group connects. The roles of all

@@ -12,6 +12,8 @@ func TestProfilesOfOtherCores(t *testing.T) {
 		server   = "<ApplicationServer><ServerName>sip:as</ServerName></ApplicationServer></InitialFilterCriteria>"
 		bare     = "<InitialFilterCriteria>" + server
 		numbered = "<InitialFilterCriteria><Priority>1</Priority>" + server
+		spt      = "<SPT><Group>0</Group><Method>MESSAGE</Method></SPT>"
+		untyped  = "<InitialFilterCriteria><Priority>1</Priority><TriggerPoint><ConditionTypeCNF/>" + spt
 	)
 	for _, tt := range []struct{ name, profile, warning, refusal string }{
 		{"a bad identity is skipped", bad + good, `line 1: "sip:36013" is not an identity`, ""},
@@ -19,6 +21,8 @@ func TestProfilesOfOtherCores(t *testing.T) {
 		{"unless it is the only one", bad, "", `line 1: "sip:36013" is not an identity`},
 		{"criteria without priorities keep their order", good + bare + bare, "has no <Priority>; 1 is assumed", ""},
 		{"beside a priority the order is unclear", good + numbered + bare, "", "needs <Priority>"},
+		{"one trigger needs no condition type", good + untyped + "</TriggerPoint>" + server, "<ConditionTypeCNF> is empty", ""},
+		{"two do", good + untyped + spt + "</TriggerPoint>" + server, "", `<ConditionTypeCNF> is "", not 0 or 1`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			d, err := Parse([]byte("<IMSSubscription><PrivateID>a</PrivateID><ServiceProfile>" + tt.profile + "</ServiceProfile></IMSSubscription>"))

@@ -133,6 +133,9 @@ func (d *Document) normalize(e *element, r *rule) error {
 	if e.text = ""; r.content == opaque {
 		return nil
 	}
+	if r.name == "TriggerPoint" {
+		d.assumeConditionType(e)
+	}
 	var kept, moved []*element
 	counts := make([]int, len(r.children))
 	for _, c := range e.children {
@@ -161,6 +164,14 @@ func (d *Document) normalize(e *element, r *rule) error {
 	r.extend(e, moved)
 	r.sort(e)
 	return nil
+}
+
+// assumeConditionType fills an empty ConditionTypeCNF beside a single SPT, where both values mean the same.
+func (d *Document) assumeConditionType(trigger *element) {
+	if cnf := trigger.child("ConditionTypeCNF"); cnf != nil && !cnf.hasText() && len(trigger.all("SPT")) == 1 {
+		cnf.text = "0"
+		d.warn(cnf, "<ConditionTypeCNF> is empty; 0 is assumed, which with one <SPT> means the same as 1")
+	}
 }
 
 // checkUnknown refuses an element of the schema that is misplaced or in the wrong letter case.

@@ -31,12 +31,13 @@ type Network struct {
 }
 
 // Contains reports whether the host of a URI is the home domain, an alias, or a
-// service address of the cluster.
+// service address of the cluster. So is an MSISDN, which a Samsung whose identity is a tel
+// URI writes for the domain.
 func (n Network) Contains(st *state.State, host string) bool {
 	if host == "" || n.Domain == "" {
 		return false
 	}
-	if host == n.Domain {
+	if host == n.Domain || isMSISDN(host) {
 		return true
 	}
 	host = strings.TrimPrefix(sipmsg.URI{Scheme: "sip", Host: host}.AOR(), "sip:")

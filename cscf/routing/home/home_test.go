@@ -40,6 +40,8 @@ func TestIdentityAndTarget(t *testing.T) {
 		{"sips:1002;phone-context=ims.test@ims.test;user=phone", "sip:1002@ims.test", "sips:1002@ims.test"},
 		{"sips:55@ims.test", "tel:55;phone-context=ims.test", "sips:55@ims.test"},
 		{"sip:55@ims.test", "tel:55;phone-context=ims.test", "tel:55;phone-context=ims.test"},
+		{"sip:1002;phone-context=4930111@4930111;user=phone", "sip:1002@ims.test", "sip:1002@ims.test"},
+		{"sip:1002@55", "sip:1002@55", "sip:1002@55"},
 		{"tel:*97", "sip:*97@ims.test", "sip:*97@ims.test"},
 		{"tel:1002;phone-context=+4930", "tel:1002;phone-context=+4930", "tel:1002;phone-context=+4930"},
 		{"sip:%2B4930111@pbx.test", "tel:+4930111", "tel:+4930111"},

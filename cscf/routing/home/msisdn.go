@@ -25,6 +25,11 @@ func (n Network) geoLocal(context string) bool {
 
 func isDigits(s string) bool { return strings.Trim(s, "0123456789") == "" }
 
+// isMSISDN reports whether s is an international number without its +.
+func isMSISDN(s string) bool {
+	return len(s) >= minMSISDN && len(s) <= maxMSISDN && s[0] != '0' && isDigits(s)
+}
+
 // IMSI returns the private identity of a temporary public identity, sip:IMSI@DOMAIN (TS 23.003
 // §13.4B). For any other identity it returns "".
 func IMSI(identity string) string {
@@ -38,7 +43,7 @@ func IMSI(identity string) string {
 // WithPlus returns the international number of a tel URI that lacks the +, such as
 // +4915112345678. For any other identity it returns "".
 func WithPlus(identity string) string {
-	if digits, tel := strings.CutPrefix(identity, "tel:"); tel && len(digits) >= minMSISDN && len(digits) <= maxMSISDN && digits[0] != '0' && isDigits(digits) {
+	if digits, tel := strings.CutPrefix(identity, "tel:"); tel && isMSISDN(digits) {
 		return "+" + digits
 	}
 	return ""

@@ -22,6 +22,21 @@ func (s *subscription) offer() Offer {
 	return Offer{Watcher: s.Watcher, Topic: s.Topic, Contact: s.Contact, RecordRoute: s.RecordRoute, OwnRoutes: s.OwnRoutes}
 }
 
+// Offers returns the subscriptions of subscribers to an event, by IMPI.
+func (n *Notifier) Offers(event Event) map[string][]Offer {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	all := map[string][]Offer{}
+	for impi, owned := range n.owned {
+		for _, s := range owned {
+			if s.Topic.Event == event && !s.deactivated && !s.terminated {
+				all[impi] = append(all[impi], s.offer())
+			}
+		}
+	}
+	return all
+}
+
 // Deactivate ends the selected subscriptions of a subscriber. wait blocks until the phones have
 // responded, or for its limit; it is nil if nothing was selected.
 func (n *Notifier) Deactivate(impi string, selected func(Offer) bool) (wait func(limit time.Duration)) {

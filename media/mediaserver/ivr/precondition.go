@@ -1,7 +1,6 @@
 package ivr
 
 import (
-	"slices"
 	"strings"
 
 	"bellwether/cscf/sipmsg"
@@ -9,17 +8,14 @@ import (
 	"bellwether/cscf/ua"
 )
 
-// A caller that requires preconditions (RFC 3312) is answered once it has its bearer. The server
-// reserves nothing, so its own segment is always ready.
+// A caller with a mandatory precondition (RFC 3312) is answered once it has its bearer. Handsets
+// name the option only in Supported (TS 24.229 §5.1.3.1). The server reserves nothing, so its own
+// segment is always ready.
 
 const precondition = "precondition"
 
 // reversed has each direction of a status line as the other party writes it.
 var reversed = map[string]string{"none": "none", "send": "recv", "recv": "send", "sendrecv": "sendrecv"}
-
-func requires(m *sipmsg.Message, option string) bool {
-	return slices.ContainsFunc(slices.Collect(m.Elements(sipmsg.Require)), func(o string) bool { return strings.EqualFold(o, option) })
-}
 
 // answerQoS returns the attributes that answer the segmented status of the m-line i, and whether
 // the offerer still lacks a mandatory resource.
@@ -52,7 +48,7 @@ func answerQoS(offer []byte, i int) (attributes []string, unmet bool) {
 
 // answerFirst sends the 200 to the first INVITE, or a reliable 183 if the caller lacks its bearer.
 func (s *Session) answerFirst(invite *sipmsg.Message) {
-	if requires(invite, precondition) && ua.Supports(invite, "100rel") {
+	if ua.Supports(invite, precondition) && ua.Supports(invite, "100rel") {
 		_, i, _, _ := usable(sdp.Body(invite)) // the answer refuses a bad offer
 		if _, unmet := answerQoS(sdp.Body(invite), i); unmet {
 			invite.Add(sipmsg.Require, "100rel")

@@ -8,7 +8,10 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-const requiresPreconditions = "Require: precondition\r\nSupported: 100rel"
+const (
+	requiresPreconditions = "Require: precondition\r\nSupported: 100rel"
+	supportsPreconditions = "Supported: 100rel, precondition"
+)
 
 func withBearer(current string) string {
 	return description("0", "a=curr:qos local "+current, "a=curr:qos remote none", "a=des:qos mandatory local sendrecv", "a=des:qos optional remote sendrecv")
@@ -28,8 +31,24 @@ func TestACallerMayRequirePreconditions(t *testing.T) {
 		"with its bearer, it is answered at once": func(p *phone) {
 			p.has(p.invite(wait, withBearer("sendrecv"), requiresPreconditions), "200 OK", "a=curr:qos remote sendrecv")
 		},
-		"so is one that only supports them": func(p *phone) {
-			p.has(p.invite(wait, withBearer("none"), "Supported: 100rel, precondition"), "200 OK")
+		"so is one that supports them, and states none": func(p *phone) {
+			p.has(p.invite(wait, description("0"), supportsPreconditions), "200 OK")
+		},
+		"and one that could not acknowledge a 183": func(p *phone) {
+			p.has(p.invite(wait, withBearer("none"), "Supported: precondition"), "200 OK")
+		},
+		"a handset supports them, and is inactive until it has its bearer": func(p *phone) {
+			progress := p.invite(wait, withBearer("none")+"\r\na=inactive", supportsPreconditions)
+			p.has(progress, " 183 ", "Require: precondition", "a=conf:qos remote sendrecv", "a=inactive")
+			rseq, _ := progress.Value(sipmsg.RSeq)
+			p.has(p.send("PRACK", "", "RAck: "+rseq+" 1 INVITE"), "200 OK")
+			p.has(p.send("UPDATE", withBearer("sendrecv")), "200 OK", "a=curr:qos remote sendrecv")
+			p.has(<-p.responses, "200 OK", "1 INVITE")
+			p.cseq = 1
+			p.ack("")
+			if packets, _ := p.listen(time.Second); len(packets) == 0 {
+				p.Error("the call is silent")
+			}
 		},
 		"the dialogue waits for the UPDATE and the ACK": func(p *phone) {
 			p.awaitsBearer(wait, "")

@@ -51,7 +51,7 @@ type negotiation struct {
 	agreed    media
 	configure func(m media, signalling netip.Addr)
 
-	preconditions bool // an offer has required them
+	preconditions bool // an offer has required or supported them
 	unmet         bool // by the last offer
 }
 
@@ -118,7 +118,7 @@ func (n *negotiation) Answer(d ua.Description) ([]byte, error) {
 		m.Codecs = append(m.Codecs, event)
 	}
 	m.Direction, m.Crypto = remote.Media[i].Direction.Reverse(), result.theirs.Answer(n.agreed.ours)
-	if n.preconditions = n.preconditions || d.Message != nil && requires(d.Message, precondition); n.preconditions {
+	if n.preconditions = n.preconditions || d.Message != nil && ua.Supports(d.Message, precondition); n.preconditions {
 		m.QoS, n.unmet = answerQoS(d.SDP, i)
 	}
 	n.agree(result, d.SDP, sdp.Source(d.Message))

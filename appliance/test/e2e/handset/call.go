@@ -27,16 +27,61 @@ func (h *Handset) Call(uri string) *Call {
 	h.t.Helper()
 	d, invite := h.first("INVITE", uri)
 	invite.SetBody("application/sdp", h.sdp(h.Padding/len(paddingLine)))
+	if h.Preconditions {
+		invite.Add(sipmsg.Supported, "100rel, precondition")
+		invite.SetBody("application/sdp", append(h.sdp(0), qos("none")+"a=inactive\r\n"...))
+	}
 	x := h.start(invite, h.current)
+	first, last := d.CSeq, d.CSeq
+	if h.Preconditions {
+		last = h.reportBearer(x, d)
+	}
 	ok := x.Expect(200)
 	d = d.Confirm(ok.Message)
+	d.CSeq = last
 	must(h.t, h.checkRoute(d.Routes, h.current))
 	h.locked(func() {
-		x.ack = d.NewRequest("ACK", d.CSeq, "")
+		x.ack = d.NewRequest("ACK", first, "")
 		h.complete(x.ack, x.set, x.path)
 		h.send(x.ack, x.path, func() {})
 	})
 	return &Call{ID: d.CallID, Setup: ok, h: h, dialog: d}
+}
+
+// qos returns the status lines of a handset whose bearer has a direction (RFC 3312 §5).
+func qos(current string) string {
+	return "a=curr:qos local " + current + "\r\na=curr:qos remote none\r\na=des:qos mandatory local sendrecv\r\na=des:qos optional remote sendrecv\r\n"
+}
+
+// reportBearer acknowledges the 183 to an INVITE, and activates its audio by UPDATE (TS 24.229
+// §6.1.2). It returns the last CSeq. An answer before that would begin the call in silence.
+func (h *Handset) reportBearer(invite *Transaction, d dialog.Dialog) uint32 {
+	h.t.Helper()
+	var progress *Message
+	h.await("183", func() bool {
+		progress = invite.progress
+		return progress != nil || invite.final != nil
+	})
+	if progress == nil {
+		h.t.Fatalf("want a 183 before the bearer is there, got\n%s", invite.Final().Bytes())
+	}
+	d = d.Confirm(progress.Message)
+	rseq, _ := progress.Value(sipmsg.RSeq)
+	prack := d.NewRequest("PRACK", d.CSeq+1, "")
+	prack.Add(sipmsg.RAck, fmt.Sprint(rseq, " ", d.CSeq, " INVITE"))
+	h.start(prack, h.current).Expect(200)
+	update := d.NewRequest("UPDATE", d.CSeq+2, h.contact(h.current))
+	update.SetBody("application/sdp", append(bytes.Replace(h.sdp(0), []byte("o=- 1 1"), []byte("o=- 1 2"), 1), qos("sendrecv")...))
+	if answer := h.start(update, h.current).Expect(200).Body(); bytes.Contains(answer, []byte("a=inactive")) {
+		h.t.Fatalf("the audio stays inactive:\n%s", answer)
+	}
+	return d.CSeq + 2
+}
+
+// InOwnContext returns a number as a Samsung dials it whose identity is a tel URI.
+func (h *Handset) InOwnContext(number string) string {
+	own, _ := sipmsg.ParseURI(h.Identity)
+	return fmt.Sprintf("sip:%s;phone-context=%s@%[2]s;user=phone", number, strings.TrimPrefix(own.User, "+"))
 }
 
 // Incoming waits for the ACK of a call to the handset, which must have come over its newest set.
@@ -55,8 +100,13 @@ func (h *Handset) Incoming(callID string) (c *Call) {
 // HangUp sends the BYE, and returns its 200.
 func (c *Call) HangUp() Message {
 	c.h.t.Helper()
+	return c.Bye().Expect(200)
+}
+
+// Bye sends the BYE.
+func (c *Call) Bye() *Transaction {
 	c.dialog.CSeq++
-	return c.h.start(c.dialog.NewRequest("BYE", c.dialog.CSeq, ""), c.h.current).Expect(200)
+	return c.h.start(c.dialog.NewRequest("BYE", c.dialog.CSeq, ""), c.h.current)
 }
 
 // AwaitBye returns the other side's BYE.
@@ -119,6 +169,10 @@ func (h *Handset) sdp(paddingLines int) []byte {
 	if h.Addr.Is6() {
 		address = "IN IP6 " + h.Addr.String()
 	}
-	return fmt.Appendf(nil, "v=0\r\no=- 1 1 %s\r\ns=-\r\nc=%[1]s\r\nt=0 0\r\nm=audio 40000 RTP/AVP 96\r\nb=AS:41\r\na=rtpmap:96 AMR-WB/16000\r\n%s",
-		address, strings.Repeat(paddingLine, paddingLines))
+	formats := ""
+	if h.G711 {
+		formats = " 8"
+	}
+	return fmt.Appendf(nil, "v=0\r\no=- 1 1 %s\r\ns=-\r\nc=%[1]s\r\nt=0 0\r\nm=audio 40000 RTP/AVP 96%s\r\nb=AS:41\r\na=rtpmap:96 AMR-WB/16000\r\n%s",
+		address, formats, strings.Repeat(paddingLine, paddingLines))
 }

@@ -3,6 +3,7 @@ package handset
 import (
 	"cmp"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"time"
 
@@ -23,7 +24,8 @@ type Transaction struct {
 	set        *Set
 	path       agent.Path
 	proceeding bool
-	unsent     bool // TCP: the last write or connect failed
+	unsent     bool     // TCP: the last write or connect failed
+	progress   *Message // the last 183
 	final      *Message
 	ack        *sipmsg.Message
 }
@@ -66,7 +68,11 @@ func (h *Handset) complete(m *sipmsg.Message, set *Set, path agent.Path) (branch
 	}
 	branch = "z9hG4bK" + rand.Text()
 	m.Push(sipmsg.MaxForwards, "70")
-	m.Push(sipmsg.ViaHeader, fmt.Sprintf("SIP/2.0/%v %v;branch=%s;rport", path.Transport, sentBy, branch))
+	via := fmt.Sprintf("SIP/2.0/%v %v;branch=%s;rport", path.Transport, sentBy, branch)
+	if h.Keep {
+		via += ";keep"
+	}
+	m.Push(sipmsg.ViaHeader, via)
 	if len(h.Offer) > 0 && m.Method() != "ACK" {
 		m.Add(sipmsg.Require, "sec-agree")
 		m.Add(sipmsg.ProxyRequire, "sec-agree")
@@ -135,7 +141,7 @@ func (h *Handset) send(m *sipmsg.Message, path agent.Path, failed func()) {
 // reconnect repeats the requests that a lost connection left unanswered.
 func (h *Handset) reconnect(path agent.Path) {
 	for _, x := range h.pending {
-		if x.path == path && x.waiting() {
+		if x.path == path && x.waiting() && !h.Forgetful {
 			x.send()
 		}
 	}
@@ -144,7 +150,9 @@ func (h *Handset) reconnect(path agent.Path) {
 func (h *Handset) onResponse(m Message) error {
 	via, _ := m.TopVia()
 	x := h.pending[via.Branch()]
-	switch {
+	switch keep, _ := via.Params.Value("keep"); {
+	case keep != "":
+		return errors.New("it is asked for keep-alives, and is behind no NAT")
 	case x == nil:
 		return fmt.Errorf("no request had the branch %s", via.Branch())
 	case m.Transport != x.path.Transport:
@@ -153,7 +161,9 @@ func (h *Handset) onResponse(m Message) error {
 		// Only the failure of an authentication may use the set before, or none.
 		return fmt.Errorf("the request went over other SAs, from port %d (TS 33.203 §7.4.2a)", x.path.Local.Port())
 	case m.Status() < 200:
-		x.proceeding = true
+		if x.proceeding = true; m.Status() == 183 {
+			x.progress = &m
+		}
 	case x.final == nil:
 		x.final = &m
 	case x.ack != nil:

@@ -48,10 +48,14 @@ type Config struct {
 	Offer        []Algorithms   // none: it registers without IPsec
 	SYN          SYN
 	Resend       time.Duration // a fixed interval of retransmissions, to measure an outage; 0: as RFC 3261
+	Keep         bool          // its Via offers keep-alives (RFC 6223), as a Samsung's
+	G711         bool          // it has PCMA beside AMR-WB
+	Forgetful    bool          // it repeats no request over its next connection
 
 	// These may be changed between requests.
-	Transport sipmsg.Transport // of its requests, whatever their size
-	Padding   int              // bytes added to its SDP offers, and so to another handset's answers
+	Preconditions bool             // as an iPhone, it supports them and calls with a=inactive; its bearer comes after the PRACK
+	Transport     sipmsg.Transport // of its requests, whatever their size
+	Padding       int              // bytes added to its SDP offers, and so to another handset's answers
 }
 
 // Handset is a phone that is switched on.
