@@ -12,7 +12,7 @@ import (
 )
 
 func (a *app) hss() *cobra.Command {
-	c := group("hss", "Show Diameter peers, and probe an outside HSS", []string{"diameter", "cx", "rx", "pcrf"}, a.hssPeers(), a.hssProbe())
+	c := group("hss", "Show Diameter peers, and probe an outside HSS", []string{"diameter", "cx", "rx", "pcrf"}, a.hssPeers(), a.hssProbe(), a.hssReplace())
 	c.Long = "Show the Diameter peers, and probe an outside HSS. 'bellwether subscriber' manages the built-in HSS."
 	return c
 }
@@ -93,6 +93,20 @@ func (a *app) hssProbe() *cobra.Command {
 	}
 	c.Flags().StringVar(&impi, "impi", "", "the private `IDENTITY`, for the UAR of a user who is not registered")
 	return c
+}
+
+func (a *app) hssReplace() *cobra.Command {
+	return &cobra.Command{
+		Use: "replace OLD NEW", Short: "Give a user's new SIM what the old one had", Args: exactly("the IMSI of the OLD SIM", "that of the NEW one"),
+		Annotations: runs(onNode | bySSH),
+		Long: "Say that two subscribers of the outside HSS are the same user. Move the number at the HSS first. The new SIM gets\n" +
+			"the name, services, caller settings, groups, routes and waiting texts of the old one, which is removed here.",
+		Example:           "  bellwether hss replace 001010000000001 001010000000002",
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
+			return c.ReplaceSIM(ctx, api.HSSReplacement{Old: args[0], New: args[1]})
+		}),
+	}
 }
 
 func (a *app) printHSSProbe(probe api.HSSProbe) error {

@@ -9,9 +9,10 @@ import (
 
 // HSSSource has the Diameter peers.
 type HSSSource interface {
-	// HSSPeers and ProbeHSS are those of api.Client.
+	// HSSPeers, ProbeHSS and ReplaceSIM are those of api.Client.
 	HSSPeers(ctx context.Context) (api.HSSPeers, error)
 	ProbeHSS(ctx context.Context, identity, impi string) (api.HSSProbe, error)
+	ReplaceSIM(ctx context.Context, r api.HSSReplacement) (api.DialPlanResult, error)
 }
 
 var errHSS = RingLacks("outside HSS", seeModes)
@@ -28,5 +29,10 @@ func hssRoutes(src HSSSource) []Route {
 		answer: named("identity", func(r *http.Request, identity string) (any, error) {
 			return src.ProbeHSS(r.Context(), identity, r.URL.Query().Get("impi"))
 		}),
+	}, {
+		ID: "replaceSIM", Method: "POST", Path: api.PathHSSReplace, Role: api.Administrator,
+		Summary: "Give a user's new SIM what the old one had",
+		Request: api.HSSReplacement{}, Example: `{"old":"001010000000001","new":"001010000000002"}`, Response: api.DialPlanResult{},
+		answer: received(func(r *http.Request, sims api.HSSReplacement) (any, error) { return src.ReplaceSIM(r.Context(), sims) }),
 	}}
 }

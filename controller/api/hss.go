@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net/http"
 	"net/url"
 	"time"
 )
@@ -10,6 +11,8 @@ import (
 const (
 	PathHSSPeers = "/v1/hss/peers" // an HSSPeers
 	PathHSSProbe = "/v1/hss/probe" // ?identity= &impi= ; an HSSProbe
+
+	PathHSSReplace = "/v1/hss/replace" // POST an HSSReplacement; a DialPlanResult
 )
 
 // HSSPeers lists the Diameter peers of the cluster.
@@ -51,6 +54,17 @@ type HSSProbeStep struct {
 	ServerName string  `json:"server_name,omitempty"`
 	Error      string  `json:"error,omitempty"`
 	MS         float64 `json:"ms"`
+}
+
+// HSSReplacement names the old and the new SIM of one user of the outside HSS.
+type HSSReplacement struct {
+	Old string `json:"old"`
+	New string `json:"new"`
+}
+
+// ReplaceSIM gives the new SIM what the old one had, once the HSS has given it the number.
+func (c *Client) ReplaceSIM(ctx context.Context, r HSSReplacement) (DialPlanResult, error) {
+	return post[DialPlanResult](ctx, c, http.MethodPost, PathHSSReplace, r)
 }
 
 // HSSPeers lists the Diameter peers.

@@ -7,6 +7,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/monitor"
 	"bellwether/cscf/role"
+	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/adminquery"
 )
 
@@ -41,6 +42,9 @@ func (s *Backend) ProbeHSS(ctx context.Context, identity, impi string) (api.HSSP
 	}
 	owner, stored := st.PrivateIdentity(aor)
 	out := api.HSSProbe{Identity: aor, Local: stored && !st.External(owner)}
+	if home.BareMSISDN(aor) { // Open5GS would bar the number, as the first identity of its SIM
+		owner = ""
+	}
 	out.Steps, err = role.Ask(ctx, s.cfg.Hub.Role(st.DiameterGroup().ID), adminquery.ProbeHSS, adminquery.Identities{IMPU: aor, IMPI: cmp.Or(impi, owner)})
 	if err != nil {
 		return out, api.Errorf(api.Unavailable, "the node with the Diameter connections does not answer: %v", err).

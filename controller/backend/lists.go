@@ -75,7 +75,7 @@ func registrations(st *state.State, sub state.Subscriber) []api.Registration {
 	var out []api.Registration
 	for _, id := range listing.Registered(st, sub) {
 		pc, _ := serving(st, state.PCSCF, id.URI)
-		out = append(out, api.Registration{Identity: id.URI, IMPI: sub.IMPI, Name: sub.Name, PCSCF: pc, SCSCF: sc})
+		out = append(out, api.Registration{Identity: listedAs(st, id.URI), IMPI: sub.IMPI, Name: sub.Name, PCSCF: pc, SCSCF: sc})
 	}
 	return out
 }

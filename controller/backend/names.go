@@ -88,6 +88,9 @@ func defaultIdentity(sub state.Subscriber) string {
 	return sub.Identities[0].URI
 }
 
+// listedAs returns the identity under which people know a user who has registered with aor.
+func listedAs(st *state.State, aor string) string { return home.Global(st, publicFor(st, aor)) }
+
 // publicFor returns the subscriber's default identity in place of a barred one that only spells
 // the IMPI, as that of an IMSI does (TS 23.003 §13.4B).
 func publicFor(st *state.State, aor string) string {

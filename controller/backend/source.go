@@ -232,6 +232,9 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 			return out, nil
 		}
 	}
+	if !assigned && st.External(sub.IMPI) {
+		return api.User{}, unregistered(aor, refused, "switch its phone on, or ask the HSS with 'bellwether hss probe "+api.ShellQuote(sub.IMPI)+"'")
+	}
 	if !assigned {
 		return api.User{}, unregistered(aor, refused, "register a phone with the credentials of "+sub.IMPI)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // unstored returns what is known of an identity that no stored subscriber has. An outside HSS's
-// user is stored only while registered.
+// user is stored from the first registration on.
 func (s *Backend) unstored(ctx context.Context, st *state.State, aor string) error {
 	if !s.hasOutsideHSS(ctx) {
 		return api.Errorf(api.NotFound, "no subscriber has the identity %s", aor).Advise("list subscribers with 'bellwether subscriber list'")

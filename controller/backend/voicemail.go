@@ -30,8 +30,12 @@ var idempotentMediaOps = []api.MediaOp{
 func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (_ any, err error) {
 	lists := q.Op == api.ListMailboxes || q.Op == api.ListAttendants || q.Op == api.ShowVoicemailSettings
 	if !lists && q.Op != api.SetVoicemailSettings && q.Op != api.SendTestEmail {
+		explain := func(err error) error { return err }
+		if q.Op == api.SetMailbox {
+			explain = s.fetchUsers(ctx, q.User)
+		}
 		if q.User, err = mediaUser(s.cfg.Controller.State(), s.home(), q); err != nil {
-			return nil, err
+			return nil, explain(err)
 		}
 	}
 	var added []api.AddedWorker

@@ -32,7 +32,7 @@ type change struct {
 	profiles, shared, psis table[*Profile]
 	wildcards              table[wildcard]
 
-	externals     table[uint64]
+	externals     table[external]
 	remoteServers table[*RemoteServer]
 
 	services table[UserServices]
@@ -202,6 +202,8 @@ func (c *change) run(cmd *Command) Result {
 		r = c.putExternal(cmd.PutExternal)
 	case cmd.RemoveExternal != nil:
 		r = c.removeExternal(cmd.RemoveExternal)
+	case cmd.ReplaceExternal != nil:
+		r = c.replaceExternal(cmd.ReplaceExternal)
 	case cmd.PutRemoteServer != nil:
 		r = c.putRemoteServer(*cmd.PutRemoteServer)
 	case cmd.PutServices != nil:
@@ -490,13 +492,13 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 	for i := range p.Subscribers {
 		subs[i] = p.Subscribers[i].clone()
 		if !p.Restore {
-			subs[i].Since = c.s.index
+			subs[i].Since, subs[i].Former = c.s.index, 0
 		}
 		old, ok := c.subscriber(subs[i].IMPI)
 		if !ok {
 			continue
 		}
-		subs[i].Since, subs[i].Name = old.Since, cmp.Or(subs[i].Name, old.Name)
+		subs[i].Since, subs[i].Former, subs[i].Name = old.Since, old.Former, cmp.Or(subs[i].Name, old.Name)
 		if subs[i].AKA.sameSIM(old.AKA) && subs[i].AKA.Offset == 0 {
 			subs[i].AKA.Offset = old.AKA.Offset
 		}

@@ -76,9 +76,10 @@ type Command struct {
 	RaiseSchema *RaiseSchema `cbor:"schema,omitempty"`
 	PutProfile  *PutProfile  `cbor:"profile,omitempty"`
 
-	PutExternal     *PutExternal    `cbor:"ext,omitempty"`
-	RemoveExternal  *RemoveExternal `cbor:"rmext,omitempty"`
-	PutRemoteServer *RemoteServer   `cbor:"remote,omitempty"`
+	PutExternal     *PutExternal     `cbor:"ext,omitempty"`
+	RemoveExternal  *RemoveExternal  `cbor:"rmext,omitempty"`
+	ReplaceExternal *ReplaceExternal `cbor:"newext,omitempty"`
+	PutRemoteServer *RemoteServer    `cbor:"remote,omitempty"`
 
 	PutMembership *Membership `cbor:"members,omitempty"`
 	Renumber      *Renumber   `cbor:"renumber,omitempty"`
@@ -226,6 +227,7 @@ func (c *Command) op() string {
 		{"remove node", c.RemoveNode != nil}, {"put audit", c.PutAudit != nil}, {"acknowledge alarm", c.AckAlarm != nil},
 		{"raise schema", c.RaiseSchema != nil}, {"put profile", c.PutProfile != nil},
 		{"put external subscriber", c.PutExternal != nil}, {"remove external subscriber", c.RemoveExternal != nil},
+		{"replace external subscriber", c.ReplaceExternal != nil},
 		{"put remote server", c.PutRemoteServer != nil}, {"put membership", c.PutMembership != nil},
 		{"change dial plan", c.DialPlan != nil}, {"put incident", c.PutIncident != nil},
 		{"renumber", c.Renumber != nil}, {"put services", c.PutServices != nil}, {"change short messages", c.SMS != nil},
@@ -330,6 +332,8 @@ func (c *Command) Validate() error {
 		return c.PutExternal.validate()
 	case c.RemoveExternal != nil:
 		return checkText("IMPI", c.RemoveExternal.IMPI, maxName)
+	case c.ReplaceExternal != nil:
+		return c.ReplaceExternal.validate()
 	case c.PutRemoteServer != nil:
 		return c.PutRemoteServer.validate()
 	default:

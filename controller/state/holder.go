@@ -19,6 +19,9 @@ type Holder uint64
 
 // Holder returns that of a stored subscriber.
 func (s Subscriber) Holder() Holder {
+	if s.hasFormer() {
+		return s.Former
+	}
 	h := fnv.New64a()
 	_, _ = h.Write(append(binary.BigEndian.AppendUint64(make([]byte, 0, 64), s.Since), s.IMPI...)) // it cannot fail
 	return Holder(max(h.Sum64(), 1))

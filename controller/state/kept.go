@@ -10,7 +10,7 @@ import (
 // kept is a subscriber as a State holds it: all of it in one string, a quarter of
 // what its parts would take. What is read of it shares its memory.
 //
-//	parts:1 [name] since [impi] [realm] count identities [HA1] [short HA1] [K:16 OPc:16 AMF:2 offset]
+//	parts:1 [name former] since [impi] [realm] count identities [HA1] [short HA1] [K:16 OPc:16 AMF:2 offset]
 //
 // Numbers are varints, texts and keys have their length in front, and an identity
 // is its set, doubled, with 1 for a barred one, and its URI. An HA1 is [MD5:16]
@@ -26,7 +26,7 @@ const (
 	realmInIMPI // the realm is what follows @ in the IMPI
 	hasShortMD5
 	hasShortSHA256
-	hasName
+	hasName // or a former holder
 )
 
 const sipScheme = "sip:"
@@ -60,9 +60,9 @@ func keepWith(s Subscriber, parts byte, hashes []byte) kept {
 		parts |= hasAKA
 	}
 	b := append(make([]byte, 0, 256), parts)
-	if s.Name != "" {
+	if s.hasName() || s.hasFormer() {
 		b[0] |= hasName
-		b = appendText(b, s.Name)
+		b = binary.AppendUvarint(appendText(b, s.Name), uint64(s.Former))
 	}
 	b = binary.AppendUvarint(b, s.Since)
 	if parts&impiInURI == 0 {
@@ -175,7 +175,7 @@ func (k kept) split(ids []Identity) (s Subscriber, parts byte, r reader) {
 	r = reader{string(k)}
 	parts = r.take(1)[0]
 	if parts&hasName != 0 {
-		s.Name = r.text()
+		s.Name, s.Former = r.text(), Holder(r.number())
 	}
 	s.Since = r.number()
 	if parts&impiInURI == 0 {

@@ -121,8 +121,8 @@ func (s *State) records() iter.Seq[record] {
 		for v := range s.Profiles() {
 			ok = ok && emit(record{Profile: v})
 		}
-		for impi, revision := range s.Externals() {
-			ok = ok && emit(record{External: &externalRecord{IMPI: impi, Revision: revision}})
+		for impi, e := range entriesOf(s.externals) {
+			ok = ok && emit(record{External: &externalRecord{IMPI: impi, Revision: e.revision, Keep: e.released}})
 		}
 		for v := range valuesOf(s.remoteServers) {
 			ok = ok && emit(record{Remote: v})

@@ -40,7 +40,7 @@ func (k kept) appendRecord(b cborenc.Buffer) cborenc.Buffer {
 	s, parts, r := k.split(nil)
 	long, short := r.hashes(parts, hasMD5), r.hashes(parts, hasShortMD5)
 	aka := r.aka(parts)
-	b = b.Pairs(1).String("sub").Pairs(3 + countTrue(aka != nil, long != hashes{}, s.Since != 0, s.Name != "", short != hashes{}))
+	b = b.Pairs(1).String("sub").Pairs(3 + countTrue(aka != nil, long != hashes{}, s.Since != 0, s.Name != "", s.hasFormer(), short != hashes{}))
 	if aka != nil {
 		b = b.String("a").Pairs(3 + countTrue(aka.Offset != 0)).String("a").Binary(aka.AMF[:])
 		if aka.Offset != 0 {
@@ -66,6 +66,9 @@ func (k kept) appendRecord(b cborenc.Buffer) cborenc.Buffer {
 	b = b.String("r").String(s.Realm)
 	if s.Name != "" {
 		b = b.String("dn").String(s.Name)
+	}
+	if s.hasFormer() {
+		b = b.String("fh").Number(uint64(s.Former))
 	}
 	return short.appendField(b, "sh")
 }
@@ -141,6 +144,9 @@ func decodeSubscriber(raw []byte) (kept, bool) {
 	}
 	if f.next("dn") {
 		s.Name = view(r.Text())
+	}
+	if f.next("fh") {
+		s.Former = Holder(r.Uint())
 	}
 	if ok && f.next("sh") {
 		secrets, short, ok = decodeHA1(&r, secrets, hasShortMD5)

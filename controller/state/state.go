@@ -43,7 +43,7 @@ type State struct {
 	wildcards        tree[wildcard]
 	profileBytes     int // of all XML
 
-	externals     tree[uint64]        // revisions by IMPI
+	externals     tree[external]      // by IMPI
 	remoteServers tree[*RemoteServer] // by IMPI
 
 	services tree[UserServices] // by identity

@@ -26,6 +26,9 @@ type Subscriber struct {
 	Since uint64 `cbor:"n,omitempty" json:"-"`
 	// Name is what people call the user. A replacement without one keeps it; see Rename.
 	Name string `cbor:"dn,omitempty" json:"name,omitempty"`
+	// Former is the Holder that the user was under an earlier IMPI, and still is. Apply sets it;
+	// see ReplaceExternal.
+	Former Holder `cbor:"fh,omitempty" json:"-"`
 }
 
 // Identity is a public identity (IMPU). The first identity of a set that is

@@ -58,7 +58,7 @@ var UnknownOwner = Owner{External: true}
 var GroupOwner = Owner{IMPI: "ring group", External: true}
 
 // Keeps reports whether the mailbox of o stays with an identity that is now of current. A
-// user of the outside HSS is a subscriber only while registered, and may be made a local one.
+// user of the outside HSS may lack the identity for a time, and may be made a local one.
 func (o Owner) Keeps(current Owner) bool {
 	if !o.External {
 		return o == current && o != Owner{}
@@ -75,7 +75,7 @@ func (c *change) ownerOf(identity string) Owner {
 	return ownerOf(c.identities.tree, c.subscribers.tree, c.externals.tree, identity)
 }
 
-func ownerOf(identities tree[string], subscribers tree[kept], externals tree[uint64], identity string) Owner {
+func ownerOf(identities tree[string], subscribers tree[kept], externals tree[external], identity string) Owner {
 	impi, ok := valueAt(identities, identity)
 	if !ok {
 		return Owner{}

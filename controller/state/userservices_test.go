@@ -107,7 +107,7 @@ func TestAMailboxEndsWhenItsOwnerLosesTheIdentity(t *testing.T) {
 		{"an external user deregisters and returns", external("ann"), []Command{deregister, external("ann")}, true},
 		{"an external user becomes local", external("ann"), []Command{ann, ann}, true},
 		{"the outside HSS gives the number to another", external("ann"), []Command{deregister, external("ben")}, false},
-		{"the outside HSS ends the subscription", external("ann"), []Command{{RemoveExternal: &RemoveExternal{"ann", 1, true}}, external("ann")}, false},
+		{"the outside HSS ends the subscription", external("ann"), []Command{{RemoveExternal: &RemoveExternal{IMPI: "ann", Revision: 1, Permanent: true}}, external("ann")}, false},
 		{"an external user is removed", external("ann"), []Command{remove, ann}, false},
 		{"a release left it, and a subscriber is added", nobody, []Command{ann}, false},
 		{"its external user was not registered at the upgrade", nobody, []Command{external("ann")}, true},

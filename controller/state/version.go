@@ -23,6 +23,11 @@ func (c *Command) Since() int {
 		c.PutProfile != nil && c.PutProfile.Subscriber != nil && c.PutProfile.Subscriber.hasName(),
 		c.PutExternal != nil && c.PutExternal.Subscriber.hasName():
 		return HolderVersion
+	case c.ReplaceExternal != nil, c.RemoveExternal != nil && c.RemoveExternal.Keep,
+		c.PutExternal != nil && (c.PutExternal.Take || c.PutExternal.Subscriber.hasFormer()),
+		c.PutSubscribers != nil && slices.ContainsFunc(c.PutSubscribers.Subscribers, Subscriber.hasFormer),
+		c.PutProfile != nil && c.PutProfile.Subscriber != nil && c.PutProfile.Subscriber.hasFormer():
+		return LastingVersion
 	case c.PutSubscribers != nil && slices.ContainsFunc(c.PutSubscribers.Subscribers, Subscriber.hasShortHA1):
 		return ShortNameVersion
 	case c.Renumber != nil, c.PutNode != nil && c.PutNode.withoutService():

@@ -33,7 +33,7 @@ func (b *IBCF) admitOutgoing(r *transaction.Request, c *call, identity string) b
 // limited returns call.User and call.External. A group or an attendant has the default limits.
 func limited(st *state.State, identity string) (user string, external bool) {
 	if impi, ok := st.PrivateIdentity(identity); ok {
-		return impi, st.External(impi)
+		return impi, st.Transient(impi)
 	}
 	return strings.Clone(identity), identity != ""
 }

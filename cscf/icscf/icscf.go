@@ -230,9 +230,11 @@ func (c *CSCF) warnOfHSS(operation string, err error) {
 	}
 }
 
+// stored reports whether the cluster state authorizes an identity, and not an outside HSS.
 func (c *CSCF) stored(impu string) bool {
-	_, ok := c.core.State().PrivateIdentity(impu)
-	return ok
+	st := c.core.State()
+	impi, ok := st.PrivateIdentity(impu)
+	return ok && !st.Released(impi)
 }
 
 // selectSCSCF relays the REGISTER of a subscriber who has no S-CSCF.

@@ -382,6 +382,7 @@ func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *bi
 		Route:   c.toSCSCF,
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			cleanTowardsPhone(m)
+			c.showNumber(m)
 			c.passSDP(r.Layer(), m, alg.FromCore, b.edge(r.From.Flow))
 			if alg.LacksPort(m) {
 				r.Pass(r.Message.Response(503, alg.ReasonNoPort, m.ToTag()))

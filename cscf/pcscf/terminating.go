@@ -224,6 +224,7 @@ func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer, rings bool
 	}
 	m.Pop(sipmsg.Route)
 	cleanTowardsPhone(m)
+	c.showNumber(m)
 	if m.ToTag() == "" && dialogForming(m.Method()) {
 		m.Push(sipmsg.RecordRoute, c.recordRoute(b, sips))
 		c.table.talks(b.ID)

@@ -15,13 +15,13 @@ import (
 )
 
 // authenticate finds out who sent a REGISTER (TS 24.229 §5.4.1.2) and goes on
-// with the private identity and whether a SIM proved it, or answers.
+// with the answer of the HSS and whether a SIM proved it, or answers.
 //
 // Nobody must learn from an answer who is a subscriber: what is said, and what
 // is computed for it, is the same for those who are and those who are not. Nor
 // do answers to somebody unknown cost memory; a repeated REGISTER is judged
 // anew.
-func (c *CSCF) authenticate(r *transaction.Request, impu string, list []wish, then func(impi string, sim bool)) {
+func (c *CSCF) authenticate(r *transaction.Request, impu string, list []wish, then func(a hss.MultimediaAuthAnswer, sim bool)) {
 	creds, malformed := credentials(r.Message)
 	if malformed && len(creds) == 0 {
 		c.recordRefusal(c.subscriberOf(impu), "the Authorization header is malformed (400)")
@@ -39,7 +39,7 @@ func (c *CSCF) authenticate(r *transaction.Request, impu string, list []wish, th
 		case (a.Cached || err != nil && !errors.Is(err, hss.ErrUserUnknown)) && c.refreshWithoutHSS(r, impu, list):
 			return
 		case known && c.cfg.WithoutChallenge:
-			then(a.IMPI, false)
+			then(a, false)
 			return
 		case errors.Is(err, hss.ErrUserUnknown), err == nil && !known:
 			c.recordRefusal(a.IMPI, "the subscriber has neither a password nor SIM keys")
@@ -149,7 +149,7 @@ func (p proof) chosen() int {
 
 // judge checks the proof. It goes on with a user who is proved, and answers
 // everybody else.
-func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string, sim bool)) {
+func (c *CSCF) judge(r *transaction.Request, p proof, then func(a hss.MultimediaAuthAnswer, sim bool)) {
 	i := p.chosen()
 	if i < 0 || p.creds[i].Nonce == "" && p.creds[i].Response == "" { // TS 24.229 §5.1.1.2: the first REGISTER of a phone
 		c.recordForeignRealm(p)
@@ -180,7 +180,7 @@ func (c *CSCF) judge(r *transaction.Request, p proof, then func(impi string, sim
 	switch {
 	case v == digest.Right:
 		c.attempts.forget(wrongAnswer, p.impu)
-		then(p.answer.IMPI, cred.Algorithm == digest.AKAv1MD5)
+		then(p.answer, cred.Algorithm == digest.AKAv1MD5)
 	case resynced:
 		c.recordRefusal(p.answer.IMPI, causeResync)
 		c.again(r, p, resync, p.impu, false)

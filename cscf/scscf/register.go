@@ -39,9 +39,13 @@ func (c *CSCF) register(r *transaction.Request) {
 	if c.refreshProtected(r, impu, list, all) {
 		return
 	}
-	c.authenticate(r, impu, list, func(impi string, sim bool) {
+	c.authenticate(r, impu, list, func(a hss.MultimediaAuthAnswer, sim bool) {
+		impi := a.IMPI
 		if sim {
 			c.limitForSIM(list)
+		}
+		for i := range list {
+			list[i].SIM, list[i].Password = sim, len(a.HA1)+len(a.ShortHA1) > 0
 		}
 		if c.elsewhere(impi) {
 			r.Layer().Env().After(stateLag, func() { c.assign(r, impi, impu, list, all) })

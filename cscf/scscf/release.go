@@ -109,7 +109,7 @@ func (e *dialogSet) releasable(k hash) bool {
 	return !e.confirmed() || slices.ContainsFunc(e.Dialogs, func(d dialog) bool { return d.Confirmed && e.addressable(k, &d) })
 }
 
-// removed reports whether a party of a session is no subscriber any more. An outside HSS says so by an RTR.
+// removed reports whether a party of a session is no subscriber any more. Of a Transient one, only an RTR says so.
 func (l *dialogs) removed(e *dialogSet, impi string) bool {
 	if l.c.live == nil || impi == "" || impi == e.Owner && e.OwnerExternal || impi == e.Callee && e.CalleeExternal {
 		return false

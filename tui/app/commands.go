@@ -163,6 +163,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "sms send", Takes: "TO", Role: api.Operator, Ask: pressed(sms(""), "a")(""), With: pressed(sms(""), "a")},
 		{Words: "hss peers", Also: "diameter", Ask: peers},
 		{Words: "hss probe", Takes: "IDENTITY", Ask: pressed(peers, "p")(""), With: pressed(peers, "p")},
+		{Words: "hss replace", Takes: "OLD", Role: api.Administrator, Ask: pressed(peers, "s")(""), With: pressed(peers, "s")},
 		{Words: "ifc list", Ask: ifcs},
 		{Words: "ifc show", Takes: "PRIORITY", Ask: ifcs, With: searched(ifcs)},
 		{Words: "ifc add", Role: api.Administrator, Ask: pressed(ifcs, "a")("")},

@@ -1,6 +1,7 @@
-// Package hss is the screen of the Diameter peers, with a probe of the outside HSS.
+// Package hss is the screen of the Diameter peers, with a probe of the outside HSS and the
+// replacement of a SIM.
 //
-// It changes nothing, and never receives a secret. While the node fails, the last list
+// It never receives a secret. While the node fails, the last list
 // stays, with the error.
 package hss
 
@@ -83,12 +84,15 @@ func (s Peers) head(w, h int) []string {
 	return draw.Crop(lines, w, h/2)
 }
 
-// Keys open the probe, and move in the list.
+// Keys open the forms, and move in the list.
 func (s Peers) Keys(c *view.Context) []view.Key {
 	probe := view.Key{On: []string{"p"}, Help: "probe", Hint: true, Do: func() (view.Screen, []view.Ask) {
 		return s, []view.Ask{view.Open{Screen: form.New(probeForm()), Modal: true}}
 	}}
-	return append([]view.Key{probe}, s.list.Keys(s.items(), c.Height-len(s.head(c.Width, c.Height)), func(l view.List) view.Screen { s.list = l; return s })...)
+	replace := view.Key{On: []string{"s"}, Help: "replace a SIM", Do: func() (view.Screen, []view.Ask) {
+		return s, []view.Ask{view.Open{Screen: form.New(replaceForm()), Modal: true}}
+	}}
+	return append([]view.Key{probe, replace}, s.list.Keys(s.items(), c.Height-len(s.head(c.Width, c.Height)), func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
 // Update reads the peers.

@@ -53,6 +53,7 @@ var samples = []sample{
 
 	pin(gateway.RequestQuery, state.ICSCF, "\x01\x00\x00\x14\xc0\x00\x01\x2e\x01\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x01", "\x01\x00\x00\x14"),
 	pin(adminquery.ProbeHSS, state.ICSCF, "probe sip:a@b ", `[{"request":"LIR","ok":false,"ms":0}]`),
+	pin(adminquery.FetchUser, state.ICSCF, `fetch "sip:a@b"`, `"a"`),
 	pin(adminquery.DeregisterOutside, state.ICSCF, "deregister deactivated a@b", "true"),
 
 	pin(adminquery.Media, state.Voicemail, `{"op":"voicemail list","user":""}`, `{"result":{}}`),

@@ -111,6 +111,7 @@ var Calls = []struct {
 	{api.Viewer, "POST /v1/ifc/check", "{}"},
 	{api.Viewer, "GET /v1/hss/peers", ""},
 	{api.Viewer, "GET /v1/hss/probe?identity=x", ""},
+	{api.Administrator, "POST /v1/hss/replace", "{}"},
 	{api.Operator, "POST /v1/calls/hangup", `{"user":"x"}`},
 	{api.Operator, "POST /v1/user/deregister?identity=x", ""},
 	{api.Administrator, "POST /v1/ifc", "{}"},

@@ -22,3 +22,8 @@ func (s *Source) ProbeHSS(_ context.Context, identity, _ string) (api.HSSProbe, 
 	}
 	return api.HSSProbe{Identity: "sip:" + identity + "@ims.test", Steps: []api.HSSProbeStep{step}}, nil
 }
+
+// ReplaceSIM accepts any two.
+func (s *Source) ReplaceSIM(_ context.Context, r api.HSSReplacement) (api.DialPlanResult, error) {
+	return api.DialPlanResult{Text: r.New + " replaces " + r.Old}, nil
+}

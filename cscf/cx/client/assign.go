@@ -15,6 +15,9 @@ import (
 	"bellwether/cscf/routing/home"
 )
 
+// errNoProfile is ErrIdentityNotRegistered from an HSS that says nothing about the user's services.
+var errNoProfile = fmt.Errorf("the SAA has no User-Data: %w", hss.ErrIdentityNotRegistered)
+
 // ServerAssignment sends an SAR. That of a de-registration follows its reply, so a
 // user can always de-register.
 func (c *Client) ServerAssignment(q hss.ServerAssignment, reply func(hss.ServerAssignmentAnswer, error)) {
@@ -36,6 +39,9 @@ func (c *Client) ServerAssignment(q hss.ServerAssignment, reply func(hss.ServerA
 func (c *Client) register(q hss.ServerAssignment, reply func(hss.ServerAssignmentAnswer, error)) {
 	async(c.users, func(ctx context.Context) (none hss.ServerAssignmentAnswer, err error) {
 		user := hss.UserAuthorization{IMPI: q.IMPI, IMPU: q.IMPU, CallID: q.CallID}
+		if err := c.authorizeLate(ctx, user); err != nil {
+			return none, err
+		}
 		return none, c.reauthorizing(ctx, user, func() error { return c.download(ctx, q) })
 	}, func(none hss.ServerAssignmentAnswer, err error) {
 		st := c.cfg.Env.State()
@@ -56,13 +62,15 @@ func (c *Client) register(q hss.ServerAssignment, reply func(hss.ServerAssignmen
 func (c *Client) download(ctx context.Context, q hss.ServerAssignment) error {
 	saa, err := c.exchange(ctx, q.CallID, c.cfg.Route.SAR(q, c.cfg.ServerName))
 	if q.Type == hss.UnregisteredUser && c.absent(q.IMPU, saa, err) {
-		return hss.ErrIdentityNotRegistered
+		return errNoProfile
 	}
 	if err != nil {
 		return err
 	}
 	put, err := c.mergeProfile(ctx, q.IMPI, saa.Bytes(diameter.UserData))
 	switch {
+	case errors.Is(err, errOmitted):
+		return err
 	case errors.Is(err, errNoUser) && q.Type == hss.UnregisteredUser:
 		q.Type = hss.AdministrativeDeregistration // or the HSS would send the other cores here for this PSI
 		_, _ = c.exchange(ctx, q.CallID, c.cfg.Route.SAR(q, c.cfg.ServerName))
@@ -76,7 +84,7 @@ func (c *Client) download(ctx context.Context, q hss.ServerAssignment) error {
 	if q.Type == hss.ReRegistration && isStored(c.cfg.Env.State(), put) {
 		return nil
 	}
-	return c.commit(state.Command{PutExternal: put})
+	return c.store(ctx, put)
 }
 
 // absent reports whether the SAA for an unregistered user means a subscriber without a profile.
@@ -85,5 +93,7 @@ func (c *Client) absent(impu string, saa *diameter.Message, err error) bool {
 	if err == nil {
 		return len(saa.Bytes(diameter.UserData)) == 0
 	}
-	return errors.Is(err, hss.ErrUserUnknown) && home.Absent(c.cfg.Env.State(), impu)
+	st := c.cfg.Env.State()
+	_, stored := st.PrivateIdentity(impu)
+	return errors.Is(err, hss.ErrUserUnknown) && (stored || home.Absent(st, impu))
 }

@@ -13,25 +13,29 @@ import (
 )
 
 // MultimediaAuth sends an MAR, unless the REGISTER answers a recent AKA challenge.
-// A P-CSCF asks only about stored users.
+// A P-CSCF asks only about registered users.
 func (c *Client) MultimediaAuth(q hss.MultimediaAuth, reply func(hss.MultimediaAuthAnswer, error)) {
 	impi, local := c.lookup(q.IMPU)
-	if local || impi == "" && c.cfg.Env.Group.Kind == state.PCSCF {
+	if local {
 		c.Embedded.MultimediaAuth(q, reply)
+		return
+	}
+	if impi == "" && c.cfg.Env.Group.Kind == state.PCSCF {
+		reply(hss.MultimediaAuthAnswer{}, hss.ErrUserUnknown)
 		return
 	}
 	if a, ok := c.secrets.answered(&q, time.Now()); ok {
 		reply(a, nil)
 		return
 	}
-	slots, named := c.strangers, q.IMPI != ""
+	slots, named, pairs := c.strangers, q.IMPI != "", !premature(q.IMPI, q.IMPU)
 	if impi != "" {
 		slots = c.users
 	}
 	q.IMPI = cx.UserName(cmp.Or(q.IMPI, impi), q.IMPU)
 	own := impi != "" && hss.MultimediaAuthAnswer{IMPI: impi}.Accepts(q.IMPI)
 	async(slots, func(ctx context.Context) (d cx.AuthData, err error) {
-		if !own {
+		if !own || !pairs {
 			return c.fetchSecrets(ctx, q)
 		}
 		err = c.reauthorizing(ctx, hss.UserAuthorization{IMPI: impi, IMPU: q.IMPU, CallID: q.CallID}, func() (err error) {
@@ -51,7 +55,8 @@ func (c *Client) MultimediaAuth(q hss.MultimediaAuth, reply func(hss.MultimediaA
 			}
 		case !named || q.IMPI == impi || !errors.Is(err, hss.ErrIdentitiesDontMatch):
 			refusal, refused := errors.AsType[*hss.Refusal](err)
-			if err = hss.ErrUserUnknown; refused && own {
+			unpaired := !pairs && errors.Is(err, hss.ErrIdentitiesDontMatch)
+			if err = hss.ErrUserUnknown; refused && own && !unpaired {
 				err = &hss.Refusal{Decision: err, Answer: refusal.Answer}
 			}
 		}

@@ -6,20 +6,22 @@
 //
 // Invariants:
 //   - A question about a local subscriber is answered at once by the embedded HSS.
-//   - A profile enters the cluster state, as an external subscriber, only through an
-//     SAR, which only an authenticated request causes. Secrets never do.
+//   - A profile enters the cluster state, as an external subscriber, only through an SAR.
+//     Secrets never do. It stays after the registration, and only a profile or an RTR from
+//     the HSS takes anything from it.
 //   - Questions in progress, and the secrets of unregistered users, are bounded.
 //
 // Failure modes: while the HSS is unavailable, a registered user is served from the
-// stored profile, and authenticated with the secrets in this process's memory. Other
-// questions fail with an error that is none of the decisions of package hss.
+// stored profile, and authenticated with the secrets in this process's memory. Calls to any
+// stored user are served too. Other questions fail with an error that is none of the
+// decisions of package hss.
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +30,6 @@ import (
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/role"
-	"bellwether/cscf/routing/home"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -74,11 +75,11 @@ func New(cfg Config) *Client {
 	return &Client{Embedded: cfg.Local, cfg: cfg, strangers: slots(), users: slots(), releases: slots(), parsers: make(chan struct{}, maxParsers)}
 }
 
-// lookup returns the stored subscriber of an identity, if any, and whether the
-// identity is the embedded HSS's.
+// lookup returns the stored subscriber of an identity, unless that is released, and whether
+// the identity is the embedded HSS's.
 func (c *Client) lookup(impu string) (impi string, local bool) {
 	st := c.cfg.Env.State()
-	if impi, ok := st.PrivateIdentity(impu); ok {
+	if impi, ok := st.PrivateIdentity(impu); ok && !st.Released(impi) {
 		return impi, !st.External(impi)
 	}
 	return "", hss.IsPSI(st, impu)
@@ -94,8 +95,9 @@ func telURI(impu string) string {
 	return ""
 }
 
-// stored reports whether the cluster state has an identity, as a subscriber's or a PSI.
-func (c *Client) stored(impu string) bool {
+// current reports whether the cluster state is up to date about an identity, which is a
+// subscriber's or a PSI.
+func (c *Client) current(impu string) bool {
 	impi, local := c.lookup(impu)
 	return local || impi != ""
 }
@@ -132,65 +134,6 @@ func (c *Client) exchange(ctx context.Context, callID string, request *diameter.
 
 func (c *Client) commit(cmd state.Command) error {
 	done := make(chan error, 1)
-	c.cfg.Env.Propose(cmd, func(r state.Result, err error) { done <- errors.Join(err, r.Check()) })
+	c.cfg.Env.Propose(cmd, func(r state.Result, err error) { done <- cmp.Or(r.Check(), err) })
 	return <-done
-}
-
-// UserAuthorization sends a UAR for a user whose profile is not stored.
-func (c *Client) UserAuthorization(q hss.UserAuthorization, reply func(hss.UserAuthorizationAnswer, error)) {
-	if c.stored(q.IMPU) {
-		c.Embedded.UserAuthorization(q, reply)
-		return
-	}
-	async(c.strangers, func(ctx context.Context) (hss.UserAuthorizationAnswer, error) {
-		if _, err := c.exchange(ctx, q.CallID, c.cfg.Route.UAR(q)); err != nil {
-			return hss.UserAuthorizationAnswer{}, err
-		}
-		impi := cx.UserName(q.IMPI, q.IMPU)
-		server, _ := c.cfg.Env.State().Settled(state.SCSCF, impi) // by another implicit registration set
-		return hss.UserAuthorizationAnswer{IMPI: impi, Server: server}, nil
-	}, reply)
-}
-
-// LocationInfo sends an LIR for a user whose profile is not stored, and downloads the
-// profile if the user has services while unregistered. The SIP form of a stored number is
-// unknown, so that the caller goes on to the tel URI. An unknown number is tried as an MSISDN.
-func (c *Client) LocationInfo(q hss.LocationInfo, reply func(hss.LocationInfoAnswer, error)) {
-	if c.stored(q.IMPU) || c.stored(telURI(q.IMPU)) {
-		c.Embedded.LocationInfo(q, reply)
-		return
-	}
-	async(c.users, func(ctx context.Context) (none hss.LocationInfoAnswer, err error) {
-		lia, err := c.exchange(ctx, q.CallID, c.cfg.Route.LIR(q))
-		if err != nil {
-			return none, err
-		}
-		if name := lia.Text(diameter.ServerName); name != "" && name != c.cfg.ServerName {
-			return none, hss.ErrIdentityNotRegistered
-		}
-		if impi, _ := c.lookup(q.IMPU); impi != "" { // the user has registered meanwhile
-			return none, nil
-		}
-		return none, c.download(ctx, hss.ServerAssignment{IMPU: q.IMPU, Type: hss.UnregisteredUser, CallID: q.CallID})
-	}, func(none hss.LocationInfoAnswer, err error) {
-		switch msisdn := c.asMSISDN(q.IMPU); {
-		case errors.Is(err, hss.ErrUserUnknown) && msisdn != "":
-			q.IMPU = msisdn
-			c.LocationInfo(q, reply)
-		case err != nil:
-			reply(none, err)
-		default:
-			c.Embedded.LocationInfo(q, reply)
-		}
-	})
-}
-
-// asMSISDN returns another form of a number as Open5GS and PyHSS write it, or "".
-func (c *Client) asMSISDN(impu string) string {
-	if !strings.Contains(impu, ";phone-context=") {
-		return home.WithoutPlus(impu)
-	}
-	u, _ := sipmsg.ParseURI(impu) // it is canonical
-	digits, _ := home.Network{Domain: c.cfg.Domain}.LocalNumber(c.cfg.Env.State(), u)
-	return home.WithoutPlus("tel:" + home.WithPlus("tel:"+digits))
 }

@@ -12,13 +12,19 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/ifc"
+	"bellwether/cscf/routing/home"
 )
 
-var errNoUser = errors.New("the document has no public user identity")
+var (
+	errNoUser = errors.New("the document has no public user identity")
+	// errOmitted refuses a profile that would leave a stored user without any identity. Open5GS
+	// sends one while it pairs the number with another IMSI.
+	errOmitted = &hss.Refusal{Decision: hss.ErrAuthorizationRejected, Answer: "without the user's number; check its MSISDN there, and restart Open5GS after a change"}
+)
 
 // mergeProfile returns the command that stores User-Data. A document is one implicit
 // registration set: it replaces the stored sets that it overlaps, and the others stay.
-// PSIs are left out. An empty impi is taken from the document.
+// PSIs are left out, and a number keeps its stored forms. An empty impi is taken from the document.
 func (c *Client) mergeProfile(ctx context.Context, impi string, userData []byte) (*state.PutExternal, error) {
 	select {
 	case c.parsers <- struct{}{}:
@@ -57,6 +63,17 @@ func (c *Client) mergeProfile(ctx context.Context, impi string, userData []byte)
 			if n, ok := setOf[id.URI]; ok {
 				replaced[n], set = true, min(set, n)
 			}
+		}
+	}
+	omitted := slices.DeleteFunc(slices.Clone(old.Identities), func(id state.Identity) bool {
+		return id.Barred || !replaced[id.Set] || slices.ContainsFunc(sub.Identities, func(sent state.Identity) bool { return sent.URI == id.URI })
+	})
+	if len(omitted) > 0 && sub.Usable() == "" {
+		return nil, errOmitted
+	}
+	for _, id := range omitted {
+		if i := slices.IndexFunc(sub.Identities, func(sent state.Identity) bool { return !sent.Barred && home.SameMSISDN(sent.URI, id.URI) }); i >= 0 {
+			sub.Identities = slices.Insert(sub.Identities, i, id)
 		}
 	}
 	for i := range sub.Identities {
@@ -106,5 +123,5 @@ func filterIdentities(profiles []ifc.Profile, keep func(ifc.Identity) bool) (out
 func isStored(st *state.State, put *state.PutExternal) bool {
 	old, _ := st.Subscription(put.Subscriber.IMPI)
 	profile := cmp.Or(st.Profile(old.IMPI), new(state.Profile))
-	return old.Realm == put.Subscriber.Realm && slices.Equal(old.Identities, put.Subscriber.Identities) && profile.XML == put.XML
+	return !st.Released(old.IMPI) && old.Realm == put.Subscriber.Realm && slices.Equal(old.Identities, put.Subscriber.Identities) && profile.XML == put.XML
 }

@@ -48,14 +48,29 @@ func (c *Client) update(ctx context.Context, impi string, userData []byte) (diam
 		return diameter.NotSupportedUserData, err
 	}
 	put.Update = true
-	err = c.commit(state.Command{PutExternal: put})
+	err = c.store(ctx, put)
 	return cx.Result(err), err
 }
 
-// terminate de-registers all identities of a user (TS 29.228 §6.1.3).
+// terminate carries out an RTR (TS 29.228 §6.1.3).
 func (c *Client) terminate(ctx context.Context, st *state.State, impi string, reason cx.Reason) error {
+	permanent := reason == cx.PermanentTermination
+	if err := c.deregister(ctx, impi, permanent); err != nil {
+		return err
+	}
+	remove := &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi), Permanent: permanent, Keep: !permanent && !st.Transient(impi)}
+	err := c.commit(state.Command{RemoveExternal: remove})
+	if refusal, ok := errors.AsType[*state.Error](err); ok && refusal.Code == state.Unsupported {
+		// The profile must go, also while a controller that is down holds up the schema.
+		return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: remove.Revision}})
+	}
+	return err
+}
+
+// deregister ends all registrations of a user, and with permanent the calls too.
+func (c *Client) deregister(ctx context.Context, impi string, permanent bool) error {
 	event := "deactivated" // the phone registers again
-	if reason == cx.PermanentTermination {
+	if permanent {
 		event = "rejected"
 	}
 	assignedSCSCF := func(ctx context.Context, query []byte) ([]byte, error) {
@@ -68,17 +83,10 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 	if err != nil && !errors.Is(err, errUnassigned) {
 		return err
 	}
-	if reason == cx.PermanentTermination {
+	if permanent {
 		c.endCalls(ctx, impi)
 	}
-	remove := func(permanent bool) error {
-		return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi), Permanent: permanent}})
-	}
-	err = remove(reason == cx.PermanentTermination)
-	if refusal, ok := errors.AsType[*state.Error](err); ok && refusal.Code == state.Unsupported {
-		return remove(false) // the profile must go, also while a controller that is down holds up the schema
-	}
-	return err
+	return nil
 }
 
 // endCalls ends the calls of a removed user (TS 24.229 §5.4.1.5), but for emergency calls.

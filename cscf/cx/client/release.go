@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// releaseDelay is how long a profile outlasts its registration: the S-CSCF still
-	// needs it for third-party REGISTERs, and has to give up the assignment.
+	// releaseDelay is how long the release waits after a registration: the S-CSCF has
+	// third-party REGISTERs to send, and the assignment to give up.
 	releaseDelay  = time.Second
 	sweepInterval = 2 * time.Minute
 )
@@ -25,11 +25,11 @@ func (c *Client) releaseSoon(q hss.ServerAssignment) {
 	})
 }
 
-// release de-registers a user at the HSS and removes the profile, unless the user has
+// release de-registers a user at the HSS and notes that in the state, unless the user has
 // an S-CSCF or a later revision.
 func (c *Client) release(ctx context.Context, q hss.ServerAssignment, revision uint64) error {
 	st := c.cfg.Env.State()
-	if _, assigned := st.Assignment(state.SCSCF, q.IMPI); assigned || revision == 0 || st.ExternalRevision(q.IMPI) != revision {
+	if _, assigned := st.Assignment(state.SCSCF, q.IMPI); assigned || revision == 0 || st.Released(q.IMPI) || st.ExternalRevision(q.IMPI) != revision {
 		return nil
 	}
 	sub, _ := st.Subscription(q.IMPI)
@@ -41,8 +41,8 @@ func (c *Client) release(ctx context.Context, q hss.ServerAssignment, revision u
 	if saa, err := c.exchange(ctx, q.CallID, c.cfg.Route.SAR(q, c.cfg.ServerName)); err != nil && (saa == nil || !saa.Result().Permanent()) {
 		return err
 	}
-	err := c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: q.IMPI, Revision: revision}})
-	if err == nil && c.cfg.Env.State().External(q.IMPI) {
+	err := c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: q.IMPI, Revision: revision, Keep: !st.Transient(q.IMPI)}})
+	if err == nil && c.cfg.Env.State().ExternalRevision(q.IMPI) > revision {
 		// The user has registered meanwhile, and the HSS may have got that SAR first.
 		q.IMPU, q.Type = first.URI, hss.Registration
 		_, err = c.exchange(ctx, q.CallID, c.cfg.Route.SAR(q, c.cfg.ServerName))

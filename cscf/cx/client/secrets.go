@@ -129,7 +129,7 @@ func (c *secretCache) fallback(st *state.State, q hss.MultimediaAuth, now time.T
 
 func (s *secrets) current(st *state.State) bool {
 	sub, ok := st.Subscription(s.impi)
-	return ok && sub.Since == s.since
+	return ok && sub.Since == s.since && !st.Released(s.impi)
 }
 
 // retain keeps the secrets with which a user has registered.

@@ -63,10 +63,14 @@ type world struct {
 	phones     int
 }
 
-func inWorld(t *testing.T, name string, f func(*world)) {
+func inWorld(t *testing.T, name string, f func(*world)) { inWorldOf(t, state.Version, name, f) }
+
+// inWorldOf is inWorld for a core with some schema.
+func inWorldOf(t *testing.T, schema int, name string, f func(*world)) {
 	t.Run(name, func(t *testing.T) {
 		virtualtime.Test(t, func(t *testing.T) {
 			w := newWorld(t)
+			w.core.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: schema}})
 			w.startHSS()
 			w.startCore(w.network.Dialer("10.0.1.1"), state.PCSCF, state.ICSCF, state.SCSCF)
 			w.core.Sleep(time.Second)
@@ -260,7 +264,7 @@ func (p *phone) register(want int, headers ...string) {
 func (p *phone) authorize(response *sipmsg.Message) {
 	nonce := string(regexp.MustCompile(`nonce="([^"]*)"`).FindSubmatch(response.Bytes())[1])
 	password, algorithm := p.password, "MD5"
-	if random, autn, ok := digest.OpenAKANonce(nonce); ok && (p.IMPI == sim || p.IMPI == imsi) {
+	if random, autn, ok := digest.OpenAKANonce(nonce); ok && (p.IMPI == sim || p.IMPI == imsi || p.IMPI == newIMSI) {
 		r, auts, err := p.card.Challenge(random, autn)
 		if password, algorithm = string(r.RES), "AKAv1-MD5"; err != nil {
 			algorithm += fmt.Sprintf(", auts=%q", base64.StdEncoding.EncodeToString(auts[:]))
@@ -288,12 +292,12 @@ func (p *phone) refused(uri string, want int) {
 	}
 }
 
-// wantServer checks the user's S-CSCF at the HSS, and that core has the profile only as that S-CSCF.
+// wantServer checks the user's S-CSCF at the HSS, and that core relies on the profile only as that S-CSCF.
 func (w *world) wantServer(impi, want string) {
 	w.Helper()
 	got, _ := w.home.State().RemoteServer(impi)
-	if _, stored := w.core.State().Subscription(impi); got.Name != want || stored != (want == "sip:core") {
-		w.Fatalf("%s has the S-CSCF %q, want %q; profile stored: %t", impi, got.Name, want, stored)
+	if current := w.core.State().External(impi) && !w.core.State().Released(impi); got.Name != want || current != (want == "sip:core") {
+		w.Fatalf("%s has the S-CSCF %q, want %q; profile in use: %t", impi, got.Name, want, current)
 	}
 }
 

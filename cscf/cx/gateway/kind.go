@@ -34,5 +34,8 @@ type responder struct {
 
 func (r responder) Queries() role.Handlers {
 	g := r.gateway
-	return role.Handlers{role.Handle(RequestQuery, g.forward), role.Handle(adminquery.ProbeHSS, g.probe), role.Handle(adminquery.DeregisterOutside, g.deregister)}
+	return role.Handlers{
+		role.Handle(RequestQuery, g.forward), role.Handle(adminquery.ProbeHSS, g.probe), role.Handle(adminquery.FetchUser, g.fetch),
+		role.Handle(adminquery.DeregisterOutside, g.deregister),
+	}
 }

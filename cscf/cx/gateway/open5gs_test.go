@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"cmp"
 	"crypto/rand"
 	"regexp"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
+	"bellwether/cscf/hss"
 	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/role"
 	"bellwether/cscf/service/dialplan"
@@ -21,6 +23,7 @@ import (
 
 const (
 	imsi      = "001010000000001@" + domain
+	newIMSI   = "001010000000009@" + domain
 	msisdn    = "4915112345678"
 	msisdnSIP = "sip:" + msisdn + "@" + domain
 )
@@ -32,20 +35,22 @@ var msisdnForms = []string{
 	"sip:" + msisdn + ";phone-context=geo-local." + domain + "@" + domain + ";user=phone",
 }
 
-// open5GS answers as the HSS of Open5GS 2.8.0 does, in a realm of its own, for one SIM.
+// open5GS answers as the HSS of Open5GS 2.8.0 does, in a realm of its own, for two SIMs and one number.
 type open5GS struct {
 	extra      string // a further identity in the profile
+	holder     string // of the number, if that is not imsi
 	ignoreAUTS bool
 	failing    diameter.Command
 
 	mu     sync.Mutex
 	owners map[string]string // the first IMPI that each identity came with
+	first  map[string]string // the first identity of each IMPI, which is barred
 	seq    uint64
 }
 
 func (h *open5GS) pair(impu, impi string) bool {
 	if h.owners[impu] == "" {
-		h.owners[impu] = impi
+		h.owners[impu], h.first[impi] = impi, cmp.Or(h.first[impi], impu)
 	}
 	return h.owners[impu] == impi
 }
@@ -54,10 +59,10 @@ func (h *open5GS) answer(m *diameter.Message) (diameter.Result, diameter.AVPs) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	impi, impu := m.Text(diameter.UserName), m.Text(diameter.PublicIdentity)
-	switch {
+	switch kind := hss.AssignmentType(m.Uint32(diameter.ServerAssignmentType)); {
 	case m.Command == h.failing:
 		return diameter.UnableToComply, nil
-	case m.Command == diameter.UserAuthorization && (impi == imsi || impi == msisdn+"@"+domain):
+	case m.Command == diameter.UserAuthorization && (impi == imsi || impi == newIMSI || impi == msisdn+"@"+domain):
 		h.pair(impu, impi)
 		return diameter.FirstRegistration, nil
 	case m.Command == diameter.LocationInfo:
@@ -68,16 +73,18 @@ func (h *open5GS) answer(m *diameter.Message) (diameter.Result, diameter.AVPs) {
 		return diameter.Success, h.vector(m)
 	case h.owners[impu] == "":
 		return diameter.UserUnknown, nil
-	case impi == "": // UNREGISTERED_USER
+	case impi != "" && h.owners[impu] != impi:
+		return diameter.IdentitiesDontMatch, nil
+	case kind != hss.Registration && kind != hss.ReRegistration:
 		return diameter.Success, nil
 	}
 	var more string
-	for _, uri := range []string{msisdnSIP, "tel:" + msisdn, h.extra} {
-		if uri != "" && h.pair(uri, impi) {
+	for _, uri := range []string{"sip:" + impi, msisdnSIP, "tel:" + msisdn, h.extra} {
+		if uri != "" && impi == cmp.Or(h.holder, imsi) && h.pair(uri, impi) && uri != h.first[impi] {
 			more += "<PublicIdentity><Identity>" + uri + "</Identity></PublicIdentity>"
 		}
 	}
-	profile := strings.Replace(userData(impi, impu, more), "<Identity>", "<BarringIndication>1</BarringIndication><Identity>", 1)
+	profile := strings.Replace(userData(impi, h.first[impi], more), "<Identity>", "<BarringIndication>1</BarringIndication><Identity>", 1)
 	return diameter.Success, diameter.AVPs{diameter.UserData.Text(profile)}
 }
 
@@ -89,13 +96,11 @@ func (h *open5GS) vector(mar *diameter.Message) diameter.AVPs {
 	}
 	h.seq++
 	v := keys.Vector([16]byte([]byte(rand.Text())), aka.NewSQN(h.seq, 0), [2]byte{})
-	return cx.AuthData{IMPI: imsi, Vectors: []aka.Vector{v}}.AVPs()
+	return cx.AuthData{IMPI: mar.Text(diameter.UserName), Vectors: []aka.Vector{v}}.AVPs()
 }
 
 func (w *world) startOpen5GS(h *open5GS) {
-	if h.owners = map[string]string{}; w.core.State().Schema() < state.Version {
-		w.core.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}})
-	}
+	h.owners, h.first = map[string]string{}, map[string]string{}
 	w.scriptHSSAs(diameter.Identity{Host: "hss", Realm: "localdomain"}, h.answer)
 }
 
@@ -165,7 +170,7 @@ func TestAHandsetThatIsOff(t *testing.T) {
 		}
 		caller.refused("tel:+4915100000000", 404)
 	})
-	inWorld(t, "its mailbox answers, also with a trunk and after a restart of the HSS", func(w *world) {
+	mailboxAnswers := func(w *world) {
 		w.startOpen5GS(&open5GS{})
 		w.core.NewEngineAt(w.core.AddGroup(state.Voicemail, "a"), "media").Start(mediaServer{})
 		handset, caller := w.registered(imsi), w.registered(local)
@@ -187,6 +192,12 @@ func TestAHandsetThatIsOff(t *testing.T) {
 		w.startOpen5GS(&open5GS{})
 		call(msisdnForms...)
 		call("sip:015112345678@" + domain)
+	}
+	inWorld(t, "its mailbox answers, also with a trunk and after a restart of the HSS", mailboxAnswers)
+	inWorldOf(t, state.LastingVersion-1, "also during an upgrade, which stores no such user", func(w *world) {
+		if mailboxAnswers(w); w.core.State().External(imsi) {
+			w.Error("the user is stored")
+		}
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 	"bellwether/cscf/service/sms/pdu"
 )
 
-func TestSMSForAUserWhoseProfileIsGone(t *testing.T) {
+func TestSMSForAUserWhoIsNotRegistered(t *testing.T) {
 	const digits = "4915112345678"
 	inWorld(t, "the texts wait for the next registration", func(w *world) {
 		w.core.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: state.SMSVersion}})

@@ -7,11 +7,12 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
-// Absent reports whether an identity has the mailbox of an outside HSS's user whose profile is
-// not stored, as while the phone is off.
+// Absent reports whether an identity has the mailbox of an outside HSS's user who is not stored:
+// one whose last registration has ended before state.LastingVersion.
 func Absent(st *state.State, identity string) bool {
 	u := st.UserServices(identity)
-	return u.Mailbox() && u.Owner.External && u.Owner != state.UnknownOwner && u.Owner != state.GroupOwner && !subscribed(st, identity) && hasHSS(st)
+	return u.Mailbox() && u.Owner.External && u.Owner != state.UnknownOwner && u.Owner != state.GroupOwner &&
+		!subscribed(st, identity) && !st.External(u.Owner.IMPI) && hasHSS(st)
 }
 
 // hasHSS is false for the state of a ring, which marks the owners of all mailboxes as external.

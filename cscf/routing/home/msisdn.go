@@ -49,6 +49,40 @@ func WithPlus(identity string) string {
 	return ""
 }
 
+// bareNumber is WithPlus also for the SIP form of such a number.
+func bareNumber(identity string) string {
+	if IMSI(identity) != "" {
+		return ""
+	}
+	_, user, _ := strings.Cut(identity, ":")
+	user, _, _ = strings.Cut(user, "@")
+	return WithPlus("tel:" + user)
+}
+
+// BareMSISDN reports whether a SIP or tel identity is an international number without its +.
+func BareMSISDN(identity string) bool { return bareNumber(identity) != "" }
+
+// SameMSISDN reports whether two identities are forms of one BareMSISDN.
+func SameMSISDN(a, b string) bool { return BareMSISDN(a) && bareNumber(a) == bareNumber(b) }
+
+// Global returns a subscriber's identity as people are shown it: with the + that the number lacks
+// in the subscriber's tel URI. It returns any other identity as it is.
+func Global(st *state.State, identity string) string {
+	number := bareNumber(identity)
+	if number == "" {
+		return identity
+	}
+	impi, ok := st.PrivateIdentity("tel:" + number[1:])
+	if own, _ := st.PrivateIdentity(identity); !ok || own != impi {
+		return identity
+	}
+	global := strings.Replace(identity, ":", ":+", 1)
+	if taken(st, global) || taken(st, "tel:"+number) { // a call back would reach somebody else
+		return identity
+	}
+	return global
+}
+
 // WithoutPlus returns a canonical tel URI with a global number as Open5GS and PyHSS write it,
 // without the +. For any other identity it returns "".
 func WithoutPlus(identity string) string {

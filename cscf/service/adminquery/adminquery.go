@@ -20,6 +20,9 @@ type Identities struct{ IMPU, IMPI string }
 var (
 	// ProbeHSS has the I-CSCF with the Diameter connections ask the outside HSS.
 	ProbeHSS = role.Query[Identities, []api.HSSProbeStep]{Name: "probe", Encoding: role.Words, Idempotent: true, MaxWait: maxWait}
+	// FetchUser has that I-CSCF store the profile of a canonical identity. The reply is "", or why
+	// the HSS gives none; the error says that the HSS is unavailable.
+	FetchUser = role.Query[string, string]{Name: "fetch", Encoding: role.JSON, Idempotent: true, MaxWait: maxWait}
 	// DeregisterOutside has an I-CSCF send an RTR to another core; false if it is not connected to the user's S-CSCF.
 	DeregisterOutside = role.Query[service.Deregistration, bool]{Name: "deregister", Encoding: role.Words, Idempotent: true, MaxWait: maxWait}
 

@@ -43,6 +43,9 @@ func (c Rules) maxWishes() int { return max(32, 2*c.MaxContacts) }
 type Wish struct {
 	Contact
 	Lifetime time.Duration // 0: remove
+
+	// SIM says that a SIM has authenticated the REGISTER, and Password that its user has a password too.
+	SIM, Password bool
 }
 
 // Wishes reads the contacts of a REGISTER; all means "*", that every contact

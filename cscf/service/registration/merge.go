@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"bellwether/cscf/sipmsg"
@@ -95,7 +96,20 @@ func (w *Wish) replaces(a *Contact) bool {
 	if w.Lifetime == 0 && (!w.Outbound || !a.Outbound) {
 		return SameURI(a.URI, w.URI)
 	}
-	return a.same(&w.Contact)
+	return a.same(&w.Contact) || w.supersedes(a)
+}
+
+// supersedes reports whether a is an earlier contact of the SIM that adds w, which is in one handset
+// at a time (TS 24.229 §5.4.1.2.2). Emergency contacts and the handset's other flows stay. Beside
+// phones with a password, a handset is known by its IMEI (RFC 7255).
+func (w *Wish) supersedes(a *Contact) bool {
+	switch {
+	case !w.SIM, w.Lifetime == 0, Emergency(*a), Emergency(w.Contact):
+		return false
+	case w.Outbound && a.Outbound && w.Instance() == a.Instance():
+		return false
+	}
+	return !w.Password || strings.Contains(strings.ToLower(a.Instance()), "urn:gsma:imei:")
 }
 
 // additions returns the entries that add or refresh a contact. Of entries with
