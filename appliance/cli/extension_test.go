@@ -36,7 +36,7 @@ func TestGroupsAreTargetsLikeUsers(t *testing.T) {
 	s.expect(OK, "user services bob", "Groups 60")
 	s.stdin = "a password\n"
 	s.expect(OK, "subscriber add bob@example.org --password-stdin")
-	s.expect(OK, "subscriber remove bob@example.org --dry-run", "bob stays a target of the route for 60, group 60")
+	s.expect(OK, "subscriber remove bob@example.org --dry-run", "route 60: callee group 60: member")
 	s.expect(OK, "group remove 60", "still a target of the route for +4930555010, group 61")
 	s.expect(OK, "groups", "60 (does not exist)")
 	s.expect(OK, "group set 61 --members 60,bob")

@@ -2,9 +2,9 @@ package cli
 
 // meant answers guesses that are reasonable and wrong.
 var meant = map[string]string{
-	"user add":           "use bellwether subscriber add",
-	"user password":      "use bellwether subscriber password IMPI",
-	"user passwd":        "use bellwether subscriber password IMPI",
+	"user password":      aboutNewPasswords,
+	"user passwd":        aboutNewPasswords,
+	"user rename":        "use bellwether user set USER --name NAME",
 	"user import":        "use bellwether subscriber import FILE.csv",
 	"user export":        "use bellwether subscriber export",
 	"extension":          aboutExtensions,
@@ -26,8 +26,6 @@ var meant = map[string]string{
 	"webcall url":        "use bellwether webcall status, which shows each proxy's page",
 	"call export":        "use bellwether cdr list --csv",
 	"cdr export":         "use bellwether cdr list --csv",
-	"user delete":        noDeregistration,
-	"user remove":        noDeregistration,
 	"user kick":          noDeregistration,
 	"cdr show":           "use bellwether cdr list, or bellwether call trace CALL-ID",
 	"call show":          "use bellwether call trace CALL-ID, or bellwether call list",
@@ -65,7 +63,7 @@ var meant = map[string]string{
 	"pairs":              "bellwether worker list shows each worker's standby",
 	"ack":                "use bellwether alarm ack KEY",
 
-	"add":               "use bellwether subscriber add IMPI",
+	"add":               "use bellwether user add NUMBER",
 	"import":            "use bellwether subscriber import FILE.csv",
 	"export":            "use bellwether subscriber export",
 	"aka":               "use bellwether subscriber add IMPI --aka",
@@ -138,7 +136,8 @@ const (
 	aboutCertificates = "bellwether cluster renew renews this node's certificate; cluster token and cluster issue certify another"
 	fixedMembers      = "use bellwether node remove NAME, node replace NAME for a new machine, or node drain NAME for maintenance"
 	aboutTraces       = "use bellwether call trace CALL-ID, or bellwether call trace --user IDENTITY"
-	aboutExtensions   = "an extension is a subscriber: use bellwether subscriber add NUMBER, or bellwether subscriber list"
+	aboutExtensions   = "an extension is a user: use bellwether user add NUMBER, or bellwether subscriber list"
+	aboutNewPasswords = "use bellwether user set USER --new-password, or --ask-password"
 	aboutEndedCalls   = "use bellwether cdr list"
 	aboutPasswords    = "the password is asked for, or read with --password-stdin"
 	whereLogsGo       = "a node logs to standard error; as a service: journalctl -u bellwether"
@@ -160,6 +159,8 @@ var meantInstead = map[string]string{
 	"bellwether call list --failed":             "use bellwether call failures",
 	"bellwether call list --csv":                "write --json, or bellwether cdr list --csv for calls that have ended",
 	"bellwether subscriber export --csv":        "leave it out: the export is CSV",
+	"bellwether user add --password":            "leave it out for a strong one, or give --ask-password or --password-stdin",
+	"bellwether user set --password":            "give --new-password, --ask-password or --password-stdin",
 	"bellwether subscriber add --password":      aboutPasswords,
 	"bellwether subscriber password --password": aboutPasswords,
 }

@@ -44,10 +44,8 @@ func (a *app) setPassword(ctx context.Context, c *api.Client, name string, secre
 	if err != nil {
 		return err
 	}
-	if len(secret.algorithms) == 0 && len(old.Algorithms) > 0 {
-		if err := secret.algorithms.Set(strings.Join(old.Algorithms, ",")); err != nil {
-			return fmt.Errorf("read the algorithms of %s: %w", old.IMPI, err)
-		}
+	if len(secret.algorithms) == 0 {
+		secret.algorithms = provisioning.AlgorithmsOf(old)
 	}
 	s := api.NewSubscriber{IMPI: old.IMPI, Realm: old.Realm, Identities: old.Identities, Keep: true, Was: old.Revision}
 	if err := a.secret(ctx, secret, &s); err != nil {

@@ -248,7 +248,7 @@ func (a *app) printInstalled(cfg *config.Config, r installed, answers wizard.Ans
 		fmt.Fprintf(&text, "\nTwo machines fail over automatically only with a witness, which may be a small machine in another subnet:\n"+
 			"  sudo bellwether cluster token NAME --role witness\nNote that %s.\n", joining.WitnessSecrets)
 	}
-	next := "  sudo bellwether subscriber add alice@" + cfg.SIP.Domain + "\n    (give the phone the user alice, the password and a service address)\n"
+	next := nextUser
 	if setup.IsMobile(answers) {
 		next = nextForHandsets
 	}

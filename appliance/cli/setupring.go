@@ -17,6 +17,6 @@ func (a *app) setUpPN(ctx context.Context, answers wizard.Answers) error {
 	if a.json {
 		return a.print(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": setup.PNDir})
 	}
-	return a.printLine("\nNext:\n  sudo bellwether pn subscriber add 1001\n    (give the phone the user 1001, the password and %s)\n"+
-		"  sudo bellwether pn token\n    (at a holder of the CA's key, such as the first PN; another machine joins with it, in its own wizard)\n  sudo bellwether\n    (shows the ring)", s.SIP().Addr())
+	return a.printLine("\nNext:\n" + nextUser +
+		"  sudo bellwether pn token\n    (at a holder of the CA's key, such as the first PN; another machine joins with it, in its own wizard)\n  sudo bellwether\n    (shows the ring)")
 }

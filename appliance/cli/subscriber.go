@@ -183,12 +183,12 @@ func (a *app) subscriberList() *cobra.Command {
 		}, a.printSubscribers),
 	}
 	sorted(c, &q.Sort, api.SubscriberColumns)
-	c.Flags().StringVar(&q.Match, "match", "", "only subscribers with this `TEXT` in the IMPI or an identity")
+	c.Flags().StringVar(&q.Match, "match", "", "only subscribers with this `TEXT` in the IMPI, the name or an identity")
 	return c
 }
 
 func (a *app) printSubscribers(all []api.Subscriber) error {
-	t := a.table(a.out, "IMPI", "REALM", "SECRET", "AKA", "IDENTITIES").spared("REALM", "AKA")
+	t := a.table(a.out, "IMPI", "NAME", "REALM", "SECRET", "AKA", "IDENTITIES").spared("REALM", "AKA").optional("NAME")
 	for _, s := range all {
 		aka := "no"
 		if s.AKA != nil {
@@ -198,7 +198,7 @@ func (a *app) printSubscribers(all []api.Subscriber) error {
 		if s.External {
 			secret, aka = "outside HSS", "-"
 		}
-		t.add(s.IMPI, s.Realm, secret, aka, provisioning.Notation(s.Identities))
+		t.add(s.IMPI, s.Name, s.Realm, secret, aka, provisioning.Notation(s.Identities))
 	}
 	return t.end()
 }
@@ -263,22 +263,27 @@ func (a *app) subscriberRemove() *cobra.Command {
 			if mailbox != "" {
 				mailbox = clean(mailbox) + "; see bellwether voicemail list\n"
 			}
-			targets := services.TargetNote(ctx, c, s.IMPI)
-			if targets != "" {
-				targets = clean(targets) + "\n"
+			references, targets := services.References(ctx, c, s.IMPI), ""
+			for _, line := range references.Lines() {
+				targets += clean(line) + "\n"
 			}
+			who := clean(strings.TrimSuffix(s.IMPI+" ("+s.Name+")", " ()"))
 			// Scripts of a time when nothing was asked go on working.
 			_, asked := a.terminal()
 			asked = asked && !f.yes && !a.json
 			if f.dry && a.json {
-				return a.print(s)
+				return a.print(struct {
+					api.Subscriber
+					References []api.Reference `json:"references,omitempty"`
+				}{s, references.All})
 			}
 			if f.dry || asked {
 				now := "not registered now"
 				if slices.ContainsFunc(s.Identities, func(id api.Identity) bool { _, err := c.User(ctx, id.URI); return err == nil }) {
 					now = "REGISTERED NOW"
 				}
-				fmt.Fprintf(a.out, "Plan: remove %s, with %s; %s\n%s", clean(s.IMPI), clean(provisioning.Notation(s.Identities)), now, mailbox+targets)
+				fmt.Fprintf(a.out, "Plan: remove %s, with %s; %s\n%s", who, clean(provisioning.Notation(s.Identities)), now, mailbox+targets)
+				mailbox, targets = "", ""
 			}
 			if f.dry {
 				return nil
@@ -295,11 +300,12 @@ func (a *app) subscriberRemove() *cobra.Command {
 			}
 			if a.json {
 				return a.print(struct {
-					Removed  string   `json:"removed"`
-					SetAside []string `json:"mailboxes_set_aside,omitempty"`
-				}{s.IMPI, s.Mailboxes})
+					Removed    string          `json:"removed"`
+					SetAside   []string        `json:"mailboxes_set_aside,omitempty"`
+					References []api.Reference `json:"references,omitempty"`
+				}{s.IMPI, s.Mailboxes, references.All})
 			}
-			fmt.Fprintf(a.out, "%s is removed, with %s\n%s", clean(s.IMPI), clean(provisioning.Notation(s.Identities)), mailbox+targets)
+			fmt.Fprintf(a.out, "%s is removed, with %s\n%s", who, clean(provisioning.Notation(s.Identities)), mailbox+targets)
 			return nil
 		}),
 		ValidArgsFunction: a.completed(impis),

@@ -39,6 +39,7 @@ type table struct {
 	width int     // of the terminal; 0: there is none
 	rows  [][]any // strings, times and identities; the first are the heads
 	spare []string
+	empty string // head of the column that is left out if it has no value
 	key   string // head of the column that is not cut
 }
 
@@ -77,6 +78,12 @@ func (t *table) keyed(head string) *table {
 	return t
 }
 
+// optional names a column that is left out if it has no value.
+func (t *table) optional(head string) *table {
+	t.empty = head
+	return t
+}
+
 // add adds a row; empty cells become a dash.
 func (t *table) add(cells ...any) {
 	row := make([]any, len(cells))
@@ -96,6 +103,11 @@ func (t *table) add(cells ...any) {
 }
 
 func (t *table) end() error {
+	if i := slices.Index(t.rows[0], any(t.empty)); t.empty != "" && !slices.ContainsFunc(t.rows[1:], func(row []any) bool { return row[i] != "-" }) {
+		for n := range t.rows {
+			t.rows[n] = slices.Delete(t.rows[n], i, i+1)
+		}
+	}
 	rows := t.text(false)
 	if t.width > 0 && sum(widths(rows)) > t.width {
 		if len(rows) == 2 {

@@ -67,7 +67,7 @@ func TestThePaletteHasTheGrammarOfTheCommandLine(t *testing.T) {
 		"bellwether worker failover s3\n": "worker failover s3", "failover s3\n": "worker failover s3", "worker fail\ts\t\n": "worker failover s1",
 		"worker drain p1 --yes\n": "in a shell: bellwether worker drain p1 --yes", "call trace --user alice\n": "messages of alice", "drain n2\n": "node drain n2",
 		"call trace -evil3\n": "call -evil3", "call trace --pcap x c@1\n": "in a shell: bellwether call trace --pcap x c@1", "call list -h\n": "in a shell: bellwether call list -h",
-		"help\n": "keys of p1", "subscriber add erin@example.org\n": "▶ IMPI             erin@example.org", "ban add 192.0.2.7\n": "192.0.2.7",
+		"help\n": "keys of p1", "subscriber add erin@example.org\n": "▶ Number           erin@example.org", "ban add 192.0.2.7\n": "192.0.2.7",
 		"usr": `there is no command "usr"; did you mean user?`, "worker failovr p1": `did you mean failover?`, "registrations": "use bellwether user list", "status now": `takes no "now"`,
 		"worker failover p9": "there is no p9",
 	} {

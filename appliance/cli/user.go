@@ -25,17 +25,18 @@ func (a *app) users() *cobra.Command {
 			return page.Users, page.Next, err
 		}, a.printUsers),
 	}
-	users.Flags().StringVar(&q.Match, "match", "", "only users with this `TEXT` in the IMPI or an identity")
+	users.Flags().StringVar(&q.Match, "match", "", "only users with this `TEXT` in the IMPI, the name or an identity")
 	users.Flags().StringVar(&q.Worker, "worker", "", "only users assigned to or served by this `WORKER`")
 	sorted(users, &q.Sort, api.UserColumns)
-	return plural(group("user", "List, show and de-register users, and set their services", []string{"registration"}, a.userShow(), a.userServices(), a.userDeregister()), "users", users)
+	return plural(group("user", "Add, change and remove users, and show their registrations", []string{"registration"},
+		a.userAdd(), a.userSet(), a.userRemove(), a.userShow(), a.userServices(), a.userDeregister()), "users", users)
 }
 
 func (a *app) printUsers(all []api.Registration) error {
 	edge, home := view.ServingTitles(a.atPN)
-	t := a.table(a.out, "IDENTITY", "IMPI", edge, strings.ToUpper(home)).spared("IMPI")
+	t := a.table(a.out, "IDENTITY", "IMPI", edge, strings.ToUpper(home), "NAME").spared("IMPI").optional("NAME")
 	for _, r := range all {
-		t.add(r.Identity, r.IMPI, serving(r.PCSCF), serving(r.SCSCF))
+		t.add(r.Identity, r.IMPI, serving(r.PCSCF), serving(r.SCSCF), r.Name)
 	}
 	return t.end()
 }
@@ -67,6 +68,9 @@ func (a *app) userShow() *cobra.Command {
 
 func (a *app) printUser(u shownUser) error {
 	t := newTable(a.out, "Identity", clean(u.Identity))
+	if u.Name != "" {
+		t.add("Name", u.Name)
+	}
 	t.add("IMPI", u.IMPI)
 	if u.OutsideSCSCF != "" {
 		t.add("Outside S-CSCF", u.OutsideSCSCF)

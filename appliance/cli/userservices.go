@@ -26,7 +26,7 @@ func (a *app) userServices() *cobra.Command {
 			"when unreachable *62NUMBER *63, also ring *21NUMBER *22, do not disturb *78 *79, withhold *36 *37, block *30NUMBER *31NUMBER, block anonymous *77 *87, call waiting *70 *71.",
 		Example: "  bellwether user services 21 --forward-no-answer '0171 2345678' --ring 15s\n" +
 			"  bellwether user services 21 --forward-busy mailbox --dnd on\n  bellwether user services 21 --block '0900*' --forward off",
-		SuggestFor: []string{"set", "forward", "dnd", "block"}, ValidArgsFunction: a.completed(impis),
+		SuggestFor: []string{"forward", "dnd", "block"}, ValidArgsFunction: a.completed(impis),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -42,6 +42,11 @@ func (a *app) userServices() *cobra.Command {
 			return c.SetUserServices(ctx, change)
 		})(cmd, args)
 	}
+	a.serviceFlags(cmd, &change)
+	return cmd
+}
+
+func (a *app) serviceFlags(cmd *cobra.Command, change *api.ServicesChange) {
 	a.targetFlag(cmd, &change.Forward, "forward", "send all calls to this `TARGET`")
 	a.targetFlag(cmd, &change.ForwardBusy, "forward-busy", "`TARGET` when the user is busy")
 	a.targetFlag(cmd, &change.ForwardNoAnswer, "forward-no-answer", "`TARGET` after the ring time")
@@ -57,7 +62,6 @@ func (a *app) userServices() *cobra.Command {
 	cmd.Flags().StringSliceVar(&change.Unblock, "unblock", nil, "accept these `CALLERS` again, or all")
 	offerWords(cmd, "block")
 	offerWords(cmd, "unblock", "all")
-	return cmd
 }
 
 func (a *app) printServices(users []api.UserServices) error {

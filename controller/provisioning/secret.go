@@ -29,6 +29,14 @@ func (a *Algorithms) Set(text string) error {
 	return nil
 }
 
+// AlgorithmsOf returns those that a subscriber's password is stored for.
+func AlgorithmsOf(s api.Subscriber) (a Algorithms) {
+	for _, name := range s.Algorithms {
+		a = append(a, digest.Algorithm(name))
+	}
+	return a
+}
+
 // String is the reverse of Set.
 func (a *Algorithms) String() string {
 	var names []string

@@ -98,6 +98,7 @@ func commands(c *view.Context) []view.Command {
 		}}
 	}
 	user := func(name string) view.Ask { return view.Open{Screen: people.NewUser(name, ladder)} }
+	remove := func(name string) view.Ask { return view.Open{Screen: people.Remove(name), Modal: true} }
 	alarm := func(key string) view.Ask {
 		if i := slices.IndexFunc(c.Status.Alarms, func(a api.Alarm) bool { return a.Key == key }); i >= 0 {
 			return view.Open{Screen: journal.NewAlarm(c.Status.Alarms[i])}
@@ -140,8 +141,11 @@ func commands(c *view.Context) []view.Command {
 		{Words: "subscriber list", Ask: subscribers},
 		{Words: "subscriber show", Takes: "IMPI", With: user, Find: provisioned},
 		{Words: "subscriber add", Takes: "IMPI", Role: api.Administrator, Ask: pressed(subscribers, "a")(""), With: pressed(subscribers, "a")},
+		{Words: "user add", Takes: "NUMBER", Role: api.Administrator, Ask: pressed(subscribers, "a")(""), With: pressed(subscribers, "a")},
+		{Words: "user set", Takes: "USER", Role: api.Administrator, Ask: subscribers, With: searched(subscribers), Find: provisioned},
+		{Words: "user remove", Takes: "USER", Role: api.Administrator, Find: provisioned, With: remove},
 		{Words: "subscriber password", Takes: "IMPI", Role: api.Administrator, Ask: subscribers, With: searched(subscribers), Find: provisioned},
-		{Words: "subscriber remove", Takes: "IMPI", Role: api.Administrator, Find: provisioned, With: func(impi string) view.Ask { return view.Open{Screen: people.Remove(impi), Modal: true} }},
+		{Words: "subscriber remove", Takes: "IMPI", Role: api.Administrator, Find: provisioned, With: remove},
 		{Words: "ban list", Ask: bans},
 		{Words: "ban add", Takes: "ADDRESS", Role: api.Operator, Ask: pressed(bans, "b")(""), With: pressed(bans, "b")},
 		{Words: "ban add --allow", Takes: "ADDRESS", Does: "Never limit nor ban an address or a network", Role: api.Operator, Ask: pressed(bans, "a")(""), With: pressed(bans, "a")},

@@ -25,7 +25,7 @@ func TestALineOfThePaletteOpensItsScreen(t *testing.T) {
 		"`user show ali` `tab` `enter`":                "alice@example.org", // the node knows him
 		"`find alice` `enter`":                         "alice",
 		"`cdr list` `enter`":                           "ended calls",
-		"`subscriber add erin@example.org` `enter`":    "new subscriber",
+		"`subscriber add erin@example.org` `enter`":    "new user",
 		"`subscriber remove bo` `tab` `enter`":         "remove bob@example.org",
 		"`ban add 192.0.2.7` `enter`":                  "ban an address",
 		"`settings set ha.take` `tab` `enter` `enter`": "ha.takeovers_per_hour",

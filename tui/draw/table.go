@@ -16,6 +16,8 @@ type Column struct {
 	// Least is for long text: it is cut down to this before other columns are left
 	// out for it, and takes the room that is left then. 0: it is not.
 	Least int
+	// Optional leaves it out while no row has a text in it.
+	Optional bool
 }
 
 // Cell is one field of a row. Its text is made harmless when it is drawn.
@@ -119,6 +121,9 @@ func (t Table) fit(room int) (shown, wide []int) {
 	natural := make([]int, len(t.Columns))
 	text := make([]int, len(t.Columns)) // of columns that are cut first
 	for i, c := range t.Columns {
+		if c.Optional && !slices.ContainsFunc(t.Rows, func(r Row) bool { return i < len(r.Cells) && r.Cells[i].Text != "" }) {
+			continue
+		}
 		natural[i] = Width(t.title(i))
 		for _, r := range t.Rows {
 			if i < len(r.Cells) {

@@ -34,6 +34,8 @@ type Field struct {
 	Choice []string // it is one of them
 	List   bool     // there may be several, so that what is typed is added to them
 	Fixed  bool     // it is shown and cannot be changed
+	// If hides it while it is false, unless the field was changed or has a fault; nil: always shown.
+	If func(Values) bool
 }
 
 // Values are what is in the fields, by name.
@@ -118,11 +120,16 @@ func (f Form) changed() bool {
 	return false
 }
 
+func (f Form) shown(i int) bool {
+	x := f.Fields[i]
+	return x.If == nil || i == f.at || f.inputs[i].Value() != x.Value || f.faults[x.Name] != "" || x.If(f.Values())
+}
+
 // step goes to the next field that can be changed, or the buttons; with -1 to the one
 // before.
 func (f Form) step(n int) Form {
 	for to := f.at + n; to >= 0 && to <= len(f.Fields); to += n {
-		if to == len(f.Fields) || !f.Fields[to].Fixed {
+		if to == len(f.Fields) || !f.Fields[to].Fixed && f.shown(to) {
 			return f.enter(to)
 		}
 	}
@@ -420,7 +427,7 @@ func (f Form) foot(w, h int) []string {
 	var lines []string
 	add := func(s draw.Style, text string) {
 		for _, l := range draw.Wrap(draw.Clean(text), w) {
-			lines = append(lines, s.In(l))
+			lines = append(lines, draw.Cut(s.In(l), w))
 		}
 	}
 	var e *api.Error
@@ -468,6 +475,10 @@ func (f Form) lines(w int) (lines []string, rows []int) {
 	}
 	wide = min(wide, w/3)
 	for i, x := range f.Fields {
+		if !f.shown(i) {
+			rows = append(rows, -1)
+			continue
+		}
 		rows = append(rows, len(lines))
 		mark, style := "  ", draw.Dim
 		if i == f.at {

@@ -5,6 +5,7 @@
 // Both lists stay at the node, which has a million of them or more; a screen holds
 // the part around the chosen row. A password or a key of a SIM is turned into what
 // the node stores of it before it leaves this process, and is never shown.
+// Only a password that a form has made is shown, once.
 //
 // Where the node refuses something or goes away, what was written stays in its
 // form. The packages' screens change nothing but by such a form.

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,60 +36,38 @@ const (
 	onlySHA256 = "SHA-256 only"
 )
 
-// add is the form of a new subscriber.
-func add(domain string) form.Form {
-	if domain == "" {
-		domain = "example.org"
+// credentialFields are the password, and on request the identities and the SIM. A user of an
+// outside HSS has those there.
+func credentialFields(s api.Subscriber) []form.Field {
+	if s.External {
+		return nil
 	}
-	return form.New(form.Spec{
-		Title: "new subscriber", Verb: "add", Changes: api.Administrator,
-		Fields: append([]form.Field{
-			{Name: impi, Label: "IMPI", Hint: "alice@" + domain},
-			{Name: identities, Label: "Identities", Hint: "sip:IMPI; space-separated, | starts a new set, ! bars one"},
-			{Name: realm, Label: "Realm", Hint: "domain of the IMPI"},
-		}, secretFields("", "", both)...),
-		Check: func(v form.Values) map[string]string { _, faults := read(v, api.Subscriber{}, domain); return faults },
-		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
-			return store(ctx, c, v, api.Subscriber{}, domain)
-		},
-	})
-}
-
-// edit is the form that changes a subscriber; what is left empty of the secrets stays.
-func edit(s api.Subscriber, domain string) form.Spec {
 	const stays = "unchanged"
-	hints := [2]string{"none", "none"}
-	if len(s.Algorithms) > 0 {
-		hints[0] = stays
-	}
-	if len(s.UserNames) == 1 {
-		hints[0] = stays + "; a new one enables the user name " + provisioning.MissingUserName(s)
+	secret, sim := "none", "none"
+	switch {
+	case s.IMPI == "":
+		secret = "empty: a strong one is made"
+	case len(s.UserNames) == 1:
+		secret = stays + "; a new one enables the user name " + provisioning.MissingUserName(s)
+	case len(s.Algorithms) > 0:
+		secret = stays
 	}
 	if s.AKA != nil {
-		hints[1] = stays
+		sim = stays
 	}
-	return form.Spec{
-		Title: "edit subscriber", Verb: "save", Changes: api.Administrator,
-		Fields: append([]form.Field{
-			{Name: impi, Label: "IMPI", Value: s.IMPI, Fixed: true},
-			{Name: identities, Label: "Identities", Value: provisioning.Notation(s.Identities), Hint: "sip:IMPI", List: true},
-			{Name: realm, Label: "Realm", Value: s.Realm, Hint: "domain of the IMPI"},
-		}, secretFields(hints[0], hints[1], choice(s.Algorithms))...),
-		Check: func(v form.Values) map[string]string { _, faults := read(v, s, domain); return faults },
-		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
-			return store(ctx, c, v, s, domain)
-		},
-	}
-}
-
-func secretFields(secret, sim, algorithms string) []form.Field {
+	requested := func(v form.Values) bool { return v[ims] == show }
 	return []form.Field{
 		{Name: password, Label: "Password", Hint: secret, Secret: true},
-		{Name: again, Label: "Repeat password", Secret: true},
-		{Name: stored, Label: "Stored as", Value: algorithms, Choice: []string{both, onlyMD5, onlySHA256}},
-		{Name: simK, Label: "SIM: K", Hint: sim, Secret: true},
-		{Name: simOPc, Label: "SIM: OPc", Hint: "or OP= and the operator's OP", Secret: true},
-		{Name: simAMF, Label: "SIM: AMF", Hint: provisioning.DefaultAMF},
+		{Name: again, Label: "Repeat password", Secret: true, If: func(v form.Values) bool { return v[password] != "" }},
+		{Name: ims, Label: "IMPI and SIM", Value: hide, Choice: []string{hide, show}},
+		{Name: impi, Label: "IMPI", Hint: "NUMBER@domain", If: func(v form.Values) bool { return requested(v) && s.IMPI == "" }},
+		{Name: identities, Label: "Identities", Value: provisioning.Notation(s.Identities), List: true, If: requested,
+			Hint: "sip:NUMBER@domain; | starts a new set, ! bars one"},
+		{Name: realm, Label: "Realm", Value: s.Realm, Hint: "domain of the IMPI", If: requested},
+		{Name: stored, Label: "Stored as", Value: choice(s.Algorithms), Choice: []string{both, onlyMD5, onlySHA256}, If: requested},
+		{Name: simK, Label: "SIM: K", Hint: sim, Secret: true, If: requested},
+		{Name: simOPc, Label: "SIM: OPc", Hint: "or OP= and the operator's OP", Secret: true, If: requested},
+		{Name: simAMF, Label: "SIM: AMF", Hint: provisioning.DefaultAMF, If: requested},
 	}
 }
 
@@ -103,10 +82,19 @@ func read(v form.Values, old api.Subscriber, domain string) (api.NewSubscriber, 
 	}
 	// One after the other takes its place in a subscriber that is good.
 	s := api.NewSubscriber{IMPI: "a@b", Realm: "b", Identities: []api.Identity{{URI: "sip:a@b"}}, Keep: true, Was: old.Revision}
-	if s.IMPI = old.IMPI; s.IMPI == "" {
-		s.IMPI = api.QualifiedIMPI(strings.TrimSpace(v[impi]), domain)
+	named := number
+	if strings.TrimSpace(v[impi]) != "" {
+		named = impi
 	}
-	if blame(impi, s.Check()); len(faults) > 0 {
+	switch s.IMPI = old.IMPI; {
+	case old.External:
+		return s, faults
+	case strings.TrimSpace(v[named]) == "":
+		return s, map[string]string{number: "enter the number that colleagues dial"}
+	case s.IMPI == "":
+		s.IMPI = api.QualifiedIMPI(strings.TrimSpace(v[named]), domain)
+	}
+	if blame(named, s.Check()); len(faults) > 0 {
 		return s, faults
 	}
 	if s.Realm = strings.TrimSpace(v[realm]); s.Realm == "" {
@@ -116,7 +104,7 @@ func read(v form.Values, old api.Subscriber, domain string) (api.NewSubscriber, 
 		return s, faults
 	}
 	var err error
-	s.Identities, err = provisioning.Identities(v[identities], s.IMPI)
+	s.Identities, err = provisioning.Identities(v[identities], cmp.Or(api.QualifiedIMPI(strings.TrimSpace(v[number]), domain), s.IMPI))
 	if blame(identities, err); err == nil {
 		blame(identities, s.Check())
 	}
@@ -144,9 +132,7 @@ func read(v form.Values, old api.Subscriber, domain string) (api.NewSubscriber, 
 			blame(field, err)
 		}
 	}
-	if s.Keep = old.IMPI != ""; !s.Keep && !s.HasPassword() && s.AKA == nil && len(faults) == 0 {
-		faults[password] = "enter a password, or K and OPc of a SIM"
-	}
+	s.Keep = old.IMPI != ""
 	return s, faults
 }
 
@@ -168,35 +154,36 @@ func algorithms(choice string) (a provisioning.Algorithms) {
 	return a
 }
 
-// store sends what is written; only hashes of the password leave here.
-func store(ctx context.Context, c *api.Client, v form.Values, old api.Subscriber, domain string) (any, error) {
-	s, _ := read(v, old, domain)
-	result, err := c.PutSubscriber(ctx, s, s.Keep)
+// storeCredentials sends the identities and secrets of a stored user, if the form changes any. Only
+// hashes of the password leave here.
+func storeCredentials(ctx context.Context, c *api.Client, v form.Values, old record, domain string) (notes []string, _ error) {
+	s, _ := read(v, old.Subscriber, domain)
+	if old.External || !s.HasPassword() && s.AKA == nil && s.Realm == old.Realm && v[identities] == provisioning.Notation(old.Identities) {
+		return nil, nil
+	}
+	result, err := c.PutSubscriber(ctx, s, true)
 	var e *api.Error
 	switch {
-	case errors.As(err, &e) && e.Code == api.Conflict && !s.Keep:
-		if _, missing := c.Subscriber(ctx, s.IMPI); missing == nil {
-			return nil, form.Fault{Field: impi, Text: s.IMPI + " already exists; press e in the list to edit it"}
-		}
-		return nil, form.Fault{Field: identities, Text: e.Message}
 	case errors.As(err, &e) && e.Code == api.Conflict:
-		if now, missing := c.Subscriber(ctx, s.IMPI); missing == nil && now.Revision != old.Revision {
-			return nil, form.Changed{Spec: edit(now, domain), Err: changed(old, now)}
+		if now, missing := load(ctx, c, s.IMPI); missing == nil && now.Revision != old.Revision {
+			return nil, form.Changed{Spec: edit(now, domain), Err: changed(old.Subscriber, now.Subscriber)}
 		}
 		return nil, form.Fault{Field: identities, Text: e.Message}
 	case err != nil:
 		return nil, err
+	case s.HasPassword():
+		notes = provisioning.EndRegistrations(ctx, c, api.Subscriber{IMPI: s.IMPI, Identities: s.Identities})
 	}
-	said := s.IMPI + " is stored"
+	return slices.Concat(result.Warnings, notes, remarks(ctx, c, s, domain)), nil
+}
+
+// remarks says what may not have been meant about a subscriber that is stored.
+func remarks(ctx context.Context, c *api.Client, s api.NewSubscriber, domain string) []string {
+	all := []string{provisioning.ShortNameWarning(ctx, c, s), provisioning.IMSIWarning(s)}
 	if !slices.ContainsFunc(s.Identities, func(id api.Identity) bool { return strings.HasSuffix(strings.ToLower(id.URI), "@"+domain) }) {
-		said += ", but no phone can register: none of the identities is of the domain " + domain
+		all = append(all, "no phone can register: none of the identities is of the domain "+domain)
 	}
-	for _, warning := range append(result.Warnings, provisioning.ShortNameWarning(ctx, c, s), provisioning.IMSIWarning(s)) {
-		if warning != "" {
-			said += "; " + warning
-		}
-	}
-	return said, nil
+	return without(all, []string{""})
 }
 
 // changed says that a subscriber is not the one any more whom somebody has changed.
@@ -215,7 +202,7 @@ func Remove(who string) form.Form {
 	return form.New(form.Spec{
 		Title: "remove " + who, Verb: "remove", Changes: api.Administrator,
 		Note:   who + " will no longer be able to register. Calls end, except emergency calls. This cannot be undone.",
-		Fields: []form.Field{{Name: name, Label: "Type the IMPI"}},
+		Fields: []form.Field{{Name: name, Label: "Type the user"}},
 		About:  func(ctx context.Context, c *api.Client) (string, error) { return losses(ctx, c, who) },
 		Check: func(v form.Values) map[string]string {
 			if v[name] != who {
@@ -249,8 +236,8 @@ func losses(ctx context.Context, c *api.Client, name string) (string, error) {
 	if note := voicemail.SetAsideNote(p.sub); note != "" {
 		text += "; " + note
 	}
-	if note := services.TargetNote(ctx, c, p.sub.IMPI); note != "" {
-		text += "\n" + note + "."
+	for _, line := range services.References(ctx, c, p.sub.IMPI).Lines() {
+		text += "\n" + line
 	}
 	if p.absent != nil {
 		return text + "\nNot registered now.", nil
@@ -275,10 +262,9 @@ func (s Subscribers) changes(c *view.Context) []view.Key {
 	opens := func(f func() view.Screen) func() (view.Screen, []view.Ask) {
 		return func() (view.Screen, []view.Ask) { return s, []view.Ask{view.Open{Screen: f(), Modal: true}} }
 	}
-	domain := c.Status.Domain
 	return []view.Key{
-		{On: []string{"a"}, Help: "add", Hint: true, Role: api.Administrator, Do: opens(func() view.Screen { return add(domain) })},
-		{On: []string{"e"}, Help: "edit", Hint: true, Role: api.Administrator, Off: off, Do: opens(func() view.Screen { return form.New(edit(sub, domain)) })},
+		{On: []string{"a"}, Help: "add", Hint: true, Role: api.Administrator, Do: opens(func() view.Screen { return add(c.Status) })},
+		{On: []string{"e"}, Help: "edit", Hint: true, Role: api.Administrator, Off: off, Do: func() (view.Screen, []view.Ask) { return s, []view.Ask{loadForm(sub.IMPI)} }},
 		{On: []string{"d"}, Help: "remove", Hint: true, Role: api.Administrator, Off: off, Do: opens(func() view.Screen { return Remove(sub.IMPI) })},
 		{On: []string{"i"}, Help: "import a file", Hint: true, Role: api.Administrator, Off: c.NoFiles, Do: opens(func() view.Screen { return choose() })},
 		{On: []string{"x"}, Help: "export to a file", Off: c.NoFiles, Do: opens(func() view.Screen { return exportForm() })},

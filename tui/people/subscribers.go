@@ -19,18 +19,20 @@ type Subscribers struct {
 	ladder    Ladder
 }
 
+var nameColumn = draw.Column{Title: "NAME", Least: 16, Optional: true}
+
 // NewSubscribers returns it.
 func NewSubscribers(l Ladder) Subscribers {
 	return Subscribers{ladder: l, selection: newSelection(), list: view.Window[api.Subscriber]{
-		Columns: []draw.Column{{Title: "SUBSCRIBER"}, {Title: "CREDENTIALS"}, {Title: "IDENTITIES", Spare: 1}},
+		Columns: []draw.Column{{Title: "SUBSCRIBER"}, nameColumn, {Title: "CREDENTIALS", Spare: 2}, {Title: "IDENTITIES", Spare: 1}},
 		Item: func(_ *view.Context, s api.Subscriber) view.Item {
 			var ids []string
 			for _, id := range s.Identities {
 				ids = append(ids, id.URI)
 			}
-			return view.Item{ID: s.IMPI, Cells: []draw.Cell{draw.Text(s.IMPI), draw.Text(secrets(s)), draw.Text(strings.Join(ids, " "))}}
+			return view.Item{ID: s.IMPI, Cells: []draw.Cell{draw.Text(s.IMPI), draw.Text(s.Name), draw.Text(secrets(s)), draw.Text(strings.Join(ids, " "))}}
 		},
-		Orders: []api.Sort{"impi", "secret", "identities"}, Usual: "impi", First: 1,
+		Orders: []api.Sort{"impi", "", "secret", "identities"}, Usual: "impi", First: 2,
 		Load:  subscribers,
 		Empty: "No subscribers.",
 	}}
@@ -68,6 +70,9 @@ func firstIdentity(s api.Subscriber) string {
 
 // Update folds what comes.
 func (s Subscribers) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
+	if a, ok := m.(view.Answer); ok && a.Name == editCall {
+		return s, []view.Ask{openForm(c, a)}
+	}
 	var asks []view.Ask
 	s.list, asks = s.list.Update(c, 0, c.Height, m)
 	next, more := s.updateDetail(c, m)

@@ -3,11 +3,14 @@ package people
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
+	"bellwether/controller/provisioning"
 	"bellwether/tui/viewtest"
 )
 
@@ -23,19 +26,46 @@ func registry(t *testing.T) (*admintest.Source, *[]api.NewSubscriber) {
 	return src, &all
 }
 
+// to moves down to the field with a label, or to the buttons for "".
+func (st *stage) to(label string) {
+	st.t.Helper()
+	for range 20 {
+		if text := st.text(); label != "" && strings.Contains(text, "▶ "+label) || label == "" && st.top().Keys(&st.c)[1].Help == "switch button" {
+			return
+		}
+		st.do(key("tab"))
+	}
+	st.t.Fatalf("there is no field %q:\n%s", label, st.text())
+}
+
+// fill types texts into fields, each after its label, from top to bottom. "→" takes the next choice.
+func (st *stage) fill(pairs ...string) {
+	st.t.Helper()
+	for pair := range slices.Chunk(pairs, 2) {
+		if st.to(pair[0]); pair[1] == "→" {
+			st.do(key("right"))
+		} else {
+			st.do(viewtest.Type(pair[1]))
+		}
+	}
+}
+
+func (st *stage) submit() {
+	st.t.Helper()
+	st.to("")
+	st.do(key("enter"))
+}
+
 func TestASubscriberIsAdded(t *testing.T) {
 	src, stored := registry(t)
 	st := newStage(t, src, NewSubscribers(nil))
 	st.do(key("a"))
 	viewtest.Golden(t, "add", st.top(), st.c)
-	st.do(viewtest.Type("bob"), key("tab"), key("tab"), key("tab"), viewtest.Type("hush"))
+	st.hides("Realm", "SIM: K", "Repeat password", "E-mail")
+	st.fill("Number", "bob", "Password", "hush", "Repeat password", "hush", "IMPI and SIM", "→", "Stored as", "→")
 	st.hides("hush")
-	st.do(key("tab"), viewtest.Type("hush"), key("tab"), key("right"))
-	st.hides("hush")
-	for range 5 {
-		st.do(key("enter"))
-	}
-	if st.said != "bob@example.org is stored" || len(*stored) != 1 {
+	st.submit()
+	if st.said != "bob is added" || len(*stored) != 1 {
 		t.Fatalf("it says %q:\n%s", st.said, st.text())
 	}
 	// MD5 of bob@example.org:example.org:hush
@@ -45,27 +75,56 @@ func TestASubscriberIsAdded(t *testing.T) {
 	st.shows("bob@example.org", "password (MD5)")
 }
 
+func TestOneFormHasTheWholeUser(t *testing.T) {
+	src, stored := registry(t)
+	st := newStage(t, src, NewSubscribers(nil))
+	st.do(key("a"))
+	st.fill("Number", "21", "Name", "Front désk", "Public numbers", "+49305550121", "May call", "→")
+	st.submit()
+	made := regexp.MustCompile(`Password +(\w{16})\b`).FindStringSubmatch(st.text())
+	if made == nil {
+		t.Fatalf("no password is shown:\n%s", st.text())
+	}
+	viewtest.Check(t, st.top(), st.c)
+	if got := (*stored)[len(*stored)-1]; got.ShortHA1 != provisioning.Algorithms(nil).Credentials("21", "example.org", made[1]) {
+		t.Errorf("the password that is shown is not the stored one")
+	}
+	st.do(key("enter"), key("home"))
+	st.shows("NAME", "Front désk")
+	st.hides(made[1])
+
+	st.do(key("e"))
+	st.shows("Front désk", "+49305550121", "internal")
+	st.fill("Name", "Reception", "Public numbers", ", +49305550122")
+	st.submit()
+	r, err := load(t.Context(), st.node, "21@example.org")
+	if err != nil || r.Name != "Reception" || !slices.Equal(r.numbers, []string{"+49305550121", "+49305550122"}) || r.class != "internal" {
+		t.Errorf("stored %+v, %v:\n%s", r, err, st.text())
+	}
+}
+
 func TestWhatCannotBeASubscriberIsToldAtItsField(t *testing.T) {
 	src, stored := registry(t)
 	for _, tt := range []struct {
-		name, impi, identities, password, again string
-		want                                    string
+		name   string
+		fields []string
+		want   string
 	}{
-		{"nothing", "", "", "", "", "the IMPI is empty"},
-		{"300 characters", strings.Repeat("x", 300) + "@example.org", "", "a", "a", "is not an IMPI"},
-		{"a name that is not ASCII", "jürgen@example.org", "", "a", "a", "is not an IMPI"},
-		{"no password", "bob@example.org", "", "", "", "enter a password, or K and OPc of a SIM"},
-		{"two passwords", "bob@example.org", "", "a", "b", "the passwords do not match"},
-		{"a foreign identity", "bob@example.org", "mailto:bob", "a", "a", `"mailto:bob" is not a public identity`},
-		{"an IMPI that exists", "alice@example.org", "sip:a2@example.org", "a", "a", "alice@example.org already exists"},
-		{"an identity of another one", "bob@example.org", "tel:+4930", "a", "a", "tel:+4930 belongs to alice@example.org"},
+		{"nothing", nil, "enter the number that colleagues dial"},
+		{"300 characters", []string{"Number", strings.Repeat("x", 300)}, "is not an IMPI"},
+		{"a number that is not ASCII", []string{"Number", "jürgen"}, "is not an IMPI"},
+		{"a long name", []string{"Number", "21", "Name", strings.Repeat("é", 65)}, "the name has 65 characters"},
+		{"two passwords", []string{"Number", "bob", "Password", "a", "Repeat password", "b"}, "the passwords do not match"},
+		{"a foreign identity", []string{"Number", "bob", "IMPI and SIM", "→", "Identities", "mailto:bob"}, `"mailto:bob" is not a public identity`},
+		{"a number that is taken", []string{"Number", "alice"}, "alice is already a user"},
+		{"an identity of another one", []string{"Number", "bob", "IMPI and SIM", "→", "Identities", "tel:+4930"}, "tel:+4930 belongs to"},
+		{"a public number that is none", []string{"Number", "bob", "Public numbers", "soon"}, "public number: "},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			st := newStage(t, src, NewSubscribers(nil))
-			st.do(key("a"), viewtest.Type(tt.impi), key("tab"), viewtest.Type(tt.identities), key("tab"), key("tab"), viewtest.Type(tt.password), key("tab"), viewtest.Type(tt.again))
-			for range 6 {
-				st.do(key("enter"))
-			}
+			st.do(key("a"))
+			st.fill(tt.fields...)
+			st.submit()
 			st.shows(tt.want)
 			viewtest.Check(t, st.top(), st.c)
 		})
@@ -78,12 +137,11 @@ func TestWhatCannotBeASubscriberIsToldAtItsField(t *testing.T) {
 func TestAFormOutlivesTheConnection(t *testing.T) {
 	src, stored := registry(t)
 	st := newStage(t, src, NewSubscribers(nil))
-	st.do(key("a"), viewtest.Type("bob@example.org"), key("tab"), key("tab"), key("tab"), viewtest.Type("hush"), key("tab"), viewtest.Type("hush"))
+	st.do(key("a"))
+	st.fill("Number", "bob@example.org", "Password", "hush", "Repeat password", "hush")
 	node := st.node
 	st.node = api.New(filepath.Join(t.TempDir(), "nobody"))
-	for range 6 {
-		st.do(key("enter"))
-	}
+	st.submit()
 	st.shows("no node is running here", "bob@example.org", "****")
 	st.node = node
 	st.do(key("enter"))
@@ -95,19 +153,17 @@ func TestAFormOutlivesTheConnection(t *testing.T) {
 func TestAChangedSubscriberKeepsHisPassword(t *testing.T) {
 	src, stored := registry(t)
 	st := newStage(t, src, NewSubscribers(nil))
-	st.do(key("e"), viewtest.Type(" sip:desk@example.org"))
+	st.do(key("e"))
+	st.fill("IMPI and SIM", "→", "Identities", " sip:desk@example.org")
 	viewtest.Golden(t, "edit", st.top(), st.c)
-	for range 9 {
-		st.do(key("enter"))
-	}
+	st.submit()
 	if len(*stored) != 1 || !(*stored)[0].Keep || len((*stored)[0].Identities) != 3 {
 		t.Fatalf("stored %+v:\n%s", *stored, st.text())
 	}
 	st.shows("sip:desk@example.org", "password (MD5)")
-	st.do(key("e"), key("tab"), viewtest.Type("b"))
-	for range 8 {
-		st.do(key("enter"))
-	}
+	st.do(key("e"))
+	st.fill("IMPI and SIM", "→", "Realm", "b")
+	st.submit()
 	st.shows("enter the password again")
 }
 
@@ -123,33 +179,27 @@ func TestTwoWhoChangeASubscriberUndoNothingOfEachOther(t *testing.T) {
 		}
 		*stored = nil
 	}
-	st.do(key("e"), key("tab"), key("tab"), viewtest.Type("hush"), key("tab"), viewtest.Type("hush"))
+	st.do(key("e"))
+	st.fill("Password", "hush", "Repeat password", "hush")
 	other(provisioned("alice", "tel:+4930", "sip:sales@example.org"))
-	for range 6 {
-		st.do(key("enter"))
-	}
+	st.submit()
 	if len(*stored) > 0 {
 		t.Fatalf("stored %+v", *stored)
 	}
 	viewtest.Golden(t, "edit-meanwhile", st.top(), st.c)
 
 	other(provisioned("alice", "tel:+4930", "sip:sales@example.org")) // with another password, perhaps
-	for range 9 {
-		st.do(key("enter"))
-	}
+	st.submit()
 	st.shows("the password or SIM has changed")
-	for range 9 {
-		st.do(key("enter"))
-	}
+	st.submit()
 	if len(*stored) != 1 || len((*stored)[0].Identities) != 3 || (*stored)[0].HA1.MD5 == "" || st.said != "alice@example.org is stored" {
 		t.Errorf("stored %+v; it says %q:\n%s", *stored, st.said, st.text())
 	}
 
-	st.do(key("e"), viewtest.Type(" sip:desk@example.org"))
+	st.do(key("e"))
+	st.fill("IMPI and SIM", "→", "Identities", " sip:desk@example.org")
 	other(provisioned("alice"))
-	for range 9 {
-		st.do(key("enter"))
-	}
+	st.submit()
 	st.shows("sip:desk@example.org", "now sip:alice@example.org")
 }
 
@@ -157,10 +207,8 @@ func TestAnAMFWithoutASIMIsNotThrownAway(t *testing.T) {
 	src, stored := registry(t)
 	st := newStage(t, src, NewSubscribers(nil))
 	st.do(key("e"), key("up")) // from the first field there is nothing above
-	for range 7 {
-		st.do(key("tab"))
-	}
-	st.do(viewtest.Type("9000"), key("enter"), key("enter"))
+	st.fill("IMPI and SIM", "→", "SIM: AMF", "9000")
+	st.submit()
 	st.shows("▶ SIM: K", "enter K and OPc too: the AMF is stored with them")
 	if len(*stored) > 0 {
 		t.Errorf("stored %+v", *stored)

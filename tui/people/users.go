@@ -28,12 +28,14 @@ func UsersOf(worker string, l Ladder) Users { return usersOf(worker, l) }
 
 func usersOf(worker string, l Ladder) Users {
 	return Users{worker: worker, ladder: l, selection: newSelection(), list: view.Window[api.Registration]{
-		Columns: []draw.Column{{Title: "IDENTITY"}, {Title: "SUBSCRIBER", Spare: 1}, {Title: "P-CSCF"}, {Title: "S-CSCF"}},
+		Columns: []draw.Column{{Title: "IDENTITY"}, nameColumn, {Title: "SUBSCRIBER", Spare: 1}, {Title: "P-CSCF"}, {Title: "S-CSCF"}},
 		Item: func(_ *view.Context, r api.Registration) view.Item {
-			return view.Item{ID: r.Identity, Cells: []draw.Cell{draw.Text(r.Identity), draw.Text(r.IMPI), serving(r.PCSCF), serving(r.SCSCF)}}
+			return view.Item{ID: r.Identity, Cells: []draw.Cell{draw.Text(r.Identity), draw.Text(r.Name), draw.Text(r.IMPI), serving(r.PCSCF), serving(r.SCSCF)}}
 		},
-		Gone:   func(r api.Registration) api.Registration { return api.Registration{Identity: r.Identity, IMPI: r.IMPI} },
-		Orders: []api.Sort{"identity", "impi", "p-cscf", "s-cscf"}, Usual: "impi", First: 3,
+		Gone: func(r api.Registration) api.Registration {
+			return api.Registration{Identity: r.Identity, IMPI: r.IMPI, Name: r.Name}
+		},
+		Orders: []api.Sort{"identity", "", "impi", "p-cscf", "s-cscf"}, Usual: "impi", First: 4,
 		Load:  users(worker),
 		Empty: "No users are registered.", Else: "Enter shows why that user is not registered.",
 	}}
@@ -124,7 +126,7 @@ func (s Users) View(c *view.Context, w, h int) []string {
 		s.list.About, s.list.Counted = strconv.Itoa(c.Status.Users)+" registered", true
 	}
 	if c.NoCluster {
-		s.list.Columns = append(s.list.Columns[:2:2], draw.Column{Title: "PN"}, draw.Column{Title: "OWNER"})
+		s.list.Columns = append(s.list.Columns[:3:3], draw.Column{Title: "PN"}, draw.Column{Title: "OWNER"})
 	}
 	return s.list.View(c, w, h)
 }

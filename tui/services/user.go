@@ -48,17 +48,6 @@ func Properties(u api.UserServices) (rows []view.Property) {
 		view.Prop("Groups", cmp.Or(strings.Join(line.Groups, ", "), "none")))
 }
 
-// TargetNote says what still sends calls to a subscriber's number after its removal. It is "" if
-// nothing does, or the node cannot tell.
-func TargetNote(ctx context.Context, c *api.Client, impi string) string {
-	all, _ := c.UserServices(ctx, impi)
-	if len(all) != 1 || all[0].Line == nil || len(all[0].Line.TargetOf) == 0 {
-		return ""
-	}
-	line := all[0].Line
-	return line.Number + " stays a target of " + strings.Join(line.TargetOf, ", ") + "; its next holder gets those calls"
-}
-
 func marked(text string, broken bool) draw.Cell {
 	if broken {
 		return draw.Cell{Text: text, Style: draw.Warn}

@@ -286,6 +286,9 @@ func (w Window[T]) rows() List {
 
 // resort asks for the beginning in another order.
 func (w Window[T]) resort(c *Context, l List) (Window[T], []Ask) {
+	for w.Orders[l.Sort] == "" { // the node has no order by that column
+		l = l.SortNext()
+	}
 	w.list, w.sort = l, w.Orders[l.Sort]
 	if l.Down {
 		w.sort = w.sort.Reverse()

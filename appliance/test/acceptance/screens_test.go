@@ -49,7 +49,7 @@ func (c *console) tour() {
 		{"a user", "Enter", `(?s)Users > .*State +● registered`},
 		{"a user's messages", "t", `Users > .* > messages of`},
 		{"subscribers", "6", `(?s)─ Subscribers ─.*▶ alice`},
-		{"a new subscriber", "a", `(?s)─ new subscriber ─.*\[ Add \]`},
+		{"a new subscriber", "a", `(?s)─ new user ─.*\[ Add \]`},
 		{"", "Escape", `q quit`},
 		{"alarms", "7", `(?is)─ Alarms ─.*(no alarms|SEVERITY)`},
 		{"events", "8", `worker giveback`},

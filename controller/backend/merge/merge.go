@@ -85,7 +85,7 @@ func checkIntent(old api.NewSubscriber, exists bool, u api.SubscriberUpdate) err
 		return api.Errorf(api.NotFound, "there is no user %s", user).Advise("add one with 'bellwether user add'")
 	case u.Intent == api.AddUser && exists && (!sameSecret || old.Name != "" && old.Name != u.Name):
 		return api.Errorf(api.Conflict, "%s", strings.TrimSuffix(user+" is already a user: "+old.Name, ": ")).
-			Advise("choose another number, or change that user with 'bellwether user set " + api.ShellQuote(user) + "'")
+			Advise("choose another number; 'bellwether user set " + api.ShellQuote(user) + "' changes that user, and gives a --new-password")
 	}
 	return nil
 }

@@ -179,7 +179,7 @@ func (g *group) maintain() {
 		if holder, _ := st.VoicemailGroup(); holder.ID != g.env.Group.ID || !g.env.Serving() {
 			continue
 		}
-		due := g.unpublished.Swap(false) || time.Since(audited) >= auditInterval || st.Schema() != last.Schema()
+		due := g.unpublished.Swap(false) || time.Since(audited) >= auditInterval || hasHolders(st) != hasHolders(last)
 		if !st.SameSubscribers(last) {
 			g.lamps.RefreshShared()
 		}

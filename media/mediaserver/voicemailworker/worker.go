@@ -93,7 +93,7 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 		return strings.HasSuffix(aor, "@"+cfg.Domain) && dialplan.Identity(env.State(), cfg.Domain, user) != ""
 	}
 	g.admin.Holder = func(_ context.Context, aor string) state.Holder {
-		if st := env.State(); st.Schema() >= state.HolderVersion { // before, a user of an outside HSS is another each day
+		if st := env.State(); hasHolders(st) {
 			return mediaserver.HolderIn(st, cfg.Domain, aor)
 		}
 		return 0

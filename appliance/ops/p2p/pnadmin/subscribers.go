@@ -96,7 +96,7 @@ func (s *Source) Users(ctx context.Context, q api.UserQuery) (out api.UserPage, 
 	query := pn.UserQuery{Match: q.Match, Registered: true, PN: chord.Peer(q.Worker), Limit: q.Limit}
 	users, out.Prev, out.Next, err = s.page(ctx, query, q.Sort, q.After, q.Before)
 	for _, u := range users {
-		out.Users = append(out.Users, api.Registration{Identity: u.AOR, IMPI: impiOf(u), PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner)})
+		out.Users = append(out.Users, api.Registration{Identity: u.AOR, IMPI: impiOf(u), Name: u.Name, PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner)})
 	}
 	return out, err
 }

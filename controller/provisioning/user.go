@@ -1,0 +1,130 @@
+package provisioning
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"bellwether/controller/api"
+)
+
+// passwordLength has 80 bits, and fits the field of any phone.
+const passwordLength = 16
+
+// NewPassword returns a random one of lower-case letters and digits.
+func NewPassword() string { return strings.ToLower(rand.Text()[:passwordLength]) }
+
+// Account is what to enter in a user's phone.
+type Account struct {
+	User     string   `json:"user"`
+	AuthName string   `json:"auth_name,omitempty"` // if it is not User
+	Password string   `json:"password,omitempty"`  // only one that the operator has not chosen
+	Domain   string   `json:"domain"`
+	Servers  []string `json:"servers"` // any of them will do
+}
+
+// AccountOf returns that of a subscriber. In a ring the server is the PN that has answered.
+func AccountOf(st api.Status, impi string, identities []api.Identity, password string) Account {
+	a := Account{User: api.ShortName(impi), Password: password, Domain: st.Domain, Servers: []string{}}
+	if i := slices.IndexFunc(identities, func(id api.Identity) bool { return !id.Barred && strings.HasPrefix(id.URI, "sip:") }); i >= 0 {
+		if user := api.ShortName(strings.TrimPrefix(identities[i].URI, "sip:")); user != a.User {
+			a.User, a.AuthName = user, a.User
+		}
+	}
+	for _, n := range st.Nodes {
+		switch {
+		case n.Service == "", n.Leaving, st.Ring != nil && n.Name != st.Node:
+		case n.SIPPort == 0 || n.SIPPort == 5060:
+			a.Servers = append(a.Servers, n.Service)
+		default:
+			a.Servers = append(a.Servers, net.JoinHostPort(n.Service, strconv.Itoa(int(n.SIPPort))))
+		}
+	}
+	return a
+}
+
+// Rows returns labels and values for people, without the empty ones.
+func (a Account) Rows() [][2]string {
+	return slices.DeleteFunc([][2]string{
+		{"User", a.User}, {"Authentication name", a.AuthName}, {"Password", a.Password}, {"Domain", a.Domain}, {"Server", strings.Join(a.Servers, " or ")},
+	}, func(row [2]string) bool { return row[1] == "" })
+}
+
+// AddUser stores a new user with all details. One without a secret gets a new password, which it
+// returns. That is stored last, so an addition that is cut off leaves a user who cannot register,
+// and repeating it completes that user.
+func AddUser(ctx context.Context, c *api.Client, u api.SubscriberUpdate, algorithms Algorithms) (result api.MergeResult, password string, err error) {
+	u.Intent = api.AddUser
+	if u.HasPassword() || u.AKA != nil {
+		result, err = c.MergeUser(ctx, u, false)
+		return result, "", unfinished(err, "repeating the command completes it")
+	}
+	u.HA1 = api.LockedCredentials()
+	if result, err = c.MergeUser(ctx, u, false); err != nil {
+		return result, "", unfinished(err, "repeating the command completes it")
+	}
+	password, u.Details = NewPassword(), api.UserDetails{}
+	algorithms.SetPassword(&u.NewSubscriber, password)
+	if _, err := c.MergeUser(ctx, u, false); err != nil {
+		return result, "", unfinished(err, "repeat the command; if the user exists by then, run 'bellwether user set "+api.ShellQuote(api.ShortName(u.IMPI))+" --new-password'")
+	}
+	return result, password, nil
+}
+
+// unfinished adds advice to an error after which a change may or may not be stored.
+func unfinished(err error, advice string) error {
+	if e, ok := errors.AsType[*api.Error](err); ok && slices.Contains([]api.Code{api.Unreachable, api.Unavailable, api.NoLeader}, e.Code) {
+		return e.Advise(strings.TrimPrefix(e.WhatToDo+"; "+advice, "; "))
+	}
+	return err
+}
+
+// Notes returns the lines that follow the change of one user: its warnings, and the workers that
+// a first mailbox has added.
+func Notes(result api.MergeResult) (lines []string) {
+	for _, w := range result.Warnings {
+		lines = append(lines, w.Text)
+	}
+	if len(result.AddedWorkers) > 0 {
+		lines = append(lines, api.DescribeAdded(result.AddedWorkers)+"; phones must be able to reach voicemail.rtp_ports there")
+	}
+	return lines
+}
+
+// SetUser changes a stored user, and returns its Notes. A new password ends the registrations
+// that the last one has made.
+func SetUser(ctx context.Context, c *api.Client, u api.SubscriberUpdate, old api.Subscriber) (notes []string, err error) {
+	u.Intent = api.SetUser
+	result, err := c.MergeUser(ctx, u, false)
+	if err != nil {
+		return nil, unfinished(err, "repeating the command completes it")
+	}
+	if notes = Notes(result); result.Passwords == 0 {
+		return notes, nil
+	}
+	return append(notes, EndRegistrations(ctx, c, old)...), nil
+}
+
+// EndRegistrations follows the change of a password. It returns a warning if it fails.
+func EndRegistrations(ctx context.Context, c *api.Client, s api.Subscriber) (warnings []string) {
+	if len(s.Identities) == 0 {
+		return nil
+	}
+	_, err := c.Deregister(ctx, s.Identities[0].URI, true)
+	if e, ok := errors.AsType[*api.Error](err); err == nil || ok && e.Code == api.NotFound {
+		return nil
+	}
+	return []string{"phones with the last password can call until they next register; run 'bellwether user deregister " + api.ShellQuote(s.IMPI) + "'"}
+}
+
+// Label names a user for people, as in "21 (Front desk)".
+func Label(impi, name string) string {
+	if name == "" {
+		return api.ShortName(impi)
+	}
+	return api.ShortName(impi) + " (" + name + ")"
+}
