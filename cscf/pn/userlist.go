@@ -12,6 +12,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/kv"
@@ -46,6 +47,11 @@ type Phone struct {
 	Flow string        `cbor:"3,keyasint"` // its transport and source
 	Q    int           `cbor:"4,keyasint"` // in thousandths
 	TTL  time.Duration `cbor:"5,keyasint"`
+}
+
+// Holder returns that of a subscriber, as the dial plan of every PN has it.
+func (u User) Holder() state.Holder {
+	return state.Subscriber{IMPI: strings.TrimPrefix(u.AOR, "sip:"), Since: u.Since}.Holder()
 }
 
 // Algorithms returns those for which the user has a hash, in order.

@@ -55,6 +55,9 @@ func (p *PN) lookUp(ctx context.Context, name string) (api.RingUser, account, er
 		AOR: aor, Position: position(chord.Hash(aor)), Owner: string(found.Owner.Peer), SIP: r.PN.SIP, Hops: []string{},
 		Subscriber: a.password != nil, Cluster: a.ofCluster, Contacts: []api.RingContact{},
 	}
+	if u.Subscriber {
+		u.Holder = uint64(User{AOR: aor, Since: a.since}.Holder())
+	}
 	for _, hop := range found.Path {
 		u.Hops = append(u.Hops, string(hop.Peer))
 	}
@@ -101,11 +104,11 @@ func (p *PN) SetPassword(ctx context.Context, name, password string) (api.RingUs
 	if err != nil {
 		return u, err
 	}
-	return u, p.PutSubscriber(ctx, readUser(u.AOR, "", a.records, false), newPassword(u.AOR, p.cfg.Home.Domain, password), "")
+	return u, p.PutSubscriber(ctx, readUser(u.AOR, "", a.records, false), newPassword(u.AOR, p.cfg.Home.Domain, password), a.name)
 }
 
-// PutSubscriber stores the password and the name of a user who is not the cluster's; an empty one
-// stays as it is. old is the user as it was read. If that is no subscriber, a new holder is added.
+// PutSubscriber stores the password and the name of a user who is not the cluster's; an empty
+// password stays as it is. old is the user as it was read. If that is no subscriber, a new holder is added.
 func (p *PN) PutSubscriber(ctx context.Context, old User, password Password, name string) error {
 	if old.Password == nil {
 		u := User{AOR: old.AOR, Password: password, Name: name}
@@ -115,10 +118,10 @@ func (p *PN) PutSubscriber(ctx context.Context, old User, password Password, nam
 		return p.AddHolder(ctx, u)
 	}
 	var changes []kv.Record
-	if len(password) > 0 {
+	if len(password) > 0 && !maps.EqualFunc(password, old.Password, maps.Equal) {
 		changes = append(changes, passwordRecord(old.Since, password))
 	}
-	if name != "" && name != old.Name {
+	if name != old.Name {
 		changes = append(changes, nameRecord(old.Since, name))
 	}
 	switch {
@@ -140,11 +143,6 @@ func (p *PN) AddHolder(ctx context.Context, u User) error {
 		records = append(records, nameRecord(u.Since, u.Name))
 	}
 	return p.succeed(ctx, u.AOR, succession{Next: &u.Since}, records...)
-}
-
-// Rename sets the name of a subscriber as it was read. "" removes it.
-func (p *PN) Rename(ctx context.Context, u User, name string) error {
-	return p.Put(ctx, u.AOR, nameRecord(u.Since, name))
 }
 
 func passwordRecord(since uint64, password Password) kv.Record {

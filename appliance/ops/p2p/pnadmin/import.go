@@ -68,9 +68,7 @@ func (s *Source) store(ctx context.Context, have stored, all []api.NewSubscriber
 	var mu sync.Mutex
 	count := 0
 	done, err := inParallel(ctx, all, func(n api.NewSubscriber) error {
-		old := have.users[n.IMPI]
-		old.AOR = "sip:" + n.IMPI
-		if err := s.pn.PutSubscriber(ctx, old, pn.PasswordOf(n), n.Name); err != nil {
+		if err := s.put(ctx, have.users[n.IMPI], n); err != nil {
 			return err
 		}
 		mu.Lock()
@@ -124,6 +122,15 @@ func (s *Source) MergeSubscribers(ctx context.Context, all []api.SubscriberUpdat
 		return api.MergeResult{}, err
 	}
 	if progress(api.MergeProgress{Phase: api.MergeChecked, Done: len(all), Total: len(all)}); dryRun {
+		return m.Result, nil
+	}
+	if intent := all[0].Intent; intent != "" && len(changed) > 0 {
+		if err := s.put(context.WithoutCancel(ctx), have.users[changed[0].IMPI], changed[0]); err != nil {
+			return api.MergeResult{}, unavailable(err)
+		}
+		s.Record(ctx, "user "+string(intent), all[0].IMPI, m.Result.Summary())
+	}
+	if all[0].Intent != "" {
 		return m.Result, nil
 	}
 	report := func(done int) {

@@ -147,6 +147,14 @@ func ofCluster(u pn.User) *api.Error {
 	return api.Errorf(api.Conflict, "%s is a subscriber of the cluster", impiOf(u)).Advise("change it on a node of the cluster")
 }
 
+// put stores a subscriber in the place of the user as it was read.
+func (s *Source) put(ctx context.Context, old pn.User, n api.NewSubscriber) error {
+	if old.AOR = "sip:" + n.IMPI; !n.NoName {
+		n.Name = cmp.Or(n.Name, old.Name)
+	}
+	return s.pn.PutSubscriber(ctx, old, pn.PasswordOf(n), n.Name)
+}
+
 // AddSubscriber is that of admin.Source.
 func (s *Source) AddSubscriber(ctx context.Context, n api.NewSubscriber, replace bool) error {
 	if err := s.checkFit(n); err != nil {
@@ -164,32 +172,13 @@ func (s *Source) AddSubscriber(ctx context.Context, n api.NewSubscriber, replace
 		return api.Errorf(api.Conflict, "%s was changed concurrently", n.IMPI).Advise("review the current values")
 	case n.Keep && !exists:
 		return api.Errorf(api.NotFound, "there is no subscriber %q", n.IMPI).Advise("add it with 'bellwether subscriber add'")
-	case !n.HasPassword() && (n.Name == "" || !exists):
+	case !n.HasPassword() && (n.Name == "" && !n.NoName || !exists):
 		return nil // it keeps all that a ring has
 	}
-	if err := s.pn.PutSubscriber(context.WithoutCancel(ctx), old, pn.PasswordOf(n), n.Name); err != nil {
+	if err := s.put(context.WithoutCancel(ctx), old, n); err != nil {
 		return unavailable(err)
 	}
 	s.Record(ctx, "subscriber add", n.IMPI, fmt.Sprint("replace ", replace))
-	return nil
-}
-
-// RenameSubscriber sets the name of a subscriber. "" removes it.
-func (s *Source) RenameSubscriber(ctx context.Context, impi, name string) error {
-	if err := state.CheckUserName(name); err != nil {
-		return api.Errorf(api.Invalid, "subscriber %s: %v", impi, err)
-	}
-	u, err := s.subscriber(ctx, impi)
-	switch {
-	case err != nil:
-		return err
-	case u.Cluster:
-		return ofCluster(u)
-	}
-	if err := s.pn.Rename(context.WithoutCancel(ctx), u, name); err != nil {
-		return unavailable(err)
-	}
-	s.Record(ctx, "subscriber rename", impi, "")
 	return nil
 }
 

@@ -34,6 +34,11 @@ func (b *branch) putUser(user, name, password string) error {
 	return b.admin().AddSubscriber(b.Context(), newSubscriber(user, name, password), true)
 }
 
+func (b *branch) merge(intent api.Intent, n api.NewSubscriber) error {
+	_, err := b.admin().MergeSubscribers(b.Context(), []api.SubscriberUpdate{{NewSubscriber: n, Intent: intent}}, false, func(api.MergeProgress) {})
+	return err
+}
+
 func (b *branch) removeUser(user string) error { return b.admin().RemoveSubscriber(b.Context(), user) }
 
 // holder returns the holder of a user once every PN has the same one, with a name.
@@ -83,7 +88,7 @@ func TestEveryPNHasAUsersHolderAndNameWithoutADialPlan(t *testing.T) {
 			f.Errorf("a search for the name finds %v, %v", page.Subscribers, err)
 		}
 		renamed := f.holder("21", "Réception")
-		f.must(hq.admin().RenameSubscriber(f.Context(), "21", ""))
+		f.must(hq.merge(api.SetUser, api.NewSubscriber{IMPI: "21@" + domain, NoName: true}))
 		if ship.restart(); renamed != first || f.holder("21", "") != first {
 			f.Error("a change has made another holder")
 		}
@@ -93,6 +98,47 @@ func TestEveryPNHasAUsersHolderAndNameWithoutADialPlan(t *testing.T) {
 			f.Error("the next holder is the same")
 		}
 	})
+}
+
+func TestARingAddsAndSetsOneUser(t *testing.T) {
+	simulate(t, 2, 0, 0, func(f *firm) {
+		hq, far := f.branches[0], f.branches[1]
+		rename := api.NewSubscriber{IMPI: "21@" + domain, Name: "Anne"}
+		if err := hq.merge(api.SetUser, rename); err == nil {
+			f.Error("a user who does not exist is set")
+		}
+		f.must(hq.merge(api.AddUser, newSubscriber("21", "Ann", password)))
+		first := f.holder("21", "Ann")
+		f.must(far.merge(api.AddUser, newSubscriber("21", "Ann", password))) // repeated
+		if err := far.merge(api.AddUser, newSubscriber("21", "Bob", "other")); err == nil {
+			f.Error("a number that is taken is added")
+		}
+		f.must(far.merge(api.SetUser, rename))
+		if got := far.newDesk("21", password).registration(); f.holder("21", "Anne") != first || got != 200 {
+			f.Errorf("after a new name the holder is another, or registers with %d", got)
+		}
+	})
+}
+
+func TestATeamsMailboxIsNotSharedWithAMembersNextHolder(t *testing.T) {
+	for _, since := range []uint64{0, 7} { // 0: added by version 0.2.0
+		simulate(t, 2, 0, 0, func(f *firm) {
+			hq, far, ctx := f.branches[0], f.branches[1], f.Context()
+			f.must(hq.putUser("64", "", password))
+			f.must(hq.AddHolder(ctx, pn.User{AOR: "sip:41@" + domain, Since: since, Password: pn.PasswordOf(newSubscriber("41", "", password))}))
+			if u, err := far.LookupUser(ctx, "41"); state.Holder(u.Holder) != f.holder("41", "") {
+				f.Errorf("a lookup has another holder than the dial plan: %+v, %v", u, err)
+			}
+			if box, err := hq.voicemail().SetMailbox(ctx, "64", api.MailboxChange{Members: []string{"41"}}); len(box.Members) != 1 {
+				f.Fatalf("the members are %v, %v", box.Members, err)
+			}
+			f.must(hq.removeUser("41"))
+			f.must(hq.putUser("41", "", "next"))
+			if box, err := far.voicemail().Mailbox(ctx, "64"); len(box.Members) > 0 || err != nil {
+				f.Errorf("the members are %v, %v", box.Members, err)
+			}
+		})
+	}
 }
 
 func TestARingHasTheHoldersAndNamesOfItsCluster(t *testing.T) {
@@ -270,7 +316,7 @@ func (o *turnover) act(b *branch, random *rand.Rand) {
 			o.removed = append(o.removed, name)
 		}
 	default:
-		err = errors.Join(b.PutSubscriber(o.Context(), u, pn.PasswordOf(newSubscriber(number, "", name+" changed")), ""),
+		err = errors.Join(b.PutSubscriber(o.Context(), u, pn.PasswordOf(newSubscriber(number, "", name+" changed")), name),
 			b.store(state.MMTel{IMPI: number + "@" + domain, PickupGroup: name}.Put()))
 	}
 	o.Logf("%v: %s, was a subscriber: %t, remove: %t, %v", b, name, u.Password != nil, remove, err)
