@@ -348,10 +348,10 @@ func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Conf
 func (a *app) backupRestore() *cobra.Command {
 	var nodeOnly bool
 	var to newAddresses
-	var key string
+	var key, user string
 	var f consent
 	c := &cobra.Command{
-		Use: "restore FILE", Short: "Restore a backup, on a stopped node or at a running PN", Args: exactly("a FILE"),
+		Use: "restore FILE", Short: "Restore a backup, or one user of it", Args: exactly("a FILE"),
 		Annotations: runs(onNode | onPN),
 		Long: "Restore the cluster from a backup, on a stopped node. The whole file is verified before anything\n" +
 			"is changed. The node then starts alone with that state; its old log and store are moved aside, and\n" +
@@ -360,7 +360,7 @@ func (a *app) backupRestore() *cobra.Command {
 			"Damaged parts of the file are left out, and named. It may be compressed with gzip.\n" +
 			"A machine without a configuration becomes the node that made the backup.\n" +
 			"In another subnet, the node takes its addresses from the configuration or from the flags.\n\n" + aboutRingRestores,
-		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml\n  bellwether backup restore monday.tar --key backup.key \\\n    --cluster-address 10.1.0.1 --service-address 10.1.0.11",
+		Example:    "  bellwether backup restore /var/backups/bellwether-monday.tar -c n1.yaml\n  bellwether backup restore monday.tar --user 21\n  bellwether backup restore monday.tar --key backup.key \\\n    --cluster-address 10.1.0.1 --service-address 10.1.0.11",
 		SuggestFor: []string{"load", "import"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.shows(f); err != nil {
@@ -369,6 +369,9 @@ func (a *app) backupRestore() *cobra.Command {
 			if nodeOnly && to != (newAddresses{}) {
 				return usagef("--node-only keeps the node's addresses; for a machine at another address, use 'bellwether node replace'")
 			}
+			if cmd.Flags().Changed("user") && (user == "" || nodeOnly || to != newAddresses{}) {
+				return usagef("--user takes one user, and neither --node-only nor addresses")
+			}
 			b, err := a.openBackup(cmd.Context(), args[0], key)
 			defer b.Close()
 			if err != nil {
@@ -376,6 +379,9 @@ func (a *app) backupRestore() *cobra.Command {
 			}
 			if warning := b.Warning(); warning != "" {
 				fmt.Fprintln(a.err, "warning:", clean(warning))
+			}
+			if user != "" {
+				return a.restoreUser(cmd, b, user, f)
 			}
 			if b.Ring != nil || a.pnHome() != "" {
 				return a.restoreRing(cmd.Context(), b, nodeOnly, to, f)
@@ -405,8 +411,9 @@ func (a *app) backupRestore() *cobra.Command {
 				return err
 			}
 			m, controllers := b.Manifest, memberNames(move.Members)
+			users := restoredUsers(b, cfg)
 			if f.dry && a.json {
-				return a.print(m)
+				return a.print(restorePlan{m, users})
 			}
 			target := backup.Target{
 				DataDir: cfg.Node.DataDir, RunDir: cfg.Node.RunDir, Node: cfg.Node.Name, ClusterID: m.ClusterID, Controllers: controllers,
@@ -415,6 +422,7 @@ func (a *app) backupRestore() *cobra.Command {
 			if !a.json {
 				a.printManifest(b)
 				a.printRestorePlan(b, b.Kept(target), cfg)
+				a.printRestoredUsers(users)
 				a.printMove(cfg, move)
 			}
 			if f.dry {
@@ -447,6 +455,7 @@ func (a *app) backupRestore() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&key, "key", "", keyFlag)
+	c.Flags().StringVar(&user, "user", "", "restore only this `USER`, with services, mailbox and messages, while the cluster or ring runs")
 	c.Flags().BoolVar(&nodeOnly, "node-only", false, "restore only the configuration and certificates, to replace a lost machine in a running cluster")
 	to.flags(c)
 	f.flags(c)

@@ -16,10 +16,14 @@ const (
 	aboutRingBackups = "At a PN, the backup has the ring's subscribers, dial plan, voicemail and call records, and this PN's\n" +
 		"settings and certificates. Each PN has a key of its own."
 	aboutRingRestores = "A ring's backup is restored at a running PN of a ring with the same domain, which may be new. That adds\n" +
-		"what the ring lacks, and overwrites nothing. --node-only makes a bare machine the PN that made the backup."
+		"what the ring lacks, and overwrites nothing. --node-only makes a bare machine the PN that made the backup.\n\n" +
+		"--user adds what one user lacks, in a cluster or a ring that runs, and changes nobody else."
 )
 
-var errOtherPN = errors.New("the key is not that of the PN that made the backup")
+var (
+	errOtherPN       = errors.New("the key is not that of the PN that made the backup")
+	errClusterBackup = errors.New("the backup is a cluster's, and this is a PN; to move subscribers into a ring, use 'bellwether subscriber import'")
+)
 
 func ringContents(subscribers int) string {
 	return counted(subscribers, "subscriber") + ", the dial plan and the PN's settings"
@@ -38,59 +42,39 @@ func (a *app) printRingManifest(m backup.Manifest) {
 func (a *app) restoreRing(ctx context.Context, b backup.Backup, nodeOnly bool, to newAddresses, f consent) error {
 	switch {
 	case b.Ring == nil:
-		return errors.New("the backup is a cluster's, and this is a PN; to move subscribers into a ring, use 'bellwether subscriber import'")
+		return errClusterBackup
 	case to != newAddresses{}:
 		return usagef("the addresses are for a cluster's node; for a PN at another address, use 'bellwether pn join'")
 	}
-	plan := a.planRingRestore
 	if nodeOnly {
-		plan = a.planPNRestore
-	}
-	run, err := plan(ctx, b)
-	if err == nil && !f.dry {
-		if err = a.agree(ctx, f); err == nil {
-			err = run()
+		run, err := a.planPNRestore(b)
+		if err != nil {
+			return err
 		}
+		return a.runRestore(ctx, f, restorePlan{Manifest: b.Manifest}, run)
 	}
-	if err != nil || !a.json {
-		return err
-	}
-	return a.print(b.Manifest)
-}
-
-func (a *app) planRingRestore(ctx context.Context, b backup.Backup) (run func() error, _ error) {
 	pn := p2p.Client{Dir: a.pnHome()}
 	if pn.Dir == "" {
-		return nil, fmt.Errorf("the backup is a ring's, and no PN is here; run 'bellwether pn found %s' or 'pn join' first, name a PN with --socket, or give --node-only", clean(b.Ring.Domain))
+		return fmt.Errorf("the backup is a ring's, and no PN is here; run 'bellwether pn found %s' or 'pn join' first, name a PN with --socket, or give --node-only", clean(b.Ring.Domain))
 	}
-	admin, err := pn.Admin(ctx)
+	users, err := pn.PlanRestore(ctx, b, "")
 	if err != nil {
-		return nil, err
-	}
-	defer admin.Close()
-	missing, err := p2p.MissingSubscribers(ctx, admin, b)
-	if err != nil {
-		return nil, err
+		return err
 	}
 	if !a.json {
 		a.printRingManifest(b.Manifest)
-		a.printItem("Adds", counted(len(missing), "subscriber")+", and the trunks, routes, mailboxes, messages, attendants and",
+		a.printItem("Adds", counted(len(users.Returning), "subscriber")+", and the trunks, routes, mailboxes, messages, attendants and",
 			"call records that the ring lacks, also those removed after "+stamp(b.Manifest.Made))
+		a.printRestoredUsers(&users)
 		a.printItem("Keeps", "all that the ring has, with its passwords and PINs")
 		if b.Expired > 0 {
 			a.printItem("Loses", counted(b.Expired, "message")+" of the backup whose retention has ended")
 		}
 	}
-	return func() error {
-		if err := pn.Restore(ctx, b, a.backupProgress()); err != nil {
-			return fmt.Errorf("%w; what is restored stays, so restore again", err)
-		}
-		_, err := fmt.Fprintln(a.err, "done")
-		return err
-	}, nil
+	return a.runRestore(ctx, f, restorePlan{b.Manifest, &users}, a.repeatable(func() error { return pn.Restore(ctx, b, a.backupProgress()) }))
 }
 
-func (a *app) planPNRestore(_ context.Context, b backup.Backup) (run func() error, _ error) {
+func (a *app) planPNRestore(b backup.Backup) (run func() error, _ error) {
 	dir := cmp.Or(a.pnHome(), pnDir())
 	if a.socket != "" {
 		dir = filepath.Dir(a.socket)

@@ -57,6 +57,9 @@ type MailboxChange struct {
 	Email     []string `json:"email,omitzero"`       // addresses that get each message; an empty list removes all
 	EmailOnly *bool    `json:"email_only,omitempty"` // delete a message once it is mailed
 	Members   []string `json:"members,omitzero"`     // subscribers who share the mailbox; an empty list removes all
+
+	// Restore names a mailbox that is set aside, USER@DOMAIN~ID. Its messages join those of this one, and it ends.
+	Restore string `json:"restore,omitempty"`
 }
 
 // VoiceMessage is a recording in a mailbox.

@@ -287,8 +287,8 @@ func serves(st *state.State, worker string, k state.Kind) bool {
 // Handler serves src, which embeds this Backend. It answers from a state that holds
 // what was done before the question, at whichever node.
 // Where the leader does not tell in time, this node says what it knows.
-func (s *Backend) Handler(src admin.Cluster) http.Handler {
-	h := admin.Handler(src)
+func (s *Backend) Handler(src admin.Cluster, more ...admin.Route) http.Handler {
+	h := admin.Handler(src, more...)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), catchUpWithin)
 		_ = s.cfg.Controller.CatchUp(ctx)

@@ -167,6 +167,7 @@ func mediaDetail(q api.MediaQuery) string {
 	add(q.Op == api.GetMessage || q.Op == api.DeleteMessage, "message %s", q.ID)
 	add(q.Op == api.GetGreeting, "greeting")
 	add(q.Op == api.GetPrompt, "prompt %s", q.ID)
+	add(c.Restore != "", "the messages of %.100s", c.Restore)
 	add(c.PIN != "", "new PIN")
 	add(c.RingSeconds != 0, "ring %ds", c.RingSeconds)
 	add(c.MaxMessages != 0, "max messages %d", c.MaxMessages)

@@ -133,9 +133,18 @@ func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxCh
 		return api.Mailbox{}, err
 	}
 	c.Members, c.MemberMarks, c.Owner, a.Vacant = members, a.memberMarks(ctx, nil, members), a.Owner, nil
+	aside, err := a.openAside(ctx, change.Restore)
+	if err != nil {
+		return api.Mailbox{}, err
+	}
 	b, err := a.open(ctx, user)
 	if err == nil {
 		err = b.Apply(ctx, c)
+	}
+	if err == nil && aside != nil {
+		if b, err = a.open(ctx, user); err == nil {
+			err = b.Take(ctx, aside)
+		}
 	}
 	if err != nil {
 		return api.Mailbox{}, coded(api.Unavailable, err)
@@ -143,6 +152,18 @@ func (a Admin) SetMailbox(ctx context.Context, user string, change api.MailboxCh
 	view, err := a.Mailbox(ctx, user)
 	view.TrivialPIN = c.PIN != "" && voicemail.IsTrivialPIN(c.PIN, b.User)
 	return view, err
+}
+
+// openAside opens a mailbox that is set aside. It is nil for "".
+func (a Admin) openAside(ctx context.Context, name string) (*voicemail.Mailbox, error) {
+	if name == "" {
+		return nil, nil
+	}
+	b, err := a.open(ctx, name)
+	if err == nil && (!voicemail.IsSetAside(b.User) || !b.Exists()) {
+		err = api.Errorf(api.NotFound, "%.80q is no mailbox that is set aside", name)
+	}
+	return b, err
 }
 
 // RemoveMailbox implements api.VoicemailSource.

@@ -105,6 +105,7 @@ func Commands(c *view.Context) []view.Command {
 	all := []view.Command{{Words: "attendant remove", Takes: "NUMBER", Role: api.Administrator, With: func(number string) view.Ask { return removeAttendant(c, number) }}}
 	all = append(all, view.Command{Words: "voicemail settings", Also: "smtp operator language", Ask: view.Open{Screen: settingsScreen{}}},
 		view.Command{Words: "voicemail configure", Role: api.Administrator, Ask: view.Open{Screen: settingsScreen{}}},
+		view.Command{Words: "voicemail restore", Takes: "MAILBOX", Role: api.Administrator, With: func(name string) view.Ask { return restoreForm(c.Voicemail, name) }},
 		view.Command{Words: "voicemail test-email", Takes: "ADDRESS", Role: api.Administrator, With: func(to string) view.Ask { return testEmail(c, to) }})
 	for _, k := range []*kind{mailboxes, attendants} {
 		all = append(all, view.Command{Words: k.command + " list", Also: k.title, Ask: view.Open{Screen: newList(k)}},

@@ -104,17 +104,16 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	if !exists(box) {
 		missing = "the user has no mailbox"
 	}
-	fixed := ""
+	change := key("e", edit, "", func() view.Open { return settings(c.Voicemail, box) })
 	if _, id := api.CutSetAside(box.User); id != "" {
-		fixed = "the mailbox is set aside"
+		change = key("e", "restore to a user", missing, func() view.Open { return restoreForm(c.Voicemail, box.User) })
 	}
 	remove := key("D", "remove mailbox", missing, func() view.Open { return removeMailbox(c.Voicemail, box) })
 	remove.Hint = false
 	return append([]view.Key{
 		key("w", "save as WAV", unselected, func() view.Open { return save(c, box, message) }),
 		key("d", "delete", unselected, func() view.Open { return deleteMessage(c, box, message) }),
-		key("e", edit, fixed, func() view.Open { return settings(c.Voicemail, box) }),
-		remove,
+		change, remove,
 	}, s.list.Keys(items, c.Height-len(s.head(c.Width))-2, func(l view.List) view.Screen { s.list = l; return s })...)
 }
 

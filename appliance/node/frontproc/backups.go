@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/ops/backup"
+	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/controller/machine/diskspace"
 	"bellwether/controller/state"
+	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemailworker"
 )
 
@@ -38,6 +41,23 @@ func (s source) Backup(ctx context.Context, file string) (api.Backup, error) {
 
 func (s source) BackupProgress(context.Context) (api.BackupProgress, error) {
 	return s.p.backups.Progress(), nil
+}
+
+// restoreRoutes take one user of a backup. The command reads the file, which the node may not see.
+func (p *Process) restoreRoutes() []admin.Route {
+	const limit = 2 * kv.MaxBlob // audio in base64
+	return []admin.Route{
+		admin.NewRoute(http.MethodPost, api.PathRestoreUser, admin.Receive(limit, func(r *http.Request, q api.UserRestore) (any, error) {
+			return p.backend.RestoreUser(r.Context(), q)
+		})),
+		admin.NewRoute(http.MethodPost, api.PathRestoreVoicemail, admin.Receive(limit, func(r *http.Request, query []byte) (any, error) {
+			reply, err := p.queryVoicemail(r.Context(), query)
+			if err != nil {
+				return nil, api.Errorf(api.Unavailable, "%v", err)
+			}
+			return reply, nil
+		})),
+	}
 }
 
 func (p *Process) newKeeper() *backup.Keeper {

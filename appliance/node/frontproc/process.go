@@ -211,7 +211,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	if err != nil {
 		return err
 	}
-	p.serve(ctx, &wg, adm, p.backend.Handler(source{p.backend, p}))
+	p.serve(ctx, &wg, adm, p.backend.Handler(source{p.backend, p}, p.restoreRoutes()...))
 	visits := newVisits(m.HandlePeople(access.Protocol), p.ctl.State)
 	p.serve(ctx, &wg, visits, p.backend.Handler(source{p.backend, p})) // whose watches leave room for those at the socket
 	wg.Go(func() { visits.watch(ctx) })

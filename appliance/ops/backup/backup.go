@@ -13,7 +13,7 @@
 // Keeper of the started node loads it through the voicemail worker.
 //
 // A PN's backup has the subscribers and the shared records of its ring in the place of the cluster
-// state. It is restored into a running ring, and overwrites nothing there.
+// state. It is restored into a running ring, and overwrites nothing there. So is one user of any backup.
 //
 // A file is verified whole before anything is touched, and what a restore replaces is set aside,
 // not removed. The node keeps the voicemail and the registrations of its own journal: see Kept.

@@ -72,7 +72,7 @@ func held(c api.BackupContents) int { return c.Messages + c.Greetings + c.CallRe
 func (s sample) wantLoaded(b Backup) {
 	s.t.Helper()
 	to, got := &office{t: s.t, store: &kvtest.Store{}}, 0
-	must(s.t, b.LoadVoicemail(s.t.Context(), to.store, nil), b.EachCallFile(func(_ string, r io.Reader) error {
+	must(s.t, b.LoadVoicemail(s.t.Context(), Running{Store: to.store}, nil), b.EachCallFile(func(_ string, r io.Reader) error {
 		data, err := io.ReadAll(r)
 		got += bytes.Count(data, []byte{'\n'})
 		return err

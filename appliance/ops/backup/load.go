@@ -144,11 +144,22 @@ func (k *Keeper) load(ctx context.Context, file string, key Key) error {
 
 func (l *loader) run(ctx context.Context) error {
 	for _, expiring := range []bool{false, true} {
-		if err := l.eachKey(func(s savedKey) error { return l.step(ctx, s, expiring) }); err != nil {
+		if err := l.eachKey(func(s savedKey) error { return l.load(ctx, s, expiring) }); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (l *loader) load(ctx context.Context, s savedKey, expiring bool) (err error) {
+	parts := []savedKey{s}
+	if l.route != nil {
+		parts, err = l.route(s)
+	}
+	for i := 0; i < len(parts) && err == nil; i++ {
+		err = l.step(ctx, parts[i], expiring)
+	}
+	return err
 }
 
 type loader struct {
@@ -156,6 +167,8 @@ type loader struct {
 	to       Store
 	progress *meter
 	skipped  func(key string)
+	route    func(savedKey) ([]savedKey, error)                           // if not nil, says what is loaded of a key, and where
+	stored   func(ctx context.Context, key string, all []kv.Record) error // if not nil, follows a change of a key
 
 	cursor             string // the file with the number of steps that are done
 	steps, done, saved int
@@ -201,7 +214,10 @@ func (l *loader) put(ctx context.Context, key string, all, records []kv.Record) 
 	if key, records = voicemail.ToRestore(key, records, all, current); err != nil || len(records) == 0 {
 		return err
 	}
-	return l.to.Put(ctx, key, records...)
+	if err := l.to.Put(ctx, key, records...); err != nil || l.stored == nil || voicemail.IsSetAside(key) {
+		return err
+	}
+	return l.stored(ctx, key, append(current, records...))
 }
 
 // writeAudio drops damaged recordings from the contents, so that their records are not usable.

@@ -13,11 +13,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/appliance/sys/durable"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/pn"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -29,17 +31,19 @@ var pnFiles = []string{"trust.json", "pn.json"}
 
 // Ring is what a backup has of a P2P-SIP ring, beside voicemail and call records.
 type Ring struct {
-	Domain      string
-	PNs         int
-	Subscribers []api.NewSubscriber
-	Shared      map[string][]kv.Record // records that every PN keeps, by key
-	Lacks       []string
+	Domain string
+	PNs    int
+	Users  []pn.User              // with AOR, Password, Since and Name
+	Shared map[string][]kv.Record // records that every PN keeps, by key
+	Lacks  []string
 }
 
 // ringLine is a subscriber, or a shared key.
 type ringLine struct {
 	IMPI    string        `json:"impi,omitempty"`
-	HA1     [4]string     `json:"ha1,omitzero"` // MD5 and SHA-256 for the IMPI, then for its short name
+	HA1     [4]string     `json:"ha1,omitzero"`    // MD5 and SHA-256 for the IMPI, then for its short name
+	Since   uint64        `json:"since,omitempty"` // tells the holder; version 0.2.0 wrote none
+	Name    string        `json:"name,omitempty"`
 	Key     string        `json:"key,omitempty"`
 	Records []savedRecord `json:"records,omitempty"`
 }
@@ -48,13 +52,15 @@ func (l ringLine) check() error {
 	if (l.IMPI == "") == (l.Key == "") || len(l.IMPI)+len(l.Key) > maxKeyName {
 		return errors.New("a line is neither a subscriber nor a shared key")
 	}
-	return nil
+	return state.CheckUserName(l.Name)
 }
 
 func (r Ring) write(w io.Writer) error {
 	to := json.NewEncoder(w)
-	for _, s := range r.Subscribers {
-		if err := to.Encode(ringLine{IMPI: s.IMPI, HA1: [4]string{s.HA1.MD5, s.HA1.SHA256, s.ShortHA1.MD5, s.ShortHA1.SHA256}}); err != nil {
+	for _, u := range r.Users {
+		impi := strings.TrimPrefix(u.AOR, "sip:")
+		full, short := u.Password.Credentials(impi), u.Password.Credentials(api.ShortName(impi))
+		if err := to.Encode(ringLine{IMPI: impi, HA1: [4]string{full.MD5, full.SHA256, short.MD5, short.SHA256}, Since: u.Since, Name: u.Name}); err != nil {
 			return err
 		}
 	}
@@ -75,10 +81,9 @@ func (b *Backup) readRing() error {
 	b.Ring = r
 	return eachLine(&b.contents, ringName, func(l ringLine) error {
 		if l.IMPI != "" {
-			r.Subscribers = append(r.Subscribers, api.NewSubscriber{
-				IMPI: l.IMPI, Realm: r.Domain, Identities: []api.Identity{{URI: "sip:" + l.IMPI}},
-				HA1: api.Credentials{MD5: l.HA1[0], SHA256: l.HA1[1]}, ShortHA1: api.Credentials{MD5: l.HA1[2], SHA256: l.HA1[3]},
-			})
+			r.Users = append(r.Users, pn.User{AOR: "sip:" + l.IMPI, Since: l.Since, Name: l.Name, Password: pn.PasswordOf(api.NewSubscriber{
+				IMPI: l.IMPI, HA1: api.Credentials{MD5: l.HA1[0], SHA256: l.HA1[1]}, ShortHA1: api.Credentials{MD5: l.HA1[2], SHA256: l.HA1[3]},
+			})})
 		}
 		for _, record := range l.Records {
 			r.Shared[l.Key] = append(r.Shared[l.Key], kv.Record{Name: record.Name, Value: record.Value})
@@ -102,7 +107,7 @@ func (k *Keeper) createOfRing(ctx context.Context, path string, src Source) (Man
 	r, dir := k.Ring(ctx), k.Config.Node.DataDir
 	m := Manifest{
 		Format: Format, Schema: state.Version, Made: time.Now().UTC().Truncate(time.Second), Version: k.Version,
-		Ring: true, Cluster: r.Domain, Node: k.Config.Node.Name, Nodes: r.PNs, Subscribers: len(r.Subscribers),
+		Ring: true, Cluster: r.Domain, Node: k.Config.Node.Name, Nodes: r.PNs, Subscribers: len(r.Users),
 	}
 	src.Lacks, src.Voicemail = r.Lacks, k.Voicemail
 	files, err := readFiles(dir, pnFiles)
@@ -134,13 +139,6 @@ func (b Backup) SettlePN(dir string) error {
 		return fmt.Errorf("restore the PN's files: %w", err)
 	}
 	return nil
-}
-
-// LoadVoicemail adds the mailboxes, attendants and messages that a store lacks. It may be repeated.
-func (b Backup) LoadVoicemail(ctx context.Context, to Store, progress Progress) error {
-	l := loader{contents: b.contents, to: to, skipped: func(string) {}} // Verify has read every recording
-	l.progress = progress.begin(ctx, "restored", b.Manifest.Contents.AudioBytes)
-	return l.run(ctx)
 }
 
 // EachCallFile passes the files of call records, by their names in a replica.Store.

@@ -81,5 +81,5 @@ func routes(p *pn.PN, domain string, source *pnadmin.Source) []admin.Route {
 		removeRoute.serve(func(ctx context.Context, q removeRequest) (api.RingUser, error) {
 			return p.Remove(ctx, q.User, q.Force)
 		}),
-	}, storeRoutes(p), trustRoutes(p.Trust().(*trust)), restoreRoutes(source))
+	}, storeRoutes(p), trustRoutes(p.Trust().(*trust)), restoreRoutes(source, domain))
 }

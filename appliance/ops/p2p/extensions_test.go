@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"bellwether/appliance/ops/backup"
 	"bellwether/controller/api"
 	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/email/emailtest"
@@ -48,18 +47,7 @@ func TestServicesAndGroupsAreOnEveryPNAndInABackup(t *testing.T) {
 	done(here.SetMailbox(ctx, "60", api.MailboxChange{Members: []string{"bob"}}))
 	done(here.SetRoom(ctx, api.RoomChange{Number: "70", PIN: new("4711")}))
 	done(here.SetHours(ctx, api.HoursChange{Number: "alice", Hours: new("mon 09:00-17:00"), Timezone: new("UTC"), Closed: new("bob"), NightBy: []string{"bob"}}))
-	var made api.Backup
-	eventually.NoError(t, soak.HangTimeout, func() (err error) {
-		if made, err = here.Backup(ctx, ""); err == nil && len(made.Contents.Lacks) > 0 {
-			err = fmt.Errorf("the backup has %+v", made.Contents)
-		}
-		return err
-	})
-	key, err := backup.ReadKey(made.Key)
-	must(t, err)
-	b, err := backup.Verify(ctx, made.File, key, nil)
-	must(t, err)
-	defer b.Close()
+	b := here.backUp()
 	fresh := newRing(t, 1)[0]
 	eventually.NoError(t, soak.HangTimeout, func() error { return fresh.Restore(ctx, b, nil) })
 	restored := operate(t, fresh)
@@ -78,7 +66,7 @@ func TestServicesAndGroupsAreOnEveryPNAndInABackup(t *testing.T) {
 	there.hasServices("[] 60  [alice (does not exist), bob together for 20s]")
 	must(t, here.AddSubscriber(ctx, newSubscriber("alice", "another"), false))
 	must(t, here.AddSubscriber(ctx, newSubscriber("60", "another"), false))
-	there.hasServices("[] 60 is also a subscriber, which gets the calls [alice, bob together for 20s]")
+	there.hasServices("[] 60 is also a subscriber, which gets the calls [alice (has a new holder), bob together for 20s]")
 	done(there.RemoveExtension(ctx, api.ExtensionRemoval{Number: "60", Part: api.ExtensionGroup}))
 	here.hasServices("[]")
 }

@@ -2,97 +2,92 @@ package p2p
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
-
-	"golang.org/x/sync/errgroup"
 
 	"bellwether/appliance/ops/backup"
 	"bellwether/appliance/ops/p2p/pnadmin"
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
+	"bellwether/cscf/pn"
 	"bellwether/media/mediaserver/kv"
 )
 
-// The routes by which a restore adds what no other route takes. Both take ?name=.
+// The routes by which a restore adds what no other route takes.
 const (
-	restoreSharedPath = "/restore/shared" // the records of a key, as JSON
-	restoreCallsPath  = "/restore/calls"  // a file of call records
+	restoreRingPath   = "/restore/ring"   // a ringRestore; a pn.Restoration
+	restoreSharedPath = "/restore/shared" // ?name= ; the records of a key, as JSON
+	restoreCallsPath  = "/restore/calls"  // ?name= ; a file of call records
 )
 
-// restoreWidth is how many shared keys are written at a time.
-const restoreWidth = 16
+// maxRingRestore bounds a ringRestore, in bytes.
+const maxRingRestore = 512 << 20
 
-func restoreRoutes(source *pnadmin.Source) []admin.Route {
+type ringRestore struct {
+	Domain string   `json:"domain"`
+	Saved  pn.Saved `json:"saved"`
+	DryRun bool     `json:"dry_run,omitempty"`
+}
+
+func restoreRoutes(source *pnadmin.Source, domain string) []admin.Route {
 	return []admin.Route{
+		admin.NewRoute(http.MethodPost, restoreRingPath, admin.Receive(maxRingRestore, func(r *http.Request, q ringRestore) (any, error) {
+			if q.Domain != domain {
+				return nil, api.Errorf(api.Conflict, "the backup is of the ring %s, and this ring has the domain %s", q.Domain, domain).
+					Advise("restore it into a ring of its own domain, since passwords are stored for that")
+			}
+			return source.Restore(r.Context(), q.Saved, q.DryRun)
+		})),
 		admin.NewRoute(http.MethodPost, restoreCallsPath, func(r *http.Request) (any, error) {
 			return none{}, withCode(source.RestoreCallRecords(r.URL.Query().Get("name"), r.Body))
 		}),
 		admin.NewRoute(http.MethodPost, restoreSharedPath, admin.Receive(4*kv.MaxKeySize, func(r *http.Request, records []kv.Record) (any, error) {
-			return none{}, withCode(source.RestoreShared(r.Context(), r.URL.Query().Get("name"), records))
+			_, err := source.Restore(r.Context(), pn.Saved{Shared: map[string][]kv.Record{r.URL.Query().Get("name"): records}}, false)
+			return none{}, err
 		})),
 	}
 }
 
-// MissingSubscribers returns those of a backup that the ring lacks. It fails unless all of the ring answers.
-func MissingSubscribers(ctx context.Context, admin *api.Client, b backup.Backup) ([]api.NewSubscriber, error) {
-	st, err := admin.Status(ctx)
-	if err != nil {
-		return nil, err
+func (c Client) restoreRing(ctx context.Context, b backup.Backup, user string, dryRun bool) (pn.Restoration, error) {
+	q := ringRestore{b.Ring.Domain, pn.Saved{Users: b.Ring.Users, Shared: b.Ring.Shared, Only: user}, dryRun}
+	r, err := post[pn.Restoration](ctx, c, restoreRingPath, nil, q)
+	if lacksRoute(err) {
+		return r, errors.New("the PN still runs an earlier version; restart it first")
+	} else if refused, ok := errors.AsType[refusal](err); ok {
+		return r, api.Errorf(refused.code, "%s", refused.text)
 	}
-	if st.Domain != b.Ring.Domain {
-		return nil, api.Errorf(api.Conflict, "the backup is of the ring %s, and this ring has the domain %s", b.Ring.Domain, st.Domain).
-			Advise("restore it into a ring of its own domain, since passwords are stored for that")
-	}
-	present := map[string]bool{}
-	for q := (api.SubscriberQuery{Limit: api.MaxPage}); ; { // the cluster's, too
-		page, err := admin.Subscribers(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range page.Subscribers {
-			present[s.IMPI] = true
-		}
-		if q.After = page.Next; q.After == "" {
-			break
-		}
-	}
-	err = admin.ExportSubscribers(ctx, func(s api.Subscriber) error { present[s.IMPI] = true; return nil })
-	return slices.DeleteFunc(slices.Clone(b.Ring.Subscribers), func(s api.NewSubscriber) bool { return present[s.IMPI] }), err
+	return r, err
 }
 
-// Restore adds to the PN's ring what it lacks of a ring's backup. It may be repeated.
-func (c Client) Restore(ctx context.Context, b backup.Backup, progress backup.Progress) error {
-	admin, err := c.Admin(ctx)
+// PlanRestore returns what Restore would do to users, or RestoreUser if a user is given.
+func (c Client) PlanRestore(ctx context.Context, b backup.Backup, user string) (api.RestoredUsers, error) {
+	r, err := c.restoreRing(ctx, b, user, true)
+	return r.RestoredUsers, err
+}
+
+// RestoreUser adds to the PN's ring what it lacks of one user of a ring's backup. It may be repeated.
+func (c Client) RestoreUser(ctx context.Context, b backup.Backup, user string, progress backup.Progress) error {
+	r, err := c.restoreRing(ctx, b, user, false)
 	if err != nil {
 		return err
 	}
-	defer admin.Close()
-	missing, err := MissingSubscribers(ctx, admin, b)
-	if err != nil {
-		return err
+	to := backup.Running{Store: c, Mailboxes: pnadmin.NewMedia(c, b.Ring.Domain), Theirs: r.Theirs}
+	if user != "" {
+		to.Only = []string{r.Only}
 	}
-	for part := range slices.Chunk(missing, api.MaxImport) {
-		if _, err := admin.ImportSubscribers(ctx, part); err != nil {
-			return fmt.Errorf("restore the subscribers: %w", err)
-		}
-	}
-	var writes errgroup.Group
-	writes.SetLimit(restoreWidth)
-	for key, records := range b.Ring.Shared {
-		writes.Go(func() error {
-			_, err := post[none](ctx, c, restoreSharedPath, url.Values{"name": {key}}, records)
-			return err
-		})
-	}
-	if err := writes.Wait(); err != nil {
-		return fmt.Errorf("restore the dial plan: %w", err)
-	}
-	if err := b.LoadVoicemail(ctx, c, progress); err != nil {
+	if err := b.LoadVoicemail(ctx, to, progress); err != nil {
 		return fmt.Errorf("restore the voicemail: %w", err)
+	}
+	return nil
+}
+
+// Restore is RestoreUser for all of a backup.
+func (c Client) Restore(ctx context.Context, b backup.Backup, progress backup.Progress) error {
+	if err := c.RestoreUser(ctx, b, "", progress); err != nil {
+		return err
 	}
 	return b.EachCallFile(func(name string, content io.Reader) error {
 		_, err := send[none](ctx, c, http.MethodPost, restoreCallsPath, url.Values{"name": {name}}, content)

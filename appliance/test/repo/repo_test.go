@@ -86,6 +86,7 @@ var imports = map[string][]string{
 
 	"cscf/service/replace":         {"cscf/role", "cscf/sipmsg", "cscf/ua"},
 	"cscf/service/adminquery":      {"controller/api", "cscf/role", "cscf/service"},
+	"cscf/service/saveduser":       {"controller/api", "controller/state", "cscf/service/dialplan", "cscf/service/reach"},
 	"controller/machine/virtual":   {"controller/api", "controller/front/fastpath", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},
 

@@ -41,3 +41,13 @@ func ToRestore(key string, records, saved, current []kv.Record) (string, []kv.Re
 		return stored || gone && strings.HasPrefix(r.Name, Prefix)
 	})
 }
+
+// Aside returns the key that the mailbox among the records of a key has once it is set aside, and its
+// records there. The key is "" without a mailbox, and for one that is set aside.
+func Aside(key string, records []kv.Record) (string, []kv.Record) {
+	b := Read(nil, key, records)
+	if !b.Exists() || IsSetAside(key) {
+		return "", nil
+	}
+	return b.asideKey(), b.asideRecords()
+}

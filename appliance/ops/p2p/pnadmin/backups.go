@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"slices"
-	"strings"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/ops/backup"
@@ -50,7 +49,7 @@ func (s *Source) readRing(ctx context.Context) backup.Ring {
 	r := backup.Ring{Domain: s.cfg.Domain, PNs: len(ring.PNs), Shared: map[string][]kv.Record{}}
 	for _, u := range users {
 		if u.Password != nil && !u.Cluster {
-			r.Subscribers = append(r.Subscribers, withSecrets(u, s.cfg.Domain))
+			r.Users = append(r.Users, u)
 		}
 	}
 	for _, key := range s.pn.SharedKeys(dialPlanPrefix) {
@@ -84,20 +83,17 @@ func (s *Source) BackupProgress(context.Context) (api.BackupProgress, error) {
 	return s.backups.Progress(), nil
 }
 
-// RestoreShared stores those records of a backup's shared key that the ring lacks.
-func (s *Source) RestoreShared(ctx context.Context, key string, records []kv.Record) error {
-	if !strings.HasPrefix(key, dialPlanPrefix) {
-		return fmt.Errorf("%.60q is not a part of the dial plan", key)
+// Restore adds the subscribers and the dial plan of a backup that the ring lacks.
+func (s *Source) Restore(ctx context.Context, saved pn.Saved, dryRun bool) (pn.Restoration, error) {
+	r, err := s.pn.PlanRestore(ctx, saved)
+	if err == nil && !dryRun {
+		err = s.pn.Restore(ctx, r)
+		s.Record(ctx, "backup restore", saved.Only, fmt.Sprintf("%d subscribers return", len(r.Returning)))
 	}
-	current, err := s.pn.Get(ctx, key)
-	records = slices.DeleteFunc(records, func(r kv.Record) bool {
-		_, stored := kv.Find(current, r.Name)
-		return stored || r.Value == nil
-	})
-	if err != nil || len(records) == 0 {
-		return err
+	if _, known := errors.AsType[*api.Error](err); known {
+		return r, err
 	}
-	return s.pn.PutShared(ctx, key, records...)
+	return r, unavailable(err)
 }
 
 // RestoreCallRecords adds a file of a backup to the call records of this PN.

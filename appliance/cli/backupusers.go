@@ -1,0 +1,131 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"bellwether/appliance/config"
+	"bellwether/appliance/ops/backup"
+	"bellwether/appliance/ops/p2p"
+	"bellwether/controller/api"
+	"bellwether/controller/consensus"
+	"bellwether/cscf/service/saveduser"
+)
+
+// namedInPlan is how many users or forwardings an item of a plan names. --json has all.
+const namedInPlan = 20
+
+// restorePlan is the JSON of a restore's plan.
+type restorePlan struct {
+	backup.Manifest
+	Users *api.RestoredUsers `json:"users,omitempty"` // nil: the present ones cannot be read
+}
+
+func listedInPlan(names []string) string {
+	text := strings.Join(names[:min(len(names), namedInPlan)], ", ")
+	if more := len(names) - namedInPlan; more > 0 {
+		text += fmt.Sprintf(" and %d more, which --json lists", more)
+	}
+	return text
+}
+
+// printRestoredUsers names those whom a restore brings back, leaves out or removes.
+func (a *app) printRestoredUsers(r *api.RestoredUsers) {
+	if r == nil {
+		return
+	}
+	users := func(impis []string) string {
+		names := make([]string, len(impis))
+		for i, impi := range impis {
+			names[i] = api.ShortName(impi)
+		}
+		return listedInPlan(names)
+	}
+	var returns, forwardings []string
+	if len(r.Returning) > 0 {
+		returns = append(returns, counted(len(r.Returning), "user")+", with the passwords of then: "+users(r.Returning))
+	}
+	for _, f := range r.Forwardings {
+		forwardings = append(forwardings, api.ShortName(f.User)+" to "+f.Target)
+	}
+	if len(forwardings) > 0 {
+		returns = append(returns, counted(len(forwardings), "forwarding")+": "+listedInPlan(forwardings))
+	}
+	if a.printItem("Returns", returns...); len(r.Displaced) > 0 {
+		a.printItem("Leaves out", counted(len(r.Displaced), "user")+" whose number has another holder now: "+users(r.Displaced),
+			"their mailboxes are set aside; see 'bellwether voicemail restore'")
+	}
+	if len(r.Lost) > 0 {
+		a.printItem("Removes", counted(len(r.Lost), "user")+" added after the backup: "+users(r.Lost))
+	}
+}
+
+// restoredUsers compares a backup with the log of a stopped node. It is nil if that cannot be read.
+func restoredUsers(b backup.Backup, cfg *config.Config) *api.RestoredUsers {
+	now, err := consensus.Survey(filepath.Join(cfg.Node.DataDir, "raft"), cfg.Node.Name, b.Manifest.ClusterID)
+	if err != nil {
+		return nil
+	}
+	return new(saveduser.Compare(b.State, now.State))
+}
+
+// restoreUser restores one user into a running cluster or ring.
+func (a *app) restoreUser(cmd *cobra.Command, b backup.Backup, user string, f consent) error {
+	ctx, pn := cmd.Context(), p2p.Client{Dir: a.pnHome()}
+	plan := func() (api.RestoredUsers, error) { return pn.PlanRestore(ctx, b, user) }
+	run := func() error { return pn.RestoreUser(ctx, b, user, a.backupProgress()) }
+	switch {
+	case b.Ring == nil && pn.Dir != "":
+		return errClusterBackup
+	case b.Ring != nil && pn.Dir == "":
+		return errors.New("the backup is a ring's, and no PN is here; name one with --socket")
+	case b.Ring == nil:
+		node, err := a.client(cmd)
+		if err != nil {
+			return err
+		}
+		defer node.Close()
+		plan = func() (api.RestoredUsers, error) { return b.PlanUser(ctx, node, user) }
+		run = func() error { return b.RestoreUser(ctx, node, user, a.backupProgress()) }
+	}
+	users, err := plan()
+	if err != nil {
+		return err
+	}
+	if !a.json {
+		a.printItem("Plan", "add what "+user+" had on "+stamp(b.Manifest.Made)+" and lacks now:", "services, caller settings, mailbox and messages")
+		a.printRestoredUsers(&users)
+		a.printItem("Keeps", "all that this user has now, and everybody else")
+		a.printItem("Lacks", b.Manifest.Contents.Lacks...)
+	}
+	return a.runRestore(ctx, f, restorePlan{b.Manifest, &users}, a.repeatable(run))
+}
+
+// repeatable adds the last line to a restore that only adds.
+func (a *app) repeatable(run func() error) func() error {
+	return func() error {
+		if err := run(); err != nil {
+			return fmt.Errorf("%w; what is restored stays, so restore again", err)
+		}
+		_, err := fmt.Fprintln(a.err, "done")
+		return err
+	}
+}
+
+// runRestore carries out a plan that has been shown.
+func (a *app) runRestore(ctx context.Context, f consent, plan restorePlan, run func() error) (err error) {
+	if !f.dry {
+		if err = a.agree(ctx, f); err == nil {
+			err = run()
+		}
+	}
+	if err != nil || !a.json {
+		return err
+	}
+	return a.print(plan)
+}
