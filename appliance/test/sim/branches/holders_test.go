@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/appliance/ops/p2p/pnadmin"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
 	"bellwether/controller/state"
@@ -35,7 +36,9 @@ func (b *branch) putUser(user, name, password string) error {
 }
 
 func (b *branch) merge(intent api.Intent, n api.NewSubscriber) error {
-	_, err := b.admin().MergeSubscribers(b.Context(), []api.SubscriberUpdate{{NewSubscriber: n, Intent: intent}}, false, func(api.MergeProgress) {})
+	u := api.SubscriberUpdate{NewSubscriber: n}
+	u.Intent = intent
+	_, err := b.admin().MergeSubscribers(b.Context(), []api.SubscriberUpdate{u}, false, func(api.MergeProgress) {})
 	return err
 }
 
@@ -129,12 +132,12 @@ func TestATeamsMailboxIsNotSharedWithAMembersNextHolder(t *testing.T) {
 			if u, err := far.LookupUser(ctx, "41"); state.Holder(u.Holder) != f.holder("41", "") {
 				f.Errorf("a lookup has another holder than the dial plan: %+v, %v", u, err)
 			}
-			if box, err := hq.voicemail().SetMailbox(ctx, "64", api.MailboxChange{Members: []string{"41"}}); len(box.Members) != 1 {
+			if box, err := pnadmin.NewMedia(hq.PN, domain).SetMailbox(ctx, "64", api.MailboxChange{Members: []string{"41"}}); len(box.Members) != 1 {
 				f.Fatalf("the members are %v, %v", box.Members, err)
 			}
 			f.must(hq.removeUser("41"))
 			f.must(hq.putUser("41", "", "next"))
-			if box, err := far.voicemail().Mailbox(ctx, "64"); len(box.Members) > 0 || err != nil {
+			if box, err := pnadmin.NewMedia(far.PN, domain).Mailbox(ctx, "64"); len(box.Members) > 0 || err != nil {
 				f.Errorf("the members are %v, %v", box.Members, err)
 			}
 		})
