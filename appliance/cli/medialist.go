@@ -41,7 +41,7 @@ func (a *app) voicemailList() *cobra.Command {
 		if len(l.Mailboxes) == 0 {
 			return cmp.Or(a.printLine("No mailbox found; make one with 'bellwether voicemail set'."), a.printStorage(l.Storage))
 		}
-		t := a.table(a.out, "MAILBOX", "NEW", "MESSAGES", "AUDIO", "PIN", "GREETING", "STATE", "NAME").keyed("MAILBOX").spared("GREETING", "PIN")
+		t := a.table(a.out, "MAILBOX", "NEW", "MESSAGES", "AUDIO", "PIN", "GREETING", "STATE", "NAME").keyed("MAILBOX").spared("GREETING", "PIN").optional("NAME")
 		for _, b := range l.Mailboxes {
 			t.add(b.User, b.New, fmt.Sprint(b.Messages, " of ", b.MaxMessages), voicemail.Size(b.Bytes), yes(b.HasPIN), greetingKind(b.OwnGreeting), voicemail.State(b, time.Local), b.Name)
 		}

@@ -137,7 +137,7 @@ func (s *Backend) commitMerge(ctx context.Context, all []api.SubscriberUpdate, p
 	if len(all) != 1 || all[0].Intent == "" {
 		s.Record(ctx, "subscriber import", "", fmt.Sprintf("%d added, %d updated", m.Result.Added, m.Result.Updated()))
 	} else if m.Result.Unchanged == 0 {
-		s.Record(ctx, "user "+string(all[0].Intent), all[0].IMPI, m.Result.Summary())
+		s.Record(ctx, "user "+string(all[0].Intent), all[0].IMPI, m.Changed)
 	}
 	return m.Result, nil
 }

@@ -101,7 +101,7 @@ func TestADetailThatDoesNotFitIsLeftOutWithAWarning(t *testing.T) {
 		{"forward", "ask Ben", "not a target"},
 		{"busy_dest", `"ivr-1,s,1"`, "of FreePBX's destinations"},
 		{"findmefollow_grplist", "21-22-23", "2 other numbers"},
-		{"pickup_group", "Büro", "ASCII letters"},
+		{"pickup_group", "R&D", "32 letters"},
 		{"name", strings.Repeat("hush", 250), "1000 characters; write at most 64"},
 		{"name", "\xc8\xe2\xe0\xed", "neither UTF-8 nor Windows-1252"},
 		{"name", "\"Ann\n22,hush,yes,Ben\"", "enclose other rows"},

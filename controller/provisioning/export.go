@@ -18,6 +18,10 @@ var exportedDetails = []string{
 	"mailbox", "email", "caller_id", "class", "forward", "forward_busy", "forward_no_answer", "forward_unreachable", "also_ring", "pickup_group",
 }
 
+// endedTargets are the problems of a forwarding whose user has been removed. An import of it would
+// name the number's next holder.
+var endedTargets = []string{"does not exist", "has a new holder"}
+
 // ExportOptions say how an export is written.
 type ExportOptions struct {
 	JSON    bool // an object a line, in place of CSV
@@ -142,7 +146,7 @@ func (d *storedDetails) of(s api.Subscriber) map[string]string {
 		"forward": services.Forward, "forward_busy": services.ForwardBusy, "forward_no_answer": services.ForwardNoAnswer,
 		"forward_unreachable": services.ForwardUnreachable, "also_ring": services.AlsoRing,
 	} {
-		set(name, target.To, true)
+		set(name, target.To, !slices.Contains(endedTargets, target.Problem))
 	}
 	return details
 }

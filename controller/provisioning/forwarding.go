@@ -109,7 +109,7 @@ func (p person) pickupGroup() *string {
 		p.warnings.Add("pickup_groups", p.line, "%s has several pickup groups, and only the first is stored", p.impi)
 	}
 	if (state.MMTel{IMPI: p.impi, PickupGroup: group}).Validate() != nil {
-		p.omit(detailPickupGroup, "the name of a pickup group has up to 32 ASCII letters, digits or hyphens")
+		p.omit(detailPickupGroup, "the name of a pickup group has up to 32 letters, digits or hyphens")
 		return nil
 	}
 	return &group

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"reflect"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // MMTelVersion is the first Version that has MMTel and Extension.
@@ -49,6 +51,10 @@ func isDialable(user string) bool {
 	return user != "" && len(user) <= maxTarget && !strings.ContainsFunc(user, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && !strings.ContainsRune("0123456789+*-_.", r)
 	})
+}
+
+func isOutsideGroupName(r rune) bool {
+	return !unicode.In(r, unicode.Letter, unicode.Mark, unicode.Digit) && !strings.ContainsRune("+*-_.", r)
 }
 
 // MMTel is a subscriber's supplementary services (TS 24.173). Its slices must not be changed.
@@ -114,7 +120,7 @@ func (u MMTel) Validate() error {
 	if _, mailbox := u.AlsoRing.Mailbox(); mailbox {
 		return invalid("a mailbox cannot ring together with the phones")
 	}
-	if g := u.PickupGroup; g != "" && (!isDialable(g) || len(g) > maxPickupGroup) {
+	if g := u.PickupGroup; utf8.RuneCountInString(g) > maxPickupGroup || strings.ContainsFunc(g, isOutsideGroupName) {
 		return invalid("%.60q is not the name of a pickup group; give up to %d letters, digits or hyphens", g, maxPickupGroup)
 	}
 	return firstError(checkText("IMPI", u.IMPI, maxName),

@@ -36,6 +36,11 @@ type softphone struct {
 // it hears, answers every call, and registers at a node.
 func startBaresip(t *testing.T, n *localcluster.Node, at netip.Addr, user string, hz float64) *softphone {
 	t.Helper()
+	return startBaresipWith(t, n, at, user, password, hz)
+}
+
+func startBaresipWith(t *testing.T, n *localcluster.Node, at netip.Addr, user, password string, hz float64) *softphone {
+	t.Helper()
 	dir := t.TempDir()
 	played := filepath.Join(dir, "tone.wav")
 	pcm := make([]int16, int(toneFor.Seconds())*tone.Rate)

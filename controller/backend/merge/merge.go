@@ -25,7 +25,8 @@ type Store interface {
 
 // Import merges the rows of one file, in one or more batches.
 type Import struct {
-	Result api.MergeResult // of the batches so far
+	Result  api.MergeResult // of the batches so far
+	Changed string          // what an update with an intent has changed, in words
 
 	domain string
 	lines  map[string]int    // by IMPI

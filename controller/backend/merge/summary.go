@@ -84,6 +84,9 @@ func (m *Import) record(old, next api.NewSubscriber, exists bool) bool {
 }
 
 func (m *Import) list(s api.NewSubscriber, added bool, parts []string, sep string) {
+	if s.Line == 0 { // of one user, not of a file
+		m.Changed = strings.Join(parts, sep)
+	}
 	if res := &m.Result; res.DryRun && len(res.Changes) < api.MaxMergeChanges {
 		res.Changes = append(res.Changes, api.MergeChange{Line: s.Line, IMPI: s.IMPI, Added: added, What: strings.Join(parts, sep)})
 	}

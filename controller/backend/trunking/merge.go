@@ -100,6 +100,11 @@ func (a *Admin) routesOf(text string) (number string, routes []*state.Route, err
 	return number, slices.DeleteFunc(routes, func(r *state.Route) bool { return r.Match != number }), nil
 }
 
+// hasEnded reports whether all users that a route was made for have been removed.
+func (a *Admin) hasEnded(r *state.Route) bool {
+	return len(r.Holders) > 0 && !slices.ContainsFunc(r.Identities(), func(id string) bool { return dialplan.Exists(a.State, id) && !a.State.Lapsed(r, id) })
+}
+
 // AddPublicNumber routes a number to an identity, unless it is somebody else's.
 func (a *Admin) AddPublicNumber(ctx context.Context, identity, text string) (result api.DialPlanResult, err error) {
 	if a.isEmergency(text) {
@@ -112,6 +117,13 @@ func (a *Admin) AddPublicNumber(ctx context.Context, identity, text string) (res
 	if other := dialplan.Identity(a.State, a.Home.Domain, number); other != "" && !a.sameParty(other, identity) {
 		return result, api.Errorf(api.Conflict, "%s is an identity of somebody else", number).Advise("see 'bellwether subscriber show " + number + "'")
 	}
+	ended := slices.DeleteFunc(slices.Clone(routes), func(r *state.Route) bool { return !a.hasEnded(r) || slices.Contains(r.Users, identity) })
+	for _, r := range ended {
+		if err := a.stageRemoval([]state.Route{*r}); err != nil {
+			return result, err
+		}
+	}
+	routes = slices.DeleteFunc(routes, func(r *state.Route) bool { return slices.Contains(ended, r) })
 	route := api.Route{Match: number, Users: []string{identity}}
 	own := slices.IndexFunc(routes, func(r *state.Route) bool { return slices.Contains(r.Users, identity) })
 	other := slices.IndexFunc(routes, func(r *state.Route) bool { return r.Mailbox != identity })

@@ -102,7 +102,7 @@ func (a *Admin) readRoutes(ctx context.Context, in api.RouteImport) (routes []st
 
 // sameOptions reports whether two routes with one ID are equal.
 func sameOptions(a, b *state.Route) bool {
-	return a.Priority == b.Priority && apiRoute(a).Options() == apiRoute(b).Options()
+	return a.Priority == b.Priority && slices.Equal(a.Holders, b.Holders) && apiRoute(a).Options() == apiRoute(b).Options()
 }
 
 func (a *Admin) stageRoutes(ctx context.Context, routes []state.Route, progress func(api.RouteProgress)) error {

@@ -175,10 +175,14 @@ func (a *Admin) isEmergency(user string) bool {
 }
 
 func (a *Admin) apiTarget(owner string, target state.Target) api.CallTarget {
+	return a.shownTarget(a.call().Stored, owner, target)
+}
+
+func (a *Admin) shownTarget(resolve func(string, state.Target) reach.Target, owner string, target state.Target) api.CallTarget {
 	if target == "" {
 		return api.CallTarget{}
 	}
-	return api.CallTarget{To: string(target), Problem: a.problem(owner, a.call().Stored(owner, target))}
+	return api.CallTarget{To: string(target), Problem: a.problem(owner, resolve(owner, target))}
 }
 
 // hops returns the ways of a call to some identities that ring together.

@@ -41,7 +41,7 @@ func (c Call) WhenClosed(identity string) []Hop {
 	if e.Hours == nil || IsClosed(e.Hours, c.Now) {
 		return nil
 	}
-	t := c.Stored(identity, e.Hours.Closed)
+	t := c.Closed(identity, e.Hours.Closed)
 	return []Hop{{0, "when " + e.Number + " is closed", t.Name, c.describe(t, Step{})}}
 }
 

@@ -14,34 +14,46 @@ const (
 	Lapsed = "has a new holder" // whom nobody has named
 )
 
-// Stored is Resolve for a target in the services or the extension of an identity. It means what it
+// Stored is Resolve for a target in the services or the ring group of an identity. It means what it
 // meant when it was named: an internal one never becomes an outside number or another user.
 func (c Call) Stored(identity string, name state.Target) Target {
-	t, marks := c.named(identity, name)
-	if len(marks) > 0 && marks.Lapsed(string(name), c.State.HolderOf(c.identityOf(t))) {
+	return c.held(identity, name, c.marksOf(identity, name))
+}
+
+// Closed is Stored for the target of opening hours. A forwarding to the same number may mean another holder.
+func (c Call) Closed(identity string, name state.Target) Target {
+	e, _ := c.State.Extension(dialplan.UserOf(identity))
+	return c.held(identity, name, e.Internal)
+}
+
+// Named is Stored for a target that is being named again, and so means its current holder.
+func (c Call) Named(identity string, name state.Target) Target {
+	return c.internal(identity, name, c.marksOf(identity, name))
+}
+
+func (c Call) marksOf(identity string, name state.Target) state.Names {
+	if u, _ := c.State.MMTelOf(identity); slices.Contains(u.Targets(), name) {
+		return u.Internal
+	}
+	e, _ := c.State.Extension(dialplan.UserOf(identity))
+	return e.Internal
+}
+
+func (c Call) held(identity string, name state.Target, marks state.Names) Target {
+	t := c.internal(identity, name, marks)
+	if len(marks) > 0 && t.Refusal != Gone && marks.Lapsed(string(name), c.State.HolderOf(c.identityOf(t))) {
 		t.Refusal = Lapsed
 	}
 	return t
 }
 
-// Named is Stored for a target that is being named again, and so means its current holder.
-func (c Call) Named(identity string, name state.Target) Target {
-	t, _ := c.named(identity, name)
-	return t
-}
-
-func (c Call) named(identity string, name state.Target) (Target, state.Names) {
-	u, _ := c.State.MMTelOf(identity)
-	e, _ := c.State.Extension(dialplan.UserOf(identity))
-	t, marks := c.Resolve(identity, name), e.Internal
-	if slices.Contains(u.Targets(), name) {
-		marks = u.Internal
-	}
+func (c Call) internal(identity string, name state.Target, marks state.Names) Target {
+	t := c.Resolve(identity, name)
 	// A local number is stored in international form, so these digits were internal, marked or not.
 	if t.Kind == Outside && (marks.Marked(t.Name) || dialplan.IsLocalNumber(c.State, t.Name, t.Decision.Number)) {
-		return Target{Name: t.Name, URI: t.URI, Refusal: Gone}, nil
+		return Target{Name: t.Name, URI: t.URI, Refusal: Gone}
 	}
-	return t, marks
+	return t
 }
 
 // identityOf returns the user, group, room or attendant that a target names, or whose mailbox it

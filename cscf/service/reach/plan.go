@@ -242,8 +242,11 @@ func (c Call) deflection(identity string, to state.Target) Plan {
 // divert adds a step with some targets, unless it would have nothing to ring.
 func (c Call) divert(p *Plan, s Step, targets ...state.Target) {
 	resolve := c.Stored
-	if s.Reason == Deflection { // a phone has just named it
+	switch s.Reason {
+	case Deflection: // a phone has just named it
 		resolve = c.Resolve
+	case TimeOfDay:
+		resolve = c.Closed
 	}
 	for _, name := range targets {
 		if name != "" {
