@@ -299,7 +299,7 @@ func (c Call) isCaller(t Target) bool {
 
 // comesFrom reports whether a target is the caller, or has transferred the call.
 func (c Call) comesFrom(t Target) bool {
-	return c.isCaller(t) || t.Kind == Internal && c.sameUser(t.URI, c.Transferor)
+	return t.Refusal != Lapsed && (c.isCaller(t) || t.Kind == Internal && c.sameUser(t.URI, c.Transferor))
 }
 
 func (c Call) sameUser(a, b string) bool {
