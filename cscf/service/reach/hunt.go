@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/report/failure"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service"
@@ -43,6 +44,7 @@ type Hunt struct {
 	Network home.Network
 	Call    Call
 	Plan    Plan
+	State   func() *state.State // the present one; that of Call is the one that has made the Plan
 
 	position
 	from    string // header of the INVITE
@@ -152,6 +154,9 @@ func (h *Hunt) deflects(t *transaction.Target, refusal *sipmsg.Message) bool {
 }
 
 func (h *Hunt) branches(s Step) (all []transaction.Target) {
+	if h.changedHands(h.Plan.Identity) {
+		return nil
+	}
 	fallback := h.hasFallback() || s.Phones && s.Ring > 0 // else silence would count as no answer
 	add := func(m *sipmsg.Message, phones bool, extra int) {
 		if fallback {
@@ -168,11 +173,17 @@ func (h *Hunt) branches(s Step) (all []transaction.Target) {
 		add(h.Invite.Clone(), true, 0)
 	}
 	for _, t := range s.Targets {
-		if t.Refusal == "" {
+		if t.Refusal == "" && !h.changedHands(h.Call.identityOf(t)) {
 			add(h.invite(s, t), false, h.Call.width(t)-1)
 		}
 	}
 	return all
+}
+
+// changedHands reports whether an identity has lost the holder for whom the Plan was made.
+func (h *Hunt) changedHands(identity string) bool {
+	now := h.State()
+	return now != h.Call.State && now.HolderOf(identity) != h.Call.State.HolderOf(identity)
 }
 
 // hasFallback reports whether another step follows if the targets of the current one are unreachable.
