@@ -60,10 +60,11 @@ type call struct {
 	Expires    time.Time
 	Channel    channel // guarded by callTable.mu
 
-	User     string `cbor:",omitempty"` // IMPI of the subscriber whose limits apply
-	External bool   `cbor:",omitempty"` // User may have no profile: one of an outside HSS, or the identity of a group
-	Answered int64  `cbor:",omitempty"` // in Unix milliseconds; guarded by callTable.mu
-	Cause    string `cbor:",omitempty"` // for which we have released the call
+	User     string       `cbor:",omitempty"` // IMPI of the subscriber whose limits apply
+	External bool         `cbor:",omitempty"` // User may have no profile: one of an outside HSS, or the identity of a group
+	Holder   state.Holder `cbor:",omitempty"` // of User; zero: unknown
+	Answered int64        `cbor:",omitempty"` // in Unix milliseconds; guarded by callTable.mu
+	Cause    string       `cbor:",omitempty"` // for which we have released the call
 
 	Required options       `cbor:",omitzero"`  // by the trunk
 	MinSE    time.Duration `cbor:",omitempty"` // of the trunk, if we do its session timer

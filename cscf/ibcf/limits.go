@@ -17,7 +17,7 @@ import (
 // admitOutgoing adds a call of the user with an identity to the table, or else refuses it.
 func (b *IBCF) admitOutgoing(r *transaction.Request, c *call, identity string) bool {
 	st := b.env.State()
-	c.User, c.External = limited(st, identity)
+	c.User, c.Holder, c.External = limited(st, identity)
 	if !b.calls.add(c) {
 		r.Reply(503, "", nil)
 		return false
@@ -30,12 +30,12 @@ func (b *IBCF) admitOutgoing(r *transaction.Request, c *call, identity string) b
 	return true
 }
 
-// limited returns call.User and call.External. A group or an attendant has the default limits.
-func limited(st *state.State, identity string) (user string, external bool) {
+// limited returns call.User, call.Holder and call.External. A group or an attendant has the default limits.
+func limited(st *state.State, identity string) (user string, _ state.Holder, external bool) {
 	if impi, ok := st.PrivateIdentity(identity); ok {
-		return impi, st.Transient(impi)
+		return impi, st.HolderOf(identity), st.Transient(impi)
 	}
-	return strings.Clone(identity), identity != ""
+	return strings.Clone(identity), 0, identity != ""
 }
 
 // limitAs counts an incoming call for the user who connects it to another outside party.
@@ -44,7 +44,7 @@ func (b *IBCF) limitAs(c *call, identity string) {
 		return
 	}
 	b.calls.mu.Lock()
-	c.User, c.External = limited(b.env.State(), identity)
+	c.User, c.Holder, c.External = limited(b.env.State(), identity)
 	b.calls.mu.Unlock()
 	b.calls.charge(c, 0)
 }
@@ -60,7 +60,7 @@ func (c *call) overdue(st *state.State, now time.Time) string {
 	if c.User == "" {
 		return ""
 	}
-	if _, ok := st.Subscription(c.User); !ok && !c.External {
+	if sub, ok := st.Subscription(c.User); !c.External && (!ok || c.Holder != 0 && c.Holder != sub.Holder()) {
 		return release.SubscriberRemoved
 	}
 	if _, minutes := dialplan.Limits(st, c.User); minutes > 0 && c.Answered != 0 && now.Sub(time.UnixMilli(c.Answered)) >= time.Duration(minutes)*time.Minute {

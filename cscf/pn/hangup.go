@@ -114,15 +114,17 @@ func (p *PN) release(h *half, cause string) {
 	}
 }
 
-// endCallsOfRemoved ends the calls that a subscriber has here when its copy loses the password.
-// Emergency calls go on.
+// endCallsOfRemoved ends the calls that a subscriber has here when its copy loses the password, or
+// gets another holder. Emergency calls go on.
 func (p *PN) endCallsOfRemoved() {
-	subscribers := map[string]bool{}
+	holders := map[string]uint64{}
 	check := func(key string) {
-		if p.knownAccount(key).password != nil {
-			subscribers[key] = true
-		} else if subscribers[key] {
-			delete(subscribers, key)
+		a := p.knownAccount(key)
+		since, held := holders[key]
+		if holders[key] = a.since; a.password == nil {
+			delete(holders, key)
+		}
+		if held && (a.password == nil || a.since != since) {
 			order := release.Order{IMPI: key, Cause: release.SubscriberRemoved}
 			_, _ = p.answerHangUp(hangUp{Order: order, Side: callerSide}) // only the IBCF can fail
 			_, _ = p.answerHangUp(hangUp{Order: order, Side: calleeSide})

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/routing/token"
@@ -109,13 +110,34 @@ func (e *dialogSet) releasable(k hash) bool {
 	return !e.confirmed() || slices.ContainsFunc(e.Dialogs, func(d dialog) bool { return d.Confirmed && e.addressable(k, &d) })
 }
 
-// removed reports whether a party of a session is no subscriber any more. Of a Transient one, only an RTR says so.
+// noteHolders ties a session to those who have its IMPIs now.
+func (l *dialogs) noteHolders(e *dialogSet) {
+	if e.OwnerHolder == 0 {
+		e.OwnerHolder = l.holder(e.Owner)
+	}
+	if e.CalleeHolder == 0 {
+		e.CalleeHolder = l.holder(e.Callee)
+	}
+}
+
+func (l *dialogs) holder(impi string) state.Holder {
+	if sub, ok := l.c.core.State().Subscription(impi); ok {
+		return sub.Holder()
+	}
+	return 0
+}
+
+// removed reports whether a party of a session is no subscriber any more, whoever has its IMPI now. Of a Transient one, only an RTR says so.
 func (l *dialogs) removed(e *dialogSet, impi string) bool {
 	if l.c.live == nil || impi == "" || impi == e.Owner && e.OwnerExternal || impi == e.Callee && e.CalleeExternal {
 		return false
 	}
+	held := e.CalleeHolder
+	if impi == e.Owner {
+		held = e.OwnerHolder
+	}
 	_, ok := l.c.live.Profile(impi)
-	return !ok
+	return !ok || held != 0 && held != l.holder(impi)
 }
 
 // resumeRelease is the sweep's part, and reports whether it has settled the set. With look, the
