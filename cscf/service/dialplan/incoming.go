@@ -168,6 +168,10 @@ func overflows(found, next *state.Route) bool {
 	return found.Exact() || found.From == next.From && next.Trunk == "" && (!found.Subscribers || found.RingSeconds > 0)
 }
 
+// formerSuffix makes the name of a removed user one that nobody has. So a route works on as it did
+// before the number got its next holder: it stays a group, and its calls have records.
+const formerSuffix = "~former"
+
 // users returns the identities that a route rings.
 func (c *call) users(r *state.Route, number string) []string {
 	if r.Subscribers {
@@ -175,5 +179,11 @@ func (c *call) users(r *state.Route, number string) []string {
 			return []string{identity}
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(r.Users), func(user string) bool { return c.st.Lapsed(r, user) })
+	users := slices.Clone(r.Users)
+	for i, user := range users {
+		if c.st.Lapsed(r, user) {
+			users[i] = "sip:" + UserOf(user) + formerSuffix + "@" + c.domain
+		}
+	}
+	return users
 }

@@ -185,7 +185,9 @@ func TestARouteIsNotForTheNumbersNextHolder(t *testing.T) {
 		r.Incoming, r.Match = true, public
 		steps := func(st *state.State) int {
 			trunk, _ := st.Trunk("acme")
-			return len(dialplan.Incoming(st, "x", trunk, public, "", "").Steps)
+			return len(slices.DeleteFunc(dialplan.Incoming(st, "x", trunk, public, "", "").Steps, func(s dialplan.Step) bool {
+				return s.Mailbox == "" && !slices.Contains(s.Users, "sip:4022@x")
+			}))
 		}
 		before := marked(t, berlin(t, user, state.PutRoutes(r)))
 		after := marked(t, applied(t, before, state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "u"}}, user))
