@@ -129,6 +129,19 @@ func (w *world) plan(h *hunt) []step {
 		step{on: unreachable, targets: []string{cmp.Or(s["forward-unreachable"], s["forward-no-answer"])}})
 }
 
+// fixed keeps those who are gone when a plan is made out of it, also if they are restored.
+func (w *world) fixed(steps []step) []step {
+	for i, s := range steps {
+		steps[i].targets = slices.Clone(s.targets)
+		for j, target := range s.targets {
+			if w.leadsNowhere(target) {
+				steps[i].targets[j] = gonePrefix
+			}
+		}
+	}
+	return steps
+}
+
 func (w *world) groupPlan(h *hunt) (steps []step) {
 	members, habits := w.members[h.number], w.site[h.number]
 	together := len(members)
@@ -297,7 +310,7 @@ func (w *world) try(h *hunt, target string) {
 		w.answer(c, w.newMenu(), diverters)
 	default:
 		next := &hunt{call: c, parent: h, number: target, member: member, diverters: diverters}
-		next.steps = w.plan(next)
+		next.steps = w.fixed(w.plan(next))
 		h.hunts, h.pending = append(h.hunts, next), h.pending+1
 		w.advance(next)
 	}

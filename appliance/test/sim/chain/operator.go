@@ -144,22 +144,18 @@ func (w *world) removeUser(a Action) {
 	delete(w.holders, user)
 	w.services[user], w.messages[user] = map[string]string{}, &count{}
 	phones := slices.DeleteFunc(slices.Clone(w.parties), func(p *party) bool { return UserOf(p.name) != user })
-	if first(phones, func(p *party) bool { return len(p.legs) > 0 }) != nil || len(w.doubtful) > 0 {
+	own := slices.DeleteFunc(w.hunts(), func(h *hunt) bool { return h.number != user })
+	if len(own) > 0 || first(phones, func(p *party) bool { return len(p.legs) > 0 }) != nil || len(w.doubtful) > 0 {
 		w.event.to += releaseTime
-	}
-	for _, own := range w.hunts() {
-		if own.number == user {
-			own.steps = nil
-		}
 	}
 	for _, p := range phones {
 		w.former[user] = w.former[user] || !p.removed && !p.unplugged
 		p.removed = true
 		w.hangUpLines(p)
 	}
-	for _, p := range phones {
-		for p.incoming() != nil {
-			w.refuse(p.incoming(), unreachable)
+	for _, h := range own { // it is cancelled, with whatever the user's services have it ring
+		if h.steps = nil; !h.over {
+			w.next(h, noAnswer)
 		}
 	}
 }
