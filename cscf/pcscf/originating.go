@@ -242,10 +242,11 @@ func (c *CSCF) serviceRoute(b *binding) []string {
 	g, assigned := st.Assignment(state.SCSCF, user.IMPI)
 	at, found := st.RouteAddr(g)
 	stored, err := sipmsg.ParseNameAddr(b.ServiceRoute[0])
-	if was, ours := c.tokenIn(stored); err != nil || !assigned || !found || !ours || was.Mode != token.Orig || was.Group == g {
+	was, ours := c.tokenIn(stored)
+	if err != nil || !assigned || !found || !ours || was.Mode != token.Orig || was.Group == g {
 		return b.ServiceRoute
 	}
-	return []string{"<sip:" + c.cfg.Sealer.Seal(token.Token{Mode: token.Orig, Group: g}) + "@" + at.String() + ";lr>"}
+	return []string{"<sip:" + c.cfg.Sealer.Seal(token.Token{Mode: token.Orig, Group: g, Binding: was.Binding}) + "@" + at.String() + ";lr>"}
 }
 
 // enforceRoute makes the Route the Service-Route, whatever the phone wrote

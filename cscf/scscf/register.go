@@ -220,7 +220,7 @@ func (c *CSCF) answer(r *transaction.Request, p hss.Profile, set int, flow bool,
 			resp.Add(sipmsg.Contact, contacts[i].Header(now))
 		}
 		if len(contacts) > 0 {
-			resp.Add(sipmsg.ServiceRoute, c.route(c.orig))
+			resp.Add(sipmsg.ServiceRoute, c.serviceRoute(p))
 			if ids := p.Associated(set); len(ids) > 0 {
 				resp.Add(sipmsg.PAssociatedURI, "<"+strings.Join(ids, ">, <")+">")
 			}

@@ -546,7 +546,7 @@ func (c *CSCF) Registration(aor string) (Registration, bool) {
 		return Registration{}, false
 	}
 	r := Registration{
-		IMPI: s.profile.IMPI, Identity: aor, Identities: s.profile.Associated(s.identity.Set), ServiceRoute: c.route(c.orig),
+		IMPI: s.profile.IMPI, Identity: aor, Identities: s.profile.Associated(s.identity.Set), ServiceRoute: c.serviceRoute(s.profile),
 	}
 	for _, a := range s.contacts {
 		r.Contacts = append(r.Contacts, Contact{

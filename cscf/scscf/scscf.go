@@ -160,8 +160,7 @@ type CSCF struct {
 	targets  targetSealer
 	attempts *attempts
 	refusals role.Refusals
-	orig     string // token of our Service-Route
-	dialog   string // of our Record-Route
+	dialog   string // token of our Record-Route
 
 	began      time.Time
 	peers      peering.Resolver
@@ -201,7 +200,6 @@ func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 		},
 	}
 	c.live, _ = cfg.HSS.(hss.Live)
-	c.orig = cfg.Sealer.Seal(token.Token{Mode: token.Orig, Group: cfg.Group})
 	c.dialog = cfg.Sealer.Seal(token.Token{Mode: token.Dialog, Group: cfg.Group})
 	c.assigned = assignment.New(state.SCSCF, cfg.Group, core, c.log)
 	c.users = newRegistrar(c)

@@ -406,7 +406,7 @@ func TestContacts(t *testing.T) {
 	run(t, "the 200 tells the rest of what was registered", func(t *testing.T, b *bench) {
 		resp := b.register("bob", "sip:mute@ims.test", "Contact: <sip:a@192.0.2.1>")
 		for h, want := range map[sipmsg.Header]string{
-			sipmsg.Path: b.path(1), sipmsg.ServiceRoute: b.route(token.Orig), sipmsg.PAssociatedURI: "<" + bob + ">",
+			sipmsg.Path: b.path(1), sipmsg.ServiceRoute: b.Route(token.Token{Mode: token.Orig, Group: b.cfg.Group, Binding: uint64(b.State().HolderOf(bob))}), sipmsg.PAssociatedURI: "<" + bob + ">",
 			sipmsg.PChargingVector: "icid-value=1;term-ioi=ims.test",
 		} {
 			if v, _ := resp.Value(h); v != want {

@@ -45,6 +45,9 @@ func (c *CSCF) originating(r *transaction.Request, from state.Kind) {
 		c.fromOutside(m)
 	}
 	s, registered := c.users.find([]string{caller}, time.Now())
+	if registered && c.ofFormerHolder(r.Message, s.profile) {
+		s, registered = served{}, false
+	}
 	at := odi{User: caller, Case: ifc.Originating, Registered: registered}
 	switch {
 	case !registered && from == state.PCSCF && c.isEmergency(m) && c.servable(caller):

@@ -31,7 +31,7 @@ type Mode byte
 // The modes. The zero Mode is none of them.
 const (
 	Via     Mode = 1 + iota // in the branch of our Via
-	Orig                    // Service-Route: originating leg at the S-CSCF
+	Orig                    // Service-Route: originating leg at the S-CSCF; Binding may be the holder who has registered
 	Term                    // Route written by the I-CSCF: terminating leg at the S-CSCF
 	Dialog                  // Record-Route
 	Binding                 // Path, and Record-Route of a P-CSCF: names the phone's binding
