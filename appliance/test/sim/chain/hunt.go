@@ -176,6 +176,7 @@ func (w *world) advance(h *hunt) {
 		w.fail(h.call)
 		return
 	default:
+		h.over = true
 		w.refused(h.parent, cmp.Or(h.cause, unreachable))
 		return
 	}

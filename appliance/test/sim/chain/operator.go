@@ -151,6 +151,9 @@ func (w *world) removeUser(a Action) {
 	for _, p := range phones {
 		w.former[user] = w.former[user] || !p.removed && !p.unplugged
 		p.removed = true
+		for _, l := range p.lines() {
+			w.mayLeaveMessage(l.peer)
+		}
 		w.hangUpLines(p)
 	}
 	for _, h := range own { // it is cancelled, with whatever the user's services have it ring

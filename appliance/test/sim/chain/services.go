@@ -59,6 +59,13 @@ func (w *world) newMailbox(user string) *leg {
 	return l
 }
 
+// mayLeaveMessage is for a call that ends within releaseTime. The leg may be nil, or no mailbox's.
+func (w *world) mayLeaveMessage(l *leg) {
+	if l != nil && l.message == nil && strings.HasPrefix(l.service, MailboxPrefix) {
+		w.messages[strings.TrimPrefix(l.service, MailboxPrefix)].most++
+	}
+}
+
 // pause stops the clock of a service whose caller holds the call. Its timer keeps the time that is left.
 func (w *world) pause(l *leg) {
 	if t := l.timer; t != nil && w.signalsHold(l.peer.party) {
