@@ -13,6 +13,7 @@ import (
 	"bellwether/appliance/test/sim/chain"
 	"bellwether/appliance/test/sim/deskphone"
 	"bellwether/controller/api"
+	"bellwether/controller/provisioning"
 )
 
 func impiOf(user string) string { return user + "@" + domain }
@@ -35,8 +36,9 @@ func (s *chainStage) operate(a chain.Action) error {
 }
 
 func (s *chainStage) rename(user, name string) error {
-	n := api.NewSubscriber{IMPI: impiOf(user), Name: name, Realm: domain, Identities: []api.Identity{{URI: "sip:" + impiOf(user)}}, Keep: true}
-	return s.admin.AddSubscriber(s.t.Context(), n, true)
+	u := api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: impiOf(user), Name: name}}
+	_, err := provisioning.SetUser(s.t.Context(), s.admin, u, api.Subscriber{})
+	return err
 }
 
 // removeUser leaves the user's phones on.
@@ -64,7 +66,7 @@ func (s *chainStage) newHolder(user, name string) api.NewSubscriber {
 }
 
 func (s *chainStage) addUser(user, name string) error {
-	if err := s.admin.AddSubscriber(s.t.Context(), s.newHolder(user, name), false); err != nil {
+	if _, _, err := provisioning.AddUser(s.t.Context(), s.admin, api.SubscriberUpdate{NewSubscriber: s.newHolder(user, name)}, provisioning.Algorithms{}); err != nil {
 		return err
 	}
 	return s.plugIn(user)

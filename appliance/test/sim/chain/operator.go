@@ -19,14 +19,12 @@ const (
 
 	formerSuffix = "old"
 	gonePrefix   = "gone:"
-	longName     = "long"
 	// releaseTime is how long the calls of a user may outlast the removal.
 	releaseTime = 10 * time.Second
 )
 
-// Names are those of users, by the words that stand for them in a script. A phone may be shown only the
-// beginning of the long one.
-var Names = map[string]string{"anna": "Anna", "zoe": `Zoë "Z" <\`, "li": "=李, 明", longName: strings.Repeat("𠮷", 64)}
+// Names are those of users, by the words that stand for them in a script.
+var Names = map[string]string{"anna": "Anna", "zoe": `Zoë "Z" <\`, "li": "=李, 明", "long": strings.Repeat("𠮷", 64)}
 
 // Former returns the party that stands for the phones of a number's removed holders. They stay on.
 func Former(user string) string { return user + formerSuffix }
@@ -71,8 +69,8 @@ func tasks() []task {
 		{"import", 4, func(w *world, a Action) bool { return held(w, a) || vacant(w, a) }, (*world).importUsers},
 		{"mailbox", 3, func(w *world, a Action) bool { return held(w, a) && !w.hasMailbox(a.Target) }, func(w *world, a Action) { w.holders[a.Target].mailbox = true }},
 		{"route", 2, held, func(w *world, a Action) { w.routes[a.Target] = a.Target }},
-		{"members", 4, (*world).canSetMembers, func(w *world, a Action) { w.members[a.Target] = strings.Split(a.Value, ",") }},
-		{"overflow", 2, func(w *world, a Action) bool { return a.Target == Group && w.canName(a.Value) }, func(w *world, a Action) { w.overflow[Group] = a.Value }},
+		{"members", 4, (*world).canSetMembers, (*world).setMembers},
+		{"overflow", 2, func(w *world, a Action) bool { return a.Target == Group && w.canName(a.Value) }, (*world).setOverflow},
 		{"backup", 0, func(*world, Action) bool { return true }, (*world).backUp},
 		{"restore", 0, func(w *world, a Action) bool { return vacant(w, a) && w.backup[a.Target] != nil }, (*world).restore},
 	}
@@ -110,6 +108,35 @@ func (w *world) canSetMembers(a Action) bool {
 	return (a.Target == Group || a.Target == Route && len(members) > 1) && !slices.ContainsFunc(members, func(m string) bool { return !w.canName(m) })
 }
 
+func (w *world) setMembers(a Action) {
+	if w.members[a.Target] = strings.Split(a.Value, ","); a.Target == Group {
+		w.nameAgain(w.members[Group]...)
+	}
+}
+
+func (w *world) setOverflow(a Action) {
+	w.overflow[Group] = a.Value
+	w.nameAgain(a.Value)
+}
+
+// nameAgain has some targets mean their present holders in all places of the Group.
+func (w *world) nameAgain(targets ...string) {
+	revived := func(target string) string {
+		if slices.Contains(targets, asNamed(target)) {
+			return asNamed(target)
+		}
+		return target
+	}
+	w.members[Group], w.overflow[Group] = mapped(w.members[Group], revived), revived(w.overflow[Group])
+}
+
+func mapped(targets []string, f func(string) string) (all []string) {
+	for _, target := range targets {
+		all = append(all, f(target))
+	}
+	return all
+}
+
 func (w *world) rename(a Action) { w.holders[a.Target].name = Names[a.Value] }
 
 // importUsers takes a file with all present users, and one row that is changed or new.
@@ -134,6 +161,14 @@ func (w *world) moveIn(user string, h holder) {
 
 // gone returns what a reference to a user becomes at the removal.
 func gone(target string, h holder) string { return fmt.Sprint(gonePrefix, h.serial, ":", target) }
+
+// asNamed is the inverse of gone.
+func asNamed(target string) string {
+	if rest, ok := strings.CutPrefix(target, gonePrefix); ok {
+		_, target, _ = strings.Cut(rest, ":")
+	}
+	return target
+}
 
 // removeUser ends all that a holder has. The number's phones become Former ones.
 func (w *world) removeUser(a Action) {
@@ -166,6 +201,11 @@ func (w *world) removeUser(a Action) {
 // doubt notes the parties whose calls may or may not end with a user, who is not at either end: those
 // at the user's mailbox, and those whom the user has diverted or is transferring.
 func (w *world) doubt(user string) {
+	for _, h := range w.hunts() {
+		if h.number == user && !h.over && !h.step.phones {
+			w.doubtful = append(w.doubtful, withPeers([]*party{h.call.caller.party})...)
+		}
+	}
 	for _, p := range w.parties {
 		for _, l := range p.legs {
 			if slices.Contains(l.through, user) || l.call != nil && l.call.isTransferor(user) || l.call != nil && l.peer != nil && UserOf(p.name) == user {
@@ -203,18 +243,13 @@ func (w *world) rewrite(to map[string]string) {
 			store[key] = cmp.Or(to[target], target)
 		}
 	}
-	rewritten := func(targets []string) (all []string) {
-		for _, target := range targets {
-			all = append(all, cmp.Or(to[target], target))
-		}
-		return all
-	}
+	rewritten := func(target string) string { return cmp.Or(to[target], target) }
 	for number, members := range w.members {
-		w.members[number] = rewritten(members)
+		w.members[number] = mapped(members, rewritten)
 	}
 	for _, h := range w.hunts() {
 		for i, s := range h.steps {
-			h.steps[i].targets = rewritten(s.targets)
+			h.steps[i].targets = mapped(s.targets, rewritten)
 		}
 	}
 }

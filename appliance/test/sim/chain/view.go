@@ -61,10 +61,12 @@ func (e expectation) allows(v View) bool {
 	return slices.EqualFunc(v.Ringing, e.Ringing, showsCaller) && v.Held == e.Held && v.State == e.State && !unexpected && len(v.Tones) >= e.leastTones && (v.Sound || !e.Sound) && !v.Garbled
 }
 
-// showsCaller allows a long name to lose its end.
+// Cut follows the caller of an INVITE that fills its frame, and whose name may so have lost its end.
+const Cut = "…"
+
 func showsCaller(got, want string) bool {
-	number, isLong := strings.CutSuffix(want, Names[longName])
-	return got == want || isLong && len(got) > len(number) && strings.HasPrefix(want, got)
+	beginning, cut := strings.CutSuffix(got, Cut)
+	return got == want || cut && strings.HasPrefix(want+" ", beginning)
 }
 
 func (w *world) expect(p *party) (e expectation) {

@@ -103,6 +103,13 @@ func (p *Party) HangUp(alsoRinging bool) {
 // groupNames are what precedes the caller's name in a call to a group.
 var groupNames = regexp.MustCompile(`^((Sales|\+\d+): )*`)
 
+// cutGroupName is what may be left of one.
+var cutGroupName = regexp.MustCompile(`^(S|Sa|Sal|Sale|Sales|\+\d*):?$`)
+
+// fullFrame is the size from which a UDP datagram has no room for a further character, of up to four
+// bytes, in each of From and two asserted identities.
+const fullFrame = 1472 - 3*4
+
 // caller returns the number and the name that a ringing phone shows.
 func (l *line) caller() string {
 	if l.isProvider() {
@@ -117,7 +124,13 @@ func (l *line) caller() string {
 		number = userPart(uriOf(asserted))
 		break
 	}
-	return strings.TrimSpace(number + " " + name)
+	if size := len(l.incoming.request.Bytes()); l.habits.Has("tcp") || size <= fullFrame {
+		return strings.TrimSpace(number + " " + name)
+	}
+	if cutGroupName.MatchString(name) || strings.HasPrefix(number, name) {
+		name = ""
+	}
+	return number + " " + name + chain.Cut
 }
 
 // Listen begins what View hears.
