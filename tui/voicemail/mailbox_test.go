@@ -74,3 +74,16 @@ func TestAMailboxIsMade(t *testing.T) {
 		t.Errorf("got %+v, want %+v", source.Change, want)
 	}
 }
+
+func TestAMailboxThatIsSetAsideIsGivenToAUser(t *testing.T) {
+	source := viewtest.NewVoicemail()
+	const name = "sip:1001@example.org~k3q7ma"
+	c := viewtest.Small()
+	c.Voicemail = source
+	s := viewtest.Open(t, New(name), c)
+	s.Do(viewtest.Press("e")).Shows("join those of a user")
+	s.Do(text("1002"), enter, enter)
+	if source.Change.Restore != name {
+		t.Errorf("the change is %+v", source.Change)
+	}
+}

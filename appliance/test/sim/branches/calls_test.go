@@ -121,6 +121,7 @@ func TestAnyPNListsTracesAndEndsACall(t *testing.T) {
 		other := f.branches[1]
 		across, local := f.connect(hq.desks[0], b.desks[0]), f.connect(b.desks[1], b.desks[0])
 		acrossRow, localRow := fmt.Sprintf("1101>%s confirmed 1>%d", b.desks[0].user, b.number), fmt.Sprintf("%s>%s confirmed %d>%[3]d", b.desks[1].user, b.desks[0].user, b.number)
+		time.Sleep(100 * time.Millisecond) // an answer does not wait for the journal
 		hq.restart()
 		<-hq.joined
 		for _, at := range f.branches {
