@@ -36,6 +36,11 @@ func TestRestoresOneUserOfTheBackup(t *testing.T) {
 			n := r.unpack(t)
 			r.start(t, n)
 			n.restoreUser(t, "--key backup.key backup.tar", *r.contents.Voicemail)
+			n.Kill()
+			plan := string(n.mustRun(t, "backup restore --dry-run --key backup.key backup.tar"))
+			if !strings.Contains(plan, "of then: "+r.contents.Voicemail.Mailbox) || !strings.Contains(plan, "heir") {
+				t.Errorf("the plan of the whole restore is:\n%s", plan)
+			}
 		})
 		t.Run("into a ring", func(t *testing.T) {
 			n, pn := r.newPN(t)
