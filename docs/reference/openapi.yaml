@@ -937,6 +937,30 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/hss/replace:
+    post:
+      operationId: replaceSIM
+      summary: Give a user's new SIM what the old one had
+      tags: [calls]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              new: "001010000000002"
+              old: "001010000000001"
+            schema:
+              $ref: '#/components/schemas/HSSReplacement'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DialPlanResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/ifc:
     delete:
       operationId: removeIFC
@@ -4363,6 +4387,14 @@ components:
         - ok
         - ms
       type: object
+    HSSReplacement:
+      additionalProperties: false
+      properties:
+        new:
+          type: string
+        old:
+          type: string
+      type: object
     Handover:
       properties:
         calls:
@@ -4883,6 +4915,8 @@ components:
             type: string
           type: array
         pin:
+          type: string
+        restore:
           type: string
         retention_days:
           format: int64
