@@ -5,11 +5,8 @@ package acceptance
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"bellwether/appliance/test/e2e"
-	"bellwether/packaging/eventually"
-	"bellwether/packaging/soak"
 )
 
 // The phones are baresip, with the passwords that the commands have printed.
@@ -37,12 +34,7 @@ func TestAUserFromTheAdditionToTheNumbersNextHolder(t *testing.T) {
 		e2e.AddSecrets(made)
 		phones++
 		p := startBaresipWith(t, n, at(phones), number, made, 440)
-		eventually.Empty(t, soak.Timeout(15*time.Second), func() string { // its event may precede the control connection
-			if p.Count("200 OK () [") == 0 {
-				return number + " has not registered"
-			}
-			return ""
-		})
+		p.Await(t, 0, "200 OK () [") // its event may precede the control connection
 		return p
 	}
 	do("settings set dial.country DE")
