@@ -100,7 +100,7 @@ func (a *app) hssReplace() *cobra.Command {
 		Use: "replace OLD NEW", Short: "Give a user's new SIM what the old one had", Args: exactly("the IMSI of the OLD SIM", "that of the NEW one"),
 		Annotations: runs(onNode | bySSH),
 		Long: "Say that two subscribers of the outside HSS are the same user. Move the number at the HSS first. The new SIM gets\n" +
-			"the name, services, caller settings, groups, routes and waiting texts of the old one, which is removed here.",
+			"the name, mailbox, services, groups, routes and waiting texts of the old one, which is removed here.",
 		Example:           "  bellwether hss replace 001010000000001 001010000000002",
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {

@@ -15,6 +15,7 @@ func TestHSSCommands(t *testing.T) {
 		{"peers", "hss2.ims.test: connection refused", OK},
 		{"peers --json", `"unanswered"`, OK},
 		{"probe alice", "UAR 2002 SUBSEQUENT_REGISTRATION sip:cscf.ims.test", OK},
+		{"replace 001010000000001 001010000000002", "001010000000002 replaces 001010000000001", OK},
 		{"probe bob", "for sip:bob@ims.test with 5001 ERROR_USER_UNKNOWN", Failed},
 	} {
 		r := run(t, Hooks{}, "", append(strings.Fields("hss "+c.command), "--socket", socket)...)

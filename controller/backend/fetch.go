@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/controller/api"
@@ -69,6 +70,25 @@ func (s *Backend) fetchUsers(ctx context.Context, names ...string) (explain func
 		}
 	}
 	return explain
+}
+
+// nameOutsideUser lets the change of one user name a user of the outside HSS by any identity, also
+// before the first registration. A password is hashed with the IMPI, so it needs that name.
+func (s *Backend) nameOutsideUser(ctx context.Context, u *api.SubscriberUpdate) error {
+	if _, stored := s.cfg.Controller.State().Subscription(u.IMPI); stored || u.HasPassword() {
+		return nil
+	}
+	name := strings.TrimSuffix(u.IMPI, "@"+s.cfg.Domain)
+	explain := s.fetchUsers(ctx, name)
+	st := s.cfg.Controller.State()
+	if sub, ok := resolveSubscriber(st, s.home(), name); ok && st.External(sub.IMPI) {
+		u.IMPI = sub.IMPI
+		return nil
+	}
+	if !s.hasOutsideHSS(ctx) {
+		return nil // the merge refuses it
+	}
+	return explain(noSubscriber(name))
 }
 
 // fetchingDialPlan is the dial plan with fetchUsers before the changes that name users.

@@ -18,6 +18,11 @@ const mergeBatch = state.MaxSubscribers / 2
 // MergeSubscribers runs the whole import on a copy of the state, which shows every
 // conflict, and only then on the cluster.
 func (s *Backend) MergeSubscribers(ctx context.Context, all []api.SubscriberUpdate, dryRun bool, progress func(api.MergeProgress)) (api.MergeResult, error) {
+	if len(all) == 1 && all[0].Intent == api.SetUser {
+		if err := s.nameOutsideUser(ctx, &all[0]); err != nil {
+			return api.MergeResult{}, err
+		}
+	}
 	warnings, withoutShortName, err := s.fitUpdates(ctx, all)
 	if err != nil {
 		return api.MergeResult{}, err

@@ -60,10 +60,6 @@ func (s *State) Released(impi string) bool {
 	return !assigned
 }
 
-// Transient reports whether a subscriber is removed with the registration, as an external one is
-// before LastingVersion.
-func (s *State) Transient(impi string) bool { return s.Schema() < LastingVersion && s.External(impi) }
-
 // Externals goes through the external subscribers whose S-CSCF at the HSS is this cluster, by
 // IMPI and with their revisions.
 func (s *State) Externals() iter.Seq2[string, uint64] {

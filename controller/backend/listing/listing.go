@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/routing/home"
 )
 
 // ErrPlace means that a place to go on is none that a page has named.
@@ -245,6 +246,7 @@ func (l *lister) matches(sub state.Subscriber) bool {
 		if !scheme {
 			_, name, _ = strings.Cut(name, ":")
 		}
-		return strings.Contains(strings.ToLower(name), l.match)
+		number, global := strings.CutPrefix(l.match, "+")
+		return strings.Contains(strings.ToLower(name), l.match) || global && strings.HasPrefix(name, number) && home.BareMSISDN(id.URI)
 	})
 }

@@ -239,8 +239,10 @@ func TestASIMMovesToAnotherHandset(t *testing.T) {
 		second.register(200)
 		caller.rings(second, msisdnSIP)
 		first.Silent()
-		if r, _ := w.roles.Load(w.groups[state.SCSCF]); r.(role.Role).Stats().Contacts != 3 {
-			w.Errorf("got %+v, want the contacts of the caller, the emergency and the second handset", r.(role.Role).Stats())
+		r, _ := w.roles.Load(w.groups[state.SCSCF])
+		got := r.(role.Registrar).Lookup(msisdnSIP)
+		if len(got) != 2 || !slices.ContainsFunc(got, func(b role.Binding) bool { return strings.Contains(b.Contact, ";sos") }) {
+			w.Errorf("got %+v, want the contacts of the emergency and the second handset", got)
 		}
 	})
 }

@@ -102,15 +102,16 @@ func (g *group) reconcileLocked(ctx context.Context, keys ...string) error {
 
 // checkOwner sets a mailbox aside or stores its owner, and returns the services to publish.
 func (g *group) checkOwner(ctx context.Context, st *state.State, key string) (u state.UserServices, err error) {
+	records := g.store.records(key)
 	if voicemail.IsSetAside(key) {
+		g.noteSuspended(key, records)
 		return u, nil
 	}
-	records := g.store.records(key)
 	_ = g.admin.AddMarks(ctx, key, records) // the next audit tries again
 	u = mediaserver.Services(records)
 	switch o, kept := owner(st, key, records, g.outsideHSS); {
 	case !kept:
-		err = voicemail.Read(g.store, key, records).SetAside(ctx)
+		err = g.setAside(ctx, st, voicemail.Read(g.store, key, records), o)
 		u = state.UserServices{Attendant: u.Attendant, Vacated: err != nil}
 	case u.Mailbox() && u.Owner != o:
 		u.Owner = o
@@ -144,13 +145,15 @@ func (g *group) publish(ctx context.Context, st *state.State, users map[string]s
 	return err
 }
 
-// setAsideVacated follows the subscribers who have lost an identity.
+// setAsideVacated follows the subscribers who have lost an identity, or have it again.
 func (g *group) setAsideVacated(ctx context.Context) error {
-	return g.reconcile(ctx, slices.DeleteFunc(g.env.State().Vacated(reconcileBatch), g.unloaded)...)
+	err := g.reconcile(ctx, slices.DeleteFunc(g.env.State().Vacated(reconcileBatch), g.unloaded)...)
+	return cmp.Or(err, g.resumeReturned(ctx))
 }
 
 // audit reconciles all keys of the store, and all identities that have services.
 func (g *group) audit(ctx context.Context) error {
+	g.suspended.Clear() // some have expired
 	keys, err := g.store.Keys(ctx, "", math.MaxInt)
 	if err != nil {
 		return err

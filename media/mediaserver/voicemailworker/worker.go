@@ -20,6 +20,7 @@ import (
 	"context"
 	"net/netip"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"bellwether/controller/state"
@@ -73,6 +74,7 @@ type group struct {
 	changing    chan struct{} // capacity 1; see exclusively
 	unpublished atomic.Bool   // a change of the store has not reached the cluster state
 	lastOptions atomic.Value  // see options
+	suspended   sync.Map      // the state.Holder that a mailbox awaits, by its key
 }
 
 var (
