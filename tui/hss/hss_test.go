@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"bellwether/controller/admin/admintest"
+	"bellwether/tui/form"
 	"bellwether/tui/view"
 	"bellwether/tui/viewtest"
 )
@@ -31,4 +32,16 @@ func TestThePeersAndAProbe(t *testing.T) {
 	send(viewtest.Press("p"), viewtest.Type("alice"), enter, enter, enter)
 	s.Shows("UAR: 2002 SUBSEQUENT_REGISTRATION")
 	viewtest.Golden(t, "probe", s.Screen, s.Context)
+}
+
+func TestReplacingASIM(t *testing.T) {
+	node := admintest.Serve(t, new(admintest.Source))
+	s := &viewtest.Session{T: t, Context: viewtest.Small(), Screen: New()}
+	_, asks := viewtest.Fold(t, s.Screen, &s.Context, viewtest.Press("s"))
+	s.Screen = asks[0].(view.Open).Screen
+	s.Shows("Move the number at the HSS first")
+	said, err := replaceForm().Send(t.Context(), node, form.Values{"old": " 001", "new": "002 "})
+	if err != nil || said != "002 replaces 001" {
+		t.Errorf("got %q, %v", said, err)
+	}
 }

@@ -5,6 +5,7 @@ package sim
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -95,13 +97,15 @@ func (c *cluster) cxNode() (n *node) {
 }
 
 // withOpen5GS adds an HSS that has every SIM, and admits some Origin-Hosts. The nodes are not told its own.
-func withOpen5GS(hosts []string) func(*cluster) {
+func withOpen5GS(hosts []string) func(*cluster) { return withHSS(hosts, new(everySIM).answer) }
+
+func withHSS(hosts []string, answer func(context.Context, string, *diameter.Message) *diameter.Message) func(*cluster) {
 	return func(c *cluster) {
 		host, at := c.net.AddHost(address(102)), address(102).String()+":3868"
 		c.t.Cleanup(host.PowerOff)
 		l, err := machine.Machine{Virtual: host.Start("hss")}.Listen(net.ListenConfig{}, "tcp", at)
 		c.must(err)
-		cfg := diameter.Config{Identity: open5GSsHost, Application: cx.Application, Watchdog: 8 * time.Second, Handle: answerForEverySIM}
+		cfg := diameter.Config{Identity: open5GSsHost, Application: cx.Application, Watchdog: 8 * time.Second, Handle: answer}
 		for _, host := range hosts {
 			cfg.Peers = append(cfg.Peers, diameter.Peer{
 				Host: host, Accept: []netip.Prefix{netip.PrefixFrom(address(0), 24)},
@@ -116,14 +120,19 @@ func withOpen5GS(hosts []string) func(*cluster) {
 	}
 }
 
-func answerForEverySIM(_ context.Context, _ string, m *diameter.Message) *diameter.Message {
+// everySIM is an HSS that has all IMSIs of a network.
+type everySIM struct{ seq atomic.Uint64 }
+
+func (h *everySIM) answer(_ context.Context, _ string, m *diameter.Message) *diameter.Message {
 	switch impi := m.Text(diameter.UserName); {
 	case !strings.HasPrefix(impi, "00101"):
 		return cx.Answer(open5GSsHost, m, diameter.UserUnknown)
 	case m.Command == diameter.UserAuthorization:
 		return cx.Answer(open5GSsHost, m, diameter.FirstRegistration)
 	case m.Command == diameter.MultimediaAuth:
-		v := aka.New(simKey, simKey).Vector([16]byte{1}, aka.NewSQN(1, 0), [2]byte{})
+		var random [16]byte
+		_, _ = rand.Read(random[:])
+		v := aka.New(simKey, simKey).Vector(random, aka.NewSQN(h.seq.Add(1), 0), [2]byte{})
 		return cx.Answer(open5GSsHost, m, diameter.Success, cx.AuthData{IMPI: impi, Vectors: []aka.Vector{v}}.AVPs()...)
 	default:
 		return cx.Answer(open5GSsHost, m, diameter.Success, diameter.UserData.Text("<IMSSubscription><PrivateID>"+impi+

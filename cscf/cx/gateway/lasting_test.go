@@ -30,19 +30,19 @@ func (w *world) giveMailbox(identity string) {
 // rings places a call that another phone declines, and returns the INVITE that has arrived.
 func (p *phone) rings(to *phone, uri string) *sipmsg.Message {
 	p.w.Helper()
-	p.Call("INVITE", uri)
+	sent := p.Call("INVITE", uri)
 	invite := to.next()
 	to.Answer(invite, 486)
 	to.Expect(0, "ACK")
-	p.gets(486)
+	p.gets(sent, 486)
 	return invite
 }
 
-// gets waits for a final response.
-func (p *phone) gets(want int) {
+// gets waits for the final response to a request. Those of earlier calls are repeated for want of an ACK.
+func (p *phone) gets(request *sipmsg.Message, want int) {
 	p.w.Helper()
 	m := p.next()
-	for m.Status() < 200 {
+	for m.Status() < 200 || m.CallID() != request.CallID() {
 		m = p.next()
 	}
 	if m.Status() != want {
@@ -74,8 +74,7 @@ func TestAUserOutlastsTheRegistration(t *testing.T) {
 		w.startOpen5GS(&open5GS{})
 		before := w.core.State().Index()
 		for _, uri := range append(slices.Clone(msisdnForms), "sip:015112345678@"+domain) {
-			caller.Call("INVITE", uri)
-			caller.gets(480)
+			caller.gets(caller.Call("INVITE", uri), 480)
 		}
 		if w.core.Sleep(10 * time.Minute); w.core.State().Index() != before {
 			w.Error("the calls have changed the state")
@@ -100,14 +99,23 @@ func TestAUserOutlastsTheRegistration(t *testing.T) {
 			}
 		})
 	}
+	inWorld(t, "and forwards where the HSS answers that the user is not registered", func(w *world) {
+		w.switchOff(bob)
+		w.core.Subscriber("desk@"+domain, "sip:desk@"+domain)
+		w.core.Apply(state.MMTel{IMPI: bob, ForwardUnreachable: "desk"}.Put())
+		desk := w.registered("desk@" + domain)
+		w.registered(local).Call("INVITE", "tel:+4930123")
+		if m := desk.next(); m.Method() != "INVITE" {
+			w.Fatalf("got %s", m.Bytes())
+		}
+	})
 	for name, fault := range map[string]func(*world){"down": func(w *world) { w.stopHSS() }, "silent": func(w *world) { w.listener.Frozen.Store(true) }} {
 		inWorld(t, "with a mailbox that answers while the HSS is "+name, func(w *world) {
 			w.switchOff(bob)
 			w.giveMailbox("sip:" + bob)
 			caller := w.registered(local)
 			fault(w)
-			caller.Call("INVITE", "tel:+4930123")
-			caller.gets(200)
+			caller.gets(caller.Call("INVITE", "tel:+4930123"), 200)
 			w.phone(bob).register(504)
 		})
 	}

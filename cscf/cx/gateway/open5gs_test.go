@@ -107,7 +107,7 @@ func (w *world) startOpen5GS(h *open5GS) {
 // withTrunk routes all numbers to a provider.
 func (w *world) withTrunk() {
 	w.core.Apply(state.Command{Set: &state.Set{Name: state.CountrySetting, Value: "DE"}})
-	w.core.Apply(state.PutTrunk(state.Trunk{Name: "a", Server: "sip:a.test", Number: "+4930555010"}))
+	w.core.Apply(state.PutTrunk(state.Trunk{Name: "a", Server: "sip:192.0.2.50", Number: "+4930555010"}))
 	w.core.Apply(state.PutRoutes(state.Route{Match: "+", Trunk: "a"}))
 }
 

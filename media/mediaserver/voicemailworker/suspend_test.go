@@ -35,10 +35,12 @@ func TestAMailboxReturnsOnlyToItsHolder(t *testing.T) {
 		for _, restarts := range []bool{false, true} {
 			t.Run(tt.name, func(t *testing.T) {
 				virtualtime.Test(t, func(t *testing.T) {
-					d := newDirectory(t, upgrade, sim("old@x"))
+					first := sim("old@x")
+					first.PutExternal.Take = false // of a later schema
+					d := newDirectory(t, first)
 					d.outsideHSS = true
 					d.storeReleased()
-					d.apply(local("ben", "sip:ben@example.org"))
+					d.apply(upgrade, local("ben", "sip:ben@example.org"))
 					_, err := d.answer(t.Context(), api.MediaQuery{Op: api.SetMailbox, User: user, Mailbox: api.MailboxChange{Members: []string{"ben"}}})
 					d.check(err)
 					for _, cmd := range tt.then {
