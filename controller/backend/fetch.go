@@ -57,7 +57,7 @@ func (s *Backend) fetchUsers(ctx context.Context, names ...string) (explain func
 			unknown = append(unknown, aor)
 		}
 	}
-	if len(unknown) == 0 || st.Schema() < state.LastingVersion || !s.hasOutsideHSS(ctx) {
+	if len(unknown) == 0 || !keepsUnregistered(st) || !s.hasOutsideHSS(ctx) {
 		return explain
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)

@@ -152,6 +152,13 @@ func TestANumberMovesToANewSIM(t *testing.T) {
 		w.phone(imsi).register(403)
 		w.wantIdentities(newIMSI, msisdnSIP, "tel:"+msisdn)
 	})
+	inWorld(t, "but not from a local subscriber, which the cause says once", func(w *world) {
+		w.startOpen5GS(&open5GS{})
+		w.core.Subscriber("owner@"+domain, "tel:"+msisdn)
+		w.phone(imsi).register(504)
+		w.wantCause(imsi, "^[^\n]*owner@[^\n]*$")
+		w.wantIdentities("owner@"+domain, "tel:"+msisdn)
+	})
 	inWorld(t, "also if that has tried before the restart of the HSS", func(w *world) {
 		h := &open5GS{}
 		w.startOpen5GS(h)
