@@ -25,7 +25,7 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 		return true
 	case bytes.Contains(m.Body(), []byte("\na=fingerprint:")):
 		return false // a DTLS server sends nothing first, so the relay could not reach it behind a NAT
-	case e.behindNAT(m, from), a.lacksKnownCodec(m, from, e):
+	case e.behindNAT(m, from), a.lacksKnownCodec(m, from, e), e.SIM && mayMeetMediaServer(st, m, from):
 		return true
 	}
 	if srtp := srtpSetting(st); srtp == state.SRTPOptional || srtp == state.SRTPWithTLS && e.Flow.Transport == sipmsg.TLS {
@@ -45,6 +45,17 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 	// Some phones hide their NAT in REGISTER, but not in their answer, which comes too late.
 	// If the caller is relayed anyway, a second session is the safe choice.
 	return !sameFamily(offered, peer) || state.IsPrivate(offered) != state.IsPrivate(peer) || !state.IsPrivate(peer) && st.IsServiceAddr(offered)
+}
+
+// mayMeetMediaServer reports whether a phone's call is the media server's, or can end up there. That
+// server has no service address, and so a UPF may masquerade the RTP that a handset sends to it. Such
+// a source is in neither SIP nor SDP, and must be refused (RFC 7362 §5).
+func mayMeetMediaServer(st *state.State, invite *sipmsg.Message, from Direction) bool {
+	if from == core {
+		return fromMediaServer(invite)
+	}
+	_, exists := st.VoicemailGroup()
+	return exists
 }
 
 func srtpSetting(st *state.State) string {

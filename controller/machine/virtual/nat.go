@@ -15,6 +15,7 @@ type nat struct {
 	inside      netip.Prefix
 	parent      *nat // that it is behind; nil: none
 	changePorts bool
+	exempt      []netip.Addr // see Exempt
 
 	ports    map[netip.AddrPort]uint16 // the outer one, by source
 	mappings map[natFlow]netip.AddrPort
@@ -34,6 +35,14 @@ func (n *Network) AddNAT(outer netip.Addr, inside netip.Prefix, changePorts bool
 		outer: outer, inside: inside, parent: n.natOf(outer), changePorts: changePorts,
 		ports: map[netip.AddrPort]uint16{}, mappings: map[natFlow]netip.AddrPort{},
 	})
+}
+
+// Exempt makes the router of an address a UPF: other hosts have a route to what is behind it, and
+// it does not masquerade towards some destinations.
+func (n *Network) Exempt(inside netip.Addr, destinations ...netip.Addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.natOf(inside).exempt = destinations
 }
 
 // natOf returns the router that an address is behind, or nil.
@@ -58,12 +67,15 @@ func (n *Network) translate(from, to netip.AddrPort) (source, destination netip.
 		if to.Addr() == behind.outer {
 			return from, to, false
 		}
-		from = behind.masquerade(from, to)
+		if !slices.Contains(behind.exempt, to.Addr()) {
+			from = behind.masquerade(from, to)
+		}
 	}
 	for {
 		r := n.findNAT(func(r *nat) bool { return r.parent == behind && r.outer == to.Addr() })
 		if r == nil {
-			return from, to, n.natOf(to.Addr()) == behind
+			last := n.natOf(to.Addr())
+			return from, to, last == behind || last != nil && last.exempt != nil
 		}
 		behind = r
 		to, ok = r.mappings[natFlow{to.Port(), from}]
