@@ -25,6 +25,7 @@ func TestTheAnswersOfAMobileNetwork(t *testing.T) {
 		mobileFounder: `{role: "hss", connect: "192.0.2.8:3868"}`,
 		mobileFounder + "hss_identity: hss.localdomain":     `{host: "hss.localdomain", role: "hss", connect: "192.0.2.8:3868"}`,
 		with("cluster: mobile\n", ""):                       mobileHost,
+		with("mnc: 01", "mnc: 02"):                          "max_expires: 3600",
 		with("mnc: 01", "mnc: 410"):                         `domain: "ims.mnc410.mcc001.3gppnetwork.org"`,
 		with("192.0.2.8", "2001:db8::8"):                    `"[2001:db8::8]:3868"`,
 		with("192.0.2.9", "None"):                           "8:3868\"}\nsip:",

@@ -100,6 +100,9 @@ func Config(a wizard.Answers) []byte {
 		return fmt.Appendf(b, "sip:\n  domain: %q\nworkers: [] # and no sip.address: a witness\n", n.Domain)
 	}
 	b = fmt.Appendf(b, "sip:\n  domain: %q\n  address: %q\n", n.Domain, a[service])
+	if IsMobile(a) {
+		b = append(b, "  max_expires: 3600 # a handset that a restore has lost is back within this time\n"...)
+	}
 	return appendTLS(b, a)
 }
 

@@ -24,7 +24,7 @@ Between the handsets and this machine:
   a route on this machine to their subnet, through the UPF
   no NAT: exempt from the UPF's masquerading
     %s, the service address
-    %s and this machine's other addresses, or voicemail records nothing
+    %s and this machine's other addresses
   firewalls that pass ESP (IP protocol 50), SIP and RTP
 `
 
