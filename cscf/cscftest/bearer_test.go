@@ -95,8 +95,17 @@ func (c *bearerRig) handset(user string, host int) *cscftest.Phone {
 	return p
 }
 
+// erinsOtherHandset gives erin a password too, or else her SIM's new contact would replace the first.
+func (c *bearerRig) erinsOtherHandset() *cscftest.Phone {
+	both, _ := c.State().Subscriber("erin")
+	alice, _ := c.State().Subscriber("alice")
+	both.HA1 = alice.HA1
+	c.Apply(state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{both}}})
+	return c.handset("erin", 6)
+}
+
 func (c *bearerRig) registerFor(p *cscftest.Phone, seconds string) {
-	p.Send(p.RegisterRequest())
+	p.Send(p.RegisterRequest(`Authorization: Digest username="` + p.IMPI + `", realm="ims.test", uri="sip:ims.test", nonce="", response="", algorithm=AKAv1-MD5`))
 	m := answerBySIM(c.t, p, c.sims[p.IMPI], p.Expect(401, "REGISTER"))
 	m.Set(sipmsg.Expires, seconds)
 	p.Send(m)
@@ -262,7 +271,7 @@ func TestBearersFollowOfferAndAnswer(t *testing.T) {
 		c.cancelled(c.erin, got)
 	})
 	runBearers(t, "the fork that answers keeps its bearer", func(t *testing.T, c *bearerRig) {
-		other := c.handset("erin", 6)
+		other := c.erinsOtherHandset()
 		sent := offers(c.dave, erinsURI)
 		got, _ := earlyMedia(c.dave, c.erin)
 		loses, _ := earlyMedia(c.dave, other)
@@ -376,7 +385,7 @@ func TestEveryEndOfACallReleasesItsBearers(t *testing.T) {
 		})
 	}
 	runBearers(t, "an ASR for one ringing phone leaves the other", func(t *testing.T, c *bearerRig) {
-		other := c.handset("erin", 6)
+		other := c.erinsOtherHandset()
 		sent := offers(c.dave, erinsURI)
 		got, _ := earlyMedia(c.dave, other)
 		c.abort(1)

@@ -158,7 +158,9 @@ func TestOnlyARefreshPassesWithoutTheHSS(t *testing.T) {
 		p.Send(p.RegisterRequest())
 		w.wantResult(node, pushRoute.RTR(alice, nil, cx.PermanentTermination), diameter.Success)
 		close(release)
-		p.Expect(504, "REGISTER")
+		if _, later := p.Expect(504, "REGISTER").Value(sipmsg.RetryAfter); !later {
+			w.Error("the 504 has no Retry-After")
+		}
 		p.register(504)
 	})
 	inWorld(t, "another core's P-CSCF claims integrity", func(w *world) {
