@@ -49,7 +49,7 @@ func newFailover(t *testing.T) *failover {
 	})
 	f.site = newSite(t, lan, 3, fmt.Sprintf("diameter: {host: ims.test, peers: [{host: %s, role: pcrf, connect: %q}]}", rxtest.Host, pcrf))
 	f.set(t, "ha.takeovers_per_hour", "1000")
-	f.heal(t)
+	f.heal(t, 0)
 
 	for i := range 6 {
 		c := f.newSIM(t)
@@ -71,16 +71,16 @@ func newFailover(t *testing.T) *failover {
 	return f
 }
 
-// heal returns when n1 has its groups and addresses, and all standbys are in sync.
-func (f *failover) heal(t *testing.T) {
+// heal returns when a node has its groups and addresses, and all standbys are in sync.
+func (s *site) heal(t *testing.T, home int) {
 	t.Helper()
-	// What n1 sent without a cable waits up to 3 s for ARP. Handsets would rightly drop it as too old.
-	f.namespaces[0].Run(t, "ip neigh flush dev eth0")
-	f.lan.Plug(t, 1)
+	// What it sent without a cable waits up to 3 s for ARP. Handsets would rightly drop it as too old.
+	s.namespaces[home].Run(t, "ip neigh flush dev eth0")
+	s.lan.Plug(t, home+1)
 	eventually.NoError(t, 2*soak.HangTimeout, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		for _, node := range f.nodes { // n1 may not know yet what it has lost
+		for _, node := range s.nodes { // it may not know yet what it has lost
 			if err := crowd.WaitWhole(ctx, node.Admin); err != nil {
 				return err
 			}
@@ -90,13 +90,13 @@ func (f *failover) heal(t *testing.T) {
 			}
 			if slices.ContainsFunc(status.Nodes, func(n api.Node) bool { return n.Holder != "" && n.Holder != n.Name }) ||
 				slices.ContainsFunc(status.Workers, func(w api.Worker) bool { return w.Serving != w.ID }) {
-				out, _ := f.command(t, "node", "giveback", "n1", "--yes")
+				out, _ := s.command(t, "node", "giveback", s.nodes[home].Name, "--yes")
 				return fmt.Errorf("a group or an address is not at home; giveback: %s", out)
 			}
 		}
 		return nil
 	})
-	f.awaitMetric(t, 0, "bellwether_ipsec_up", 1)
+	s.awaitMetric(t, home, "bellwether_ipsec_up", 1)
 }
 
 func (f *failover) awaitBearers(t *testing.T, want int) {
@@ -144,7 +144,7 @@ func (f *failover) round(t *testing.T, aliceHangsUp bool, inject func()) (bye, s
 		callBothWays(t, f.bystanders[i], f.bystanders[3+i])
 	}
 
-	f.heal(t) // the new call goes through the giveback
+	f.heal(t, 0) // the new call goes through the giveback
 	incoming.HangUp()
 	outgoing.AwaitBye()
 	return bye, str, call
@@ -163,7 +163,7 @@ func (f *failover) forgetfulRound(t *testing.T) (bearers int) {
 	outgoing, incoming := connect(t, f.bob, f.alice)
 	outgoing.HangUp()
 	incoming.AwaitBye()
-	f.heal(t)
+	f.heal(t, 0)
 	if bearers = len(f.pcrf.Sessions()); !bye.Answered() {
 		theirs.HangUp()
 	}

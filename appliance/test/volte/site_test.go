@@ -37,6 +37,7 @@ type site struct {
 	lan        netns.LAN
 	guest      *handset.Guest
 	nodes      []*localcluster.Node
+	hss        *localcluster.Node // has the SIMs
 	namespaces []netns.Namespace
 	sims       int
 }
@@ -68,6 +69,7 @@ func newSite(t *testing.T, lan netns.LAN, nodes int, setup ...string) *site {
 		})
 	}
 	s.nodes = e2e.Start(t, spec).Nodes
+	s.hss = s.nodes[0]
 	s.set(t, "ipsec.mode", "on")
 	for node := range nodes {
 		s.awaitMetric(t, node, "bellwether_ipsec_up", 1)
@@ -92,7 +94,7 @@ func (s *site) newSIM(t *testing.T) handset.Config {
 	keys := api.AKA{K: hex.EncodeToString(c.K[:]), OPc: hex.EncodeToString(c.OPc[:]), AMF: "8000"}
 	e2e.AddSecrets(keys.K, keys.OPc)
 	number := fmt.Sprintf("+155501%05d", s.sims)
-	must(t, s.nodes[0].Admin.AddSubscriber(t.Context(), api.NewSubscriber{
+	must(t, s.hss.Admin.AddSubscriber(t.Context(), api.NewSubscriber{
 		IMPI: c.IMPI(), Realm: domain, AKA: &keys,
 		Identities: []api.Identity{{URI: "sip:" + number + "@" + domain}, {URI: "tel:" + number}, {URI: "sip:" + c.IMPI(), Barred: true}},
 	}, false))

@@ -101,6 +101,16 @@ func (h *Handset) Deregister() {
 	h.register(h.current, "0").Expect(200)
 }
 
+// AwaitDeactivation waits until the network asks for a new registration, and then makes it, with a
+// first REGISTER in clear (TS 24.229 §5.1.1.7).
+func (h *Handset) AwaitDeactivation() {
+	h.t.Helper()
+	h.Expect("NOTIFY", "Event: reg", `event="deactivated"`)
+	h.locked(func() { h.current = nil })
+	h.Register()
+	h.Subscribe()
+}
+
 func (h *Handset) credentials(nonce, response string) string {
 	return fmt.Sprintf("Digest username=%q,realm=%q,uri=%q,nonce=%q,response=%q", h.IMPI(), h.Domain, h.registration.Target, nonce, response)
 }
