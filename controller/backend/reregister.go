@@ -8,7 +8,6 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/diameter"
 	"bellwether/cscf/role"
 	"bellwether/cscf/service"
 )
@@ -20,7 +19,7 @@ const reregisterRate = 50
 // waits while an outside HSS is away, since they could not.
 func (s *Backend) askToReregister(ctx context.Context, st *state.State) {
 	all, _ := s.HSSPeers(ctx)
-	up := func(p api.HSSPeer) bool { return p.Role == "hss" && p.State == string(diameter.Up) }
+	up := func(p api.HSSPeer) bool { return p.Role == "hss" && p.State == string(api.StateUp) }
 	if s.hasOutsideHSS(ctx) && !slices.ContainsFunc(all.Peers, up) {
 		return
 	}
