@@ -53,7 +53,7 @@ func (h *oneNumber) answer(ctx context.Context, peer string, m *diameter.Message
 		"</PrivateID><ServiceProfile><PublicIdentity>"+identities+"</PublicIdentity></ServiceProfile></IMSSubscription>"))
 }
 
-func (c *cluster) handset(imsi string) *phone.Phone {
+func (c *cluster) switchOn(imsi string) *phone.Phone {
 	p, err := phone.New(phone.Config{
 		Machine: machine.Machine{Virtual: c.phones.Start(imsi)}, AOR: "sip:" + imsi + "@" + domain, SIM: aka.NewSIM(simKey, simKey), Domain: domain,
 		LocalIP: address(100), Proxy: c.all[0].proxy(), Mode: phone.Answer, Quiet: true,
@@ -63,13 +63,26 @@ func (c *cluster) handset(imsi string) *phone.Phone {
 	return p
 }
 
+// deskBeside registers a local user.
+func (c *cluster) deskBeside() *phone.Phone {
+	c.must(c.addUsers(c.all[0], "desk"))
+	p, err := phone.New(phone.Config{
+		Machine: machine.Machine{Virtual: c.phones.Start("desk")}, AOR: "sip:desk@" + domain, Password: "simulated", Domain: domain,
+		LocalIP: address(100), Proxy: c.all[0].proxy(), ToneHz: 440,
+	})
+	c.must(err)
+	c.t.Cleanup(p.Close)
+	c.must(p.Register(c.t.Context()))
+	return p
+}
+
 // setUpSIM gives a user who has never registered a name, a mailbox with a message, services, a
 // group and a route. The result checks that a SIM has them all.
 func (c *cluster) setUpSIM(imsi string) (has func(imsi string)) {
 	ctx, admin := c.t.Context(), c.all[0].admin
 	c.cxNode()
 	c.set("dial.country", "DE")
-	c.must(c.addUsers(c.all[0], "desk"))
+	desk := c.deskBeside()
 	u := api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: imsi + "@" + domain, Name: "Gate"}}
 	u.Intent, u.Details = api.SetUser, api.UserDetails{
 		Mailbox:  &api.MailboxChange{PIN: "7391", Greeting: wav.Encode(ivrtest.Tone(600, 100*ms))},
@@ -81,13 +94,6 @@ func (c *cluster) setUpSIM(imsi string) (has func(imsi string)) {
 	_, err = admin.SetRingGroup(ctx, api.RingGroupChange{Number: "600", Members: []string{"+" + simNumber}})
 	c.must(err)
 
-	desk, err := phone.New(phone.Config{
-		Machine: machine.Machine{Virtual: c.phones.Start("desk")}, AOR: "sip:desk@" + domain, Password: "simulated", Domain: domain,
-		LocalIP: address(100), Proxy: c.all[0].proxy(), ToneHz: 440,
-	})
-	c.must(err)
-	defer desk.Close()
-	c.must(desk.Register(ctx))
 	time.Sleep(3 * time.Second)
 	_, err = desk.Call(ctx, "tel:+"+simNumber, phone.CallOptions{Hold: 3 * time.Second})
 	c.must(errors.Join(err, desk.Unregister(ctx)))
@@ -126,12 +132,12 @@ func TestAUserOfAnOutsideHSSLasts(t *testing.T) {
 	for _, first := range []string{"the new SIM", "the operator"} {
 		story("a SIM is replaced, and "+first+" is first", func(c *cluster, h *oneNumber, has func(string)) {
 			ctx, admin, sims := c.t.Context(), c.all[0].admin, api.HSSReplacement{Old: oldSIM, New: newSIM}
-			c.must(c.handset(oldSIM).Register(ctx))
+			c.must(c.switchOn(oldSIM).Register(ctx))
 			if _, err := admin.ReplaceSIM(ctx, sims); err == nil || !strings.Contains(err.Error(), "still has") {
 				c.t.Fatalf("before the HSS has moved the number: %v", err)
 			}
 			h.holder.Store(newSIM)
-			handset := c.handset(newSIM)
+			handset := c.switchOn(newSIM)
 			if first == "the new SIM" {
 				c.must(handset.Register(ctx))
 				if box, err := admin.Mailbox(ctx, newSIM); err != nil || box.Enabled {
@@ -151,10 +157,10 @@ func TestAUserOfAnOutsideHSSLasts(t *testing.T) {
 	}
 	story("through the night and a restore, until the operator removes it", func(c *cluster, _ *oneNumber, has func(string)) {
 		ctx, n := c.t.Context(), c.all[0]
-		handset := c.handset(oldSIM)
+		handset := c.switchOn(oldSIM)
 		c.must(errors.Join(handset.Register(ctx), handset.Unregister(ctx)))
 		time.Sleep(3 * time.Second)
-		if all, err := n.admin.Extensions(ctx); err != nil || len(all) != 1 || strings.Contains(all[0].Group.Members[0].Problem, "exist") {
+		if all, err := n.admin.Extensions(ctx); err != nil || len(all) != 1 || !strings.Contains(all[0].Group.Members[0].Problem, "not registered") {
 			c.t.Errorf("the groups are %+v, %v", all, err)
 		}
 		made, err := n.admin.Backup(ctx, "")
@@ -180,4 +186,47 @@ func TestAUserOfAnOutsideHSSLasts(t *testing.T) {
 			c.t.Errorf("the SIM's next holder has %+v and %+v", sub, box)
 		}
 	})
+}
+
+func TestACommandNamesAUserWhoHasNeverRegistered(t *testing.T) {
+	h := new(oneNumber)
+	h.holder.Store(oldSIM)
+	simulate(t, "by the IMSI", setup{1, 1, methods[0]}, func(c *cluster) {
+		ctx, admin := c.t.Context(), c.all[0].admin
+		c.cxNode()
+		handset, desk := c.switchOn(oldSIM), c.deskBeside()
+		failure := func(_ any, err error) error { return err }
+		for name, command := range map[string]func(user string) error{
+			"voicemail set": func(user string) error { return failure(admin.SetMailbox(ctx, user, api.MailboxChange{})) },
+			"user services": func(user string) error {
+				return failure(admin.SetUserServices(ctx, api.ServicesChange{User: user, DoNotDisturb: new(true)}))
+			},
+			"caller set": func(user string) error {
+				return failure(admin.SetCaller(ctx, api.CallerChange{User: user, MaxCalls: "3"}))
+			},
+			"route add": func(user string) error {
+				return failure(admin.PutRoutes(ctx, api.RouteChange{Routes: []api.Route{{Match: mailboxNumber, Users: []string{user}}}}))
+			},
+			"group set": func(user string) error {
+				return failure(admin.SetRingGroup(ctx, api.RingGroupChange{Number: "600", Members: []string{user}}))
+			},
+		} {
+			if err := command("999990000000001"); err == nil {
+				c.t.Errorf("%s takes a user whom the HSS lacks", name)
+			}
+			if err := command(oldSIM); err != nil {
+				c.t.Fatalf("%s: %v", name, err)
+			}
+			time.Sleep(3 * time.Second)
+			if name == "route add" || name == "group set" {
+				c.must(handset.Register(ctx))
+				number := map[string]string{"route add": mailboxNumber, "group set": "600"}[name]
+				if r, err := desk.Call(ctx, "sip:"+number+"@"+domain, phone.CallOptions{Hold: time.Second}); r.Status != 200 {
+					c.t.Errorf("after %s, %s gives %d, %v", name, number, r.Status, err)
+				}
+				c.must(handset.Unregister(ctx))
+			}
+			c.must(admin.RemoveSubscriber(ctx, oldSIM+"@"+domain))
+		}
+	}, withHSS([]string{domain}, h.answer))
 }
