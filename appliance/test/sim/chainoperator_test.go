@@ -13,6 +13,7 @@ import (
 	"bellwether/appliance/test/sim/chain"
 	"bellwether/appliance/test/sim/deskphone"
 	"bellwether/controller/api"
+	"bellwether/controller/machine/virtual"
 	"bellwether/controller/provisioning"
 )
 
@@ -31,6 +32,10 @@ func (s *chainStage) operate(a chain.Action) error {
 		return errors.Join(s.removeUser(a.Target), s.addUser(a.Target, name))
 	case "import":
 		return s.importUsers(a.Target, name)
+	case "backup":
+		return s.backUp()
+	case "restore", "restore-all":
+		return s.restoreBackup(a.Target)
 	}
 	return s.Edit(a)
 }
@@ -46,15 +51,26 @@ func (s *chainStage) removeUser(user string) error {
 	if err := s.admin.RemoveSubscriber(s.t.Context(), impiOf(user)); err != nil {
 		return err
 	}
-	delete(s.passwords, user)
+	s.disown(user)
+	return nil
+}
+
+// formerPhone is one of a removed user.
+type formerPhone struct {
+	*deskphone.Agent
+	host           *virtual.Host
+	name, password string
+}
+
+func (s *chainStage) disown(user string) {
 	for _, name := range s.site.Phones() {
 		if a := s.agents[name]; a != nil && chain.UserOf(name) == user {
 			a.Disown(chainPace.Slack)
-			s.former[user] = append(s.former[user], a)
+			s.former[user] = append(s.former[user], formerPhone{a, s.hosts[name], name, s.passwords[user]})
 			delete(s.agents, name)
 		}
 	}
-	return nil
+	delete(s.passwords, user)
 }
 
 // newHolder returns a subscriber with a password that the number has not had.
@@ -93,9 +109,13 @@ func (s *chainStage) importUsers(user, name string) error {
 // plugIn gives a user a new phone, which has to register before the check of the action.
 func (s *chainStage) plugIn(user string) error {
 	s.openParty(user, len(s.parties))
-	for until := time.Now().Add(2 * chainPace.Slack); !s.agents[user].Registered(); time.Sleep(10 * ms) {
+	return s.awaitRegistration(user)
+}
+
+func (s *chainStage) awaitRegistration(phone string) error {
+	for until := time.Now().Add(2 * chainPace.Slack); !s.agents[phone].Registered(); time.Sleep(10 * ms) {
 		if time.Now().After(until) {
-			return fmt.Errorf("the new phone of %s does not register", user)
+			return fmt.Errorf("the phone %s does not register", phone)
 		}
 	}
 	return nil
@@ -113,7 +133,7 @@ func (s *chainStage) beginFormer(user string, a chain.Action) {
 }
 
 // formerView is that of the first such phone that is not idle.
-func formerView(phones []*deskphone.Agent) (v chain.View) {
+func formerView(phones []formerPhone) (v chain.View) {
 	for _, phone := range phones {
 		if v = phone.User().View(1); len(v.Ringing)+v.Held > 0 || v.State != chain.Idle {
 			break

@@ -43,8 +43,10 @@ type chainStage struct {
 	hosts  map[string]*virtual.Host
 	began  time.Time
 
-	passwords map[string]string             // of the users who exist
-	former    map[string][]*deskphone.Agent // the phones of removed users, by number
+	passwords map[string]string        // of the users who exist
+	former    map[string][]formerPhone // by number
+	backup    api.Backup               // the last one
+	saved     map[string]string        // its passwords
 
 	outage struct{ from, to time.Time } // of the fault that may end calls
 
@@ -63,7 +65,7 @@ func newChainStage(t *testing.T, story *story, site chain.Site, seed uint64) *ch
 	habits := site["site"]
 	nodes, _ := strconv.Atoi(cmp.Or(habits.Value("nodes"), "1")) // else no node starts
 	s := &chainStage{site: site, agents: map[string]*deskphone.Agent{}, hosts: map[string]*virtual.Host{}}
-	s.passwords, s.former = map[string]string{}, map[string][]*deskphone.Agent{}
+	s.passwords, s.former = map[string]string{}, map[string][]formerPhone{}
 	s.cluster = newCluster(t, setup{seed, nodes, cmp.Or(habits.Value("method"), methods[0])}, story)
 	if s.private = habits.Has("office"); s.private {
 		s.net.AddNAT(netip.MustParseAddr("203.0.113.1"), netip.PrefixFrom(lanAddress(0), 24), false)
@@ -95,14 +97,20 @@ func newChainStage(t *testing.T, story *story, site chain.Site, seed uint64) *ch
 		s.await(name+" is registered", func() error { return wantTrue(a.Registered()) })
 	}
 	time.Sleep(time.Second)
-	for _, user := range chain.Users {
-		s.agents[watcher].Watch(user)
-	}
-	time.Sleep(time.Second)
+	s.watchAll()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.began, s.ladder = time.Now(), nil
 	return s
+}
+
+func (s *chainStage) watchAll() {
+	for _, user := range chain.Users {
+		if s.passwords[user] != "" {
+			s.agents[watcher].Watch(user)
+		}
+	}
+	time.Sleep(time.Second)
 }
 
 func wantTrue(is bool) error {
@@ -156,7 +164,11 @@ func (s *chainStage) closeParties() {
 }
 
 func (s *chainStage) allAgents() []*deskphone.Agent {
-	return slices.AppendSeq(slices.Concat(slices.Collect(maps.Values(s.former))...), maps.Values(s.agents))
+	all := slices.Collect(maps.Values(s.agents))
+	for _, phone := range slices.Concat(slices.Collect(maps.Values(s.former))...) {
+		all = append(all, phone.Agent)
+	}
+	return all
 }
 
 // present returns the parties, without the phones of removed users.

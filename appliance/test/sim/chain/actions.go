@@ -66,7 +66,7 @@ func verbNamed(name string) (verb, bool) {
 
 func (w *world) possible(a Action) bool {
 	if user, ok := FormerOf(a.Party); ok {
-		return w.former[user]
+		return len(w.former[user]) > 0
 	}
 	if t, _ := taskNamed(a.Verb); a.Party == Operator {
 		return t.possible(w, a)

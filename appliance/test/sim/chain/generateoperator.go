@@ -16,7 +16,7 @@ func DrawWithOperator(seed uint64, faults Faults, pace Pace) Script {
 	weights := g.weights(Pair{})
 	weights["dial"] *= 3
 	w, now, length := newWorld(s.Site, pace), time.Duration(0), 10+g.IntN(11)
-	struck := 1 + g.IntN(length-1)
+	struck, saves := 1+g.IntN(length-1), g.IntN(length/2) // an early backup leaves time for restores
 	for i := range length {
 		var took time.Duration
 		var fault *Fault
@@ -28,6 +28,9 @@ func DrawWithOperator(seed uint64, faults Faults, pace Pace) Script {
 			a = former
 		} else if !ok || g.chance(30) {
 			a = g.task(w)
+		}
+		if i == saves {
+			a = Action{Party: Operator, Verb: "backup"}
 		}
 		if a.Fault = fault; fault != nil && strings.HasSuffix(fault.At, " of ") {
 			fault.At += g.involved(w, a)
@@ -86,7 +89,7 @@ func (g generator) task(w *world) Action {
 			a.Target, a.Value = pick(g, []string{Group, Route}), strings.Join(members, ",")
 		case "overflow":
 			a.Target, a.Value = Group, pick(g, []string{g.user(), MailboxPrefix + g.user(), Outside[0]})
-		case "backup":
+		case "backup", "restore-all":
 			a.Target = ""
 		}
 		if w.possible(a) {

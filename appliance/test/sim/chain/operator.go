@@ -14,6 +14,8 @@ const (
 	Operator = "operator"
 	// TeamMailbox is among the Belongings of a user who shares the Group's mailbox, as all do at first.
 	TeamMailbox = "the team's mailbox"
+	// Mailbox is among those of a user who has one.
+	Mailbox = "a mailbox"
 	// OwnName is what a phone with the habit own-name calls its user.
 	OwnName = "Desk"
 
@@ -42,12 +44,10 @@ type holder struct {
 	mailbox bool
 }
 
-// saved is what a backup has of a user.
-type saved struct {
-	holder
-	services map[string]string
-	messages count
-	later    *count // the mailbox as it has gone on
+// formerPhone is one of a removed holder that is still on.
+type formerPhone struct {
+	name   string
+	serial int
 }
 
 // task is a kind of action of the Operator.
@@ -71,8 +71,9 @@ func tasks() []task {
 		{"route", 2, held, func(w *world, a Action) { w.routes[a.Target] = a.Target }},
 		{"members", 4, (*world).canSetMembers, (*world).setMembers},
 		{"overflow", 2, func(w *world, a Action) bool { return a.Target == Group && w.canName(a.Value) }, (*world).setOverflow},
-		{"backup", 0, func(*world, Action) bool { return true }, (*world).backUp},
-		{"restore", 0, func(w *world, a Action) bool { return vacant(w, a) && w.backup[a.Target] != nil }, (*world).restore},
+		{"backup", 6, func(*world, Action) bool { return true }, (*world).backUp},
+		{"restore", 12, func(w *world, a Action) bool { return w.canRestore(a.Target) }, func(w *world, a Action) { w.restore(a.Target) }},
+		{"restore-all", 6, (*world).canRestoreAll, (*world).restoreAll},
 	}
 }
 
@@ -154,7 +155,7 @@ func (w *world) addUser(a Action) {
 }
 
 func (w *world) moveIn(user string, h holder) {
-	w.holders[user], w.arrived = &h, user
+	w.holders[user], w.arrived = &h, append(w.arrived, user)
 	p := w.party(user)
 	p.removed, p.unplugged = false, false
 }
@@ -184,7 +185,9 @@ func (w *world) removeUser(a Action) {
 		w.event.to += releaseTime
 	}
 	for _, p := range phones {
-		w.former[user] = w.former[user] || !p.removed && !p.unplugged
+		if !p.removed && !p.unplugged {
+			w.former[user] = append(w.former[user], formerPhone{p.name, h.serial})
+		}
 		p.removed = true
 		for _, l := range p.lines() {
 			w.mayLeaveMessage(l.peer)
@@ -232,20 +235,9 @@ func (w *world) hunts() (all []*hunt) {
 
 // rewrite changes targets wherever they are stored, also for the next steps of calls.
 func (w *world) rewrite(to map[string]string) {
-	stores := []map[string]string{w.routes, w.overflow, w.menu}
-	for _, user := range Users {
-		if stores = append(stores, w.services[user]); w.backup[user] != nil {
-			stores = append(stores, w.backup[user].services)
-		}
-	}
-	for _, store := range stores {
-		for key, target := range store {
-			store[key] = cmp.Or(to[target], target)
-		}
-	}
 	rewritten := func(target string) string { return cmp.Or(to[target], target) }
-	for number, members := range w.members {
-		w.members[number] = mapped(members, rewritten)
+	if w.directory.rewrite(rewritten); w.backup != nil {
+		w.backup.rewrite(rewritten)
 	}
 	for _, h := range w.hunts() {
 		for i, s := range h.steps {
@@ -257,39 +249,31 @@ func (w *world) rewrite(to map[string]string) {
 // dropLapsed is part of each edit of a user's services: it removes the targets whose number has a new holder.
 func (w *world) dropLapsed(user string) {
 	maps.DeleteFunc(w.services[user], func(_, target string) bool {
-		return strings.HasPrefix(target, gonePrefix) && !w.isVacant(target[strings.LastIndex(target, ":")+1:])
+		return strings.HasPrefix(target, gonePrefix) && !w.isVacant(strings.TrimPrefix(asNamed(target), MailboxPrefix))
 	})
 }
 
-func (w *world) backUp(Action) {
-	w.backup = map[string]*saved{}
-	for user, h := range w.holders {
-		w.backup[user] = &saved{*h, maps.Clone(w.services[user]), *w.messages[user], w.messages[user]}
+// checkArrivals wants nothing for a new holder, and the team's mailbox for a first one who is restored.
+func (w *world) checkArrivals(stage Stage, a Action) error {
+	arrived := w.arrived
+	w.arrived = nil
+	for _, user := range arrived {
+		got, err := stage.Belongings(user)
+		switch inTeam, had := slices.Contains(got, TeamMailbox), w.holders[user].serial == 0 && w.site[Group].Has("team"); {
+		case err != nil:
+			return err
+		case !a.restores() && len(got) > 0:
+			return fmt.Errorf("the new holder of %s has %s", user, strings.Join(got, ", "))
+		case inTeam != had, slices.Contains(got, Mailbox) != w.hasMailbox(user):
+			return fmt.Errorf("the restored holder of %s has %q; want %s: %t, %s: %t", user, got, TeamMailbox, had, Mailbox, w.hasMailbox(user))
+		}
 	}
-}
-
-// restore brings a holder back, for whom all references hold again.
-func (w *world) restore(a Action) {
-	user, s := a.Target, w.backup[a.Target]
-	w.moveIn(user, s.holder)
-	w.services[user], w.messages[user] = maps.Clone(s.services), &count{s.messages.least, s.later.most}
-	w.rewrite(map[string]string{gone(user, s.holder): user, gone(MailboxPrefix+user, s.holder): MailboxPrefix + user})
-}
-
-// checkArrival wants nothing for a new holder, and the team's mailbox for a first one who is restored.
-func (w *world) checkArrival(stage Stage, a Action) error {
-	user := w.arrived
-	if w.arrived = ""; user == "" {
+	if a.Party != Operator || a.Verb != "mailbox" {
 		return nil
 	}
-	got, err := stage.Belongings(user)
-	switch inTeam := slices.Contains(got, TeamMailbox); {
-	case err != nil:
-		return err
-	case a.Verb != "restore" && len(got) > 0:
-		return fmt.Errorf("the new holder of %s has %s", user, strings.Join(got, ", "))
-	case inTeam != (w.holders[user].serial == 0):
-		return fmt.Errorf("the restored holder of %s has %q, and had %s: %t", user, got, TeamMailbox, !inTeam)
+	n, err := stage.Messages(a.Target)
+	if err == nil && n > w.messages[a.Target].most {
+		err = fmt.Errorf("the new mailbox of %s has %d messages", a.Target, n)
 	}
-	return nil
+	return err
 }

@@ -101,7 +101,7 @@ func (w *world) guard(a Action) (d time.Duration) {
 	if a.Fault != nil {
 		d = faultGuard
 	}
-	if a.removes() {
+	if a.removes() || a.restores() {
 		d += releaseTime + w.pace.Slack
 	}
 	return d
@@ -141,7 +141,7 @@ func (p *player) step(a Action) error {
 		p.giveUp(append(exposed, p.exposed(damage, a)...))
 	}
 	time.Sleep(p.settle(0) - p.now())
-	if err := p.checkArrival(p.stage, a); err != nil {
+	if err := p.checkArrivals(p.stage, a); err != nil {
 		return err
 	}
 	if doubtful := p.doubtful; doubtful != nil {

@@ -12,28 +12,33 @@ type world struct {
 	site     Site
 	pace     Pace
 	parties  []*party
-	services map[string]map[string]string // by user and by flag
-	room     []*leg                       // the room's ends of its members' calls
+	room     []*leg // the room's ends of its members' calls
 	timers   []*timer
 	records  []*record
 	misses   []miss
 	messages map[string]*count // by user
 
-	holders  map[string]*holder  // by number, unless that is vacant
-	members  map[string][]string // of the Group and the Route
-	overflow map[string]string   // likewise
-	routes   map[string]string   // whom the public number of a user rings
-	menu     map[string]string   // by key
-	former   map[string]bool     // the numbers that have Former phones
-	backup   map[string]*saved   // the last one
-	serial   int                 // of the last new holder
-	arrived  string              // the number that the present action has given a holder
-	doubtful []*party            // whose calls the present action may have ended
+	directory
+	former   map[string][]formerPhone // by number
+	backup   *backup                  // the last one, or nil
+	serial   int                      // of the last new holder
+	arrived  []string                 // the numbers that the present action has given a holder
+	doubtful []*party                 // whose calls the present action may have ended
 
 	hadFault bool
 	raced    bool          // two branches of a call have reached a party at once, and who else rings depends on their order
 	event    span          // in which what is happening reaches the parties
 	settling time.Duration // that it needs beyond event
+}
+
+// directory is who has the numbers, and all that names them.
+type directory struct {
+	holders  map[string]*holder           // by number, unless that is vacant
+	services map[string]map[string]string // by user and by flag
+	members  map[string][]string          // of the Group and the Route
+	overflow map[string]string            // likewise
+	routes   map[string]string            // whom the public number of a user rings
+	menu     map[string]string            // by key
 }
 
 // span is an interval of the time since the chain began.
@@ -79,11 +84,11 @@ type timer struct {
 }
 
 func newWorld(site Site, pace Pace) *world {
-	w := &world{site: site, pace: pace, services: map[string]map[string]string{}, messages: map[string]*count{}}
+	w := &world{site: site, pace: pace, messages: map[string]*count{}, former: map[string][]formerPhone{}}
 	for _, name := range site.Parties() {
 		w.parties = append(w.parties, &party{name: name, habits: site[name]})
 	}
-	w.holders, w.routes, w.former, w.menu = map[string]*holder{}, map[string]string{}, map[string]bool{}, maps.Clone(MenuKeys)
+	w.holders, w.routes, w.services, w.menu = map[string]*holder{}, map[string]string{}, map[string]map[string]string{}, maps.Clone(MenuKeys)
 	w.members = map[string][]string{Group: site.Members(Group), Route: site.Members(Route)}
 	w.overflow = map[string]string{Group: site[Group].Value("overflow"), Route: site[Route].Value("overflow")}
 	for _, user := range Users {

@@ -38,6 +38,19 @@ func (a *Agent) Registered() (is bool) {
 // Disown says that the phone's user is removed. After some time it must neither register nor ring.
 func (a *Agent) Disown(after time.Duration) { a.after(after, func() { a.disowned = true }) }
 
+// RegisterAnew follows a restore that has the phone's user.
+func (a *Agent) RegisterAnew() {
+	a.locked(func() { a.disowned, a.registered = false, false })
+	a.Register()
+}
+
+// IsClosed reports whether the phone is off.
+func (a *Agent) IsClosed() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.closed
+}
+
 // MayWatchMailbox fetches the summary of a mailbox (RFC 3842), and reports whether it gets it.
 func (a *Agent) MayWatchMailbox(number string) bool {
 	status := make(chan int, 1)

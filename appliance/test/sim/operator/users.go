@@ -53,7 +53,7 @@ func (o Operator) Belongings(user string) (all []string, _ error) {
 	for what, has := range map[string]bool{
 		"a forwarding":    cmp.Or(u.Forward, u.ForwardBusy, u.ForwardNoAnswer, u.ForwardUnreachable, u.AlsoRing) != api.CallTarget{},
 		"a service":       u.DoNotDisturb || u.NoCallWaiting || u.PickupGroup != "",
-		"a mailbox":       box.Enabled || u.Line.MailboxSeconds > 0,
+		chain.Mailbox:     box.Enabled || u.Line.MailboxSeconds > 0,
 		"messages":        len(box.Messages) > 0,
 		"a group":         len(u.Line.Groups) > 0,
 		"a public number": len(u.Line.PublicNumbers) > 0,
