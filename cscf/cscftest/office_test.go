@@ -355,6 +355,7 @@ func TestFeatureCodes(t *testing.T) {
 		callsOut(mobile, "Privacy: id")
 		got, _ := c.State().MMTel("bob")
 		want := state.MMTel{IMPI: "bob", ForwardAlways: mobile, ForwardBusy: "mailbox:bob", Withhold: true, Blocked: []string{"+49401234567"}, NoCallWaiting: true}
+		want.Internal = want.Internal.Mark([]string{"mailbox:bob"}, func(string) (state.Holder, bool) { return c.State().HolderOf("sip:bob@ims.test"), true })
 		if e, _ := c.State().Extension(mainNumber); fmt.Sprint(got) != fmt.Sprint(want) || !e.Hours.Night {
 			t.Errorf("got %+v and %+v, want %+v and the night switch", got, e.Hours, want)
 		}
