@@ -70,15 +70,18 @@ func (a *app) printServices(users []api.UserServices) error {
 	}
 	if u := users[0]; u.Line != nil {
 		t := newTable(a.out, "User", clean(u.IMPI))
+		if u.Name != "" {
+			t.add("Name", u.Name)
+		}
 		for _, p := range services.Properties(u) {
 			t.add(p.Label, p.Value.Text)
 		}
 		return t.end()
 	}
-	t := a.table(a.out, "USER", "SERVICE").keyed("USER")
+	t := a.table(a.out, "USER", "SERVICE", "NAME").keyed("USER").optional("NAME")
 	for _, u := range users {
 		for _, s := range u.Texts() {
-			t.add(u.IMPI, strings.ToLower(s.Name)+" "+s.Value)
+			t.add(u.IMPI, strings.ToLower(s.Name)+" "+s.Value, u.Name)
 		}
 	}
 	return t.end()

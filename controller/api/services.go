@@ -44,6 +44,7 @@ func (t CallTarget) String() string {
 // UserServices is a subscriber's supplementary services.
 type UserServices struct {
 	IMPI               string     `json:"impi"`
+	Name               string     `json:"name,omitempty"`
 	Forward            CallTarget `json:"forward,omitzero"`
 	ForwardBusy        CallTarget `json:"forward_busy,omitzero"`
 	ForwardNoAnswer    CallTarget `json:"forward_no_answer,omitzero"`

@@ -7275,6 +7275,8 @@ components:
           type: string
         line:
           $ref: '#/components/schemas/UserLine'
+        name:
+          type: string
         no_call_waiting:
           type: boolean
         pickup_group:

@@ -52,7 +52,7 @@ func (a *Admin) servedIdentity(impi string) string {
 func (a *Admin) services(u state.MMTel) api.UserServices {
 	owner := a.servedIdentity(u.IMPI)
 	return api.UserServices{
-		IMPI: u.IMPI, Forward: a.apiTarget(owner, u.ForwardAlways), ForwardBusy: a.apiTarget(owner, u.ForwardBusy),
+		IMPI: u.IMPI, Name: a.State.NameOf(owner), Forward: a.apiTarget(owner, u.ForwardAlways), ForwardBusy: a.apiTarget(owner, u.ForwardBusy),
 		ForwardNoAnswer: a.apiTarget(owner, u.ForwardNoAnswer), ForwardUnreachable: a.apiTarget(owner, u.ForwardUnreachable),
 		AlsoRing: a.apiTarget(owner, u.AlsoRing), RingSeconds: u.RingSeconds,
 		DoNotDisturb: u.DoNotDisturb, Withhold: u.Withhold, Blocked: u.Blocked, BlockAnonymous: u.BlockAnonymous,
