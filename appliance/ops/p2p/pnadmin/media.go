@@ -81,7 +81,7 @@ func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.Mailb
 		}
 	}
 	if !allowed {
-		return api.Mailbox{}, api.Errorf(api.NotFound, "%s is not a subscriber", u.AOR).Advise("add it with bellwether pn subscriber add")
+		return api.Mailbox{}, api.Errorf(api.NotFound, "%s is not a subscriber", u.AOR).Advise("add it with bellwether user add")
 	}
 	return r.Admin.SetMailbox(ctx, u.AOR, change)
 }
