@@ -154,7 +154,7 @@ func (h *Hunt) deflects(t *transaction.Target, refusal *sipmsg.Message) bool {
 }
 
 func (h *Hunt) branches(s Step) (all []transaction.Target) {
-	if h.changedHands(h.Plan.Identity) {
+	if h.changedHands(func(Call) string { return h.Plan.Identity }) {
 		return nil
 	}
 	fallback := h.hasFallback() || s.Phones && s.Ring > 0 // else silence would count as no answer
@@ -173,17 +173,19 @@ func (h *Hunt) branches(s Step) (all []transaction.Target) {
 		add(h.Invite.Clone(), true, 0)
 	}
 	for _, t := range s.Targets {
-		if t.Refusal == "" && !h.changedHands(h.Call.identityOf(t)) {
+		if t.Refusal == "" && !h.changedHands(func(c Call) string { return c.identityOf(t) }) {
 			add(h.invite(s, t), false, h.Call.width(t)-1)
 		}
 	}
 	return all
 }
 
-// changedHands reports whether an identity has lost the holder for whom the Plan was made.
-func (h *Hunt) changedHands(identity string) bool {
-	now := h.State()
-	return now != h.Call.State && now.HolderOf(identity) != h.Call.State.HolderOf(identity)
+// changedHands reports whether an identity has another holder than when the Plan was made. It is
+// looked up in each state, since a number that nobody holds has none.
+func (h *Hunt) changedHands(identity func(Call) string) bool {
+	then, now := h.Call, h.Call
+	now.State = h.State()
+	return now.State != then.State && now.State.HolderOf(identity(now)) != then.State.HolderOf(identity(then))
 }
 
 // hasFallback reports whether another step follows if the targets of the current one are unreachable.
