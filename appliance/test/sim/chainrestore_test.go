@@ -106,6 +106,9 @@ func (s *chainStage) restoreCluster() error {
 			err = errors.Join(err, s.awaitRegistration(name))
 		}
 	}
+	for _, phone := range slices.Concat(slices.Collect(maps.Values(s.former))...) {
+		phone.Register() // in vain, but one on TCP connects again
+	}
 	s.watchAll()
 	s.outage.to = time.Now()
 	return err

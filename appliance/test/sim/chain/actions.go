@@ -252,7 +252,7 @@ func (w *world) join(p *party, _ Action) {
 	w.remove(held)
 	w.remove(second)
 	w.connect(a, b)
-	a.through = append(a.through, UserOf(p.name))
+	a.through, b.through = append(a.through, UserOf(p.name)), append(b.through, UserOf(p.name))
 	a.remote, b.remote = Dialled("", b.user()), a.user()
 	w.handOver(a)
 	w.handOver(b)

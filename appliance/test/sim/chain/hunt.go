@@ -111,9 +111,10 @@ func (w *world) plan(h *hunt) []step {
 	switch {
 	case s["forward"] != "" && !putThrough:
 		return w.thenMailbox(h, step{targets: []string{s["forward"]}})
-	case s["dnd"] != "" && h.member:
-		return nil
 	case s["dnd"] != "":
+		if h.cause = busy; h.member {
+			return nil
+		}
 		return w.thenMailbox(h, step{targets: []string{s["forward-busy"]}})
 	}
 	phones := step{phones: true, members: true, targets: []string{s["also-ring"]}}
