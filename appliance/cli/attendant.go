@@ -121,6 +121,9 @@ func (a *app) attendantShow() *cobra.Command {
 	}, func(at api.Attendant) error {
 		var out strings.Builder
 		fmt.Fprintf(&out, "# %s; open now: %s\n", clean(at.Number), yes(at.Open))
+		for _, w := range at.Warnings {
+			fmt.Fprintf(&out, "# warning: %s\n", clean(w))
+		}
 		for _, p := range at.Prompts {
 			fmt.Fprintf(&out, "# %s: %.1fs\n", clean(p.Name), p.Seconds)
 		}

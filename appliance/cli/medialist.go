@@ -71,6 +71,7 @@ func (a *app) attendantList() *cobra.Command {
 			if t.add(at.Number, yes(at.Open), at.Prompts, voicemail.Size(at.Bytes)); at.Error != "" {
 				warnings = append(warnings, at.Error)
 			}
+			warnings = append(warnings, at.Warnings...)
 		}
 		return cmp.Or(t.end(), a.printStorage(l.Storage), a.printWithWarnings(warnings))
 	})

@@ -82,6 +82,8 @@ type AttendantSummary struct {
 	Prompts int    `json:"prompts"`
 	Bytes   int64  `json:"bytes"`
 	Error   string `json:"error,omitempty"` // why its menu cannot be read
+
+	Warnings []string `json:"warnings,omitempty"` // about targets that reach nobody
 }
 
 // AddedWorker is a voicemail worker that the first mailbox or attendant of a cluster has added.

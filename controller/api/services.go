@@ -41,6 +41,17 @@ func (t CallTarget) String() string {
 	return t.To + " (" + t.Problem + ")"
 }
 
+// NewHolder is the Problem of a target that was named for an earlier holder of its number.
+const NewHolder = "has a new holder"
+
+// Named is what a form begins with: To, unless storing that again would name a new holder.
+func (t CallTarget) Named() string {
+	if t.Problem == NewHolder {
+		return ""
+	}
+	return t.To
+}
+
 // UserServices is a subscriber's supplementary services.
 type UserServices struct {
 	IMPI               string     `json:"impi"`

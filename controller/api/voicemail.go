@@ -93,7 +93,7 @@ type Attendant struct {
 
 	Transfers    []string      `json:"transfers,omitempty"`     // the targets of the menu
 	AddedWorkers []AddedWorker `json:"added_workers,omitempty"` // by this change
-	Warnings     []string      `json:"warnings,omitempty"`      // of this change
+	Warnings     []string      `json:"warnings,omitempty"`      // about its targets, and of this change
 }
 
 // AttendantPrompt is a stored WAV file of a menu.

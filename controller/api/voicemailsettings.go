@@ -41,7 +41,8 @@ type VoicemailSettings struct {
 	SMTPUser   string `json:"smtp_user"`   // empty: no login
 	SMTPOwnCA  bool   `json:"smtp_own_ca"` // a given CA verifies the server, in place of the system's
 
-	AddedWorkers []AddedWorker `json:"added_workers,omitempty"` // by this change
+	OperatorProblem string        `json:"operator_problem,omitempty"` // why 0 reaches nobody
+	AddedWorkers    []AddedWorker `json:"added_workers,omitempty"`    // by this change
 }
 
 // VoicemailSettingsChange keeps a setting that is left out, and resets an empty one.

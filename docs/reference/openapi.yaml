@@ -3146,6 +3146,10 @@ components:
         prompts:
           format: int64
           type: integer
+        warnings:
+          items:
+            type: string
+          type: array
       required:
         - number
         - open
@@ -7367,6 +7371,8 @@ components:
         language:
           type: string
         operator:
+          type: string
+        operator_problem:
           type: string
         recordings:
           type: boolean

@@ -220,7 +220,7 @@ func (a Admin) Attendant(ctx context.Context, number string) (api.Attendant, err
 		return api.Attendant{}, attendantError(aor, err)
 	}
 	view := api.Attendant{Number: aor, Menu: stored.Text, Open: stored.Open(time.Now()), Prompts: []api.AttendantPrompt{}}
-	view.Transfers = stored.TransferTargets()
+	view.Transfers, view.Warnings = stored.TransferTargets(), a.menuProblems(ctx, aor, stored)
 	for _, name := range slices.Sorted(maps.Keys(stored.Prompts)) {
 		view.Prompts = append(view.Prompts, api.AttendantPrompt{Name: name, Seconds: ivr.Seconds(stored.Prompts[name].Size)})
 	}

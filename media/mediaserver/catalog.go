@@ -51,7 +51,7 @@ func (a Admin) Attendants(ctx context.Context, q api.MediaListQuery) (api.Attend
 		if err != nil {
 			return api.AttendantSummary{Number: key, Error: err.Error()}, !errors.Is(err, attendant.ErrNone)
 		}
-		s = api.AttendantSummary{Number: key, Open: stored.Open(time.Now()), Prompts: len(stored.Prompts)}
+		s = api.AttendantSummary{Number: key, Open: stored.Open(time.Now()), Prompts: len(stored.Prompts), Warnings: a.menuProblems(ctx, key, stored)}
 		for _, prompt := range stored.Prompts {
 			s.Bytes += int64(prompt.Size)
 		}

@@ -2,6 +2,7 @@ package mediaserver
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"bellwether/controller/api"
@@ -51,6 +52,31 @@ func (a Admin) finder(ctx context.Context) attendant.Finder {
 
 func (a Admin) memberMarks(ctx context.Context, before state.Names, members []string) state.Names {
 	return before.Mark(members, func(aor string) (state.Holder, bool) { return a.holders(ctx)(aor), false })
+}
+
+// problem says why a target with some marks reaches nobody; "" if it does, or was never internal.
+func (a Admin) problem(ctx context.Context, marks state.Names, target string) string {
+	if !marks.Marked(target) {
+		return ""
+	}
+	switch holder, exists := a.finder(ctx)(target); {
+	case marks.Lapsed(target, holder):
+		return api.NewHolder
+	case holder == 0 && !exists:
+		return "does not exist"
+	}
+	return ""
+}
+
+// menuProblems has a sentence for each target of an attendant that has a problem.
+func (a Admin) menuProblems(ctx context.Context, number string, at *attendant.Attendant) (all []string) {
+	targets, marks := at.MarkedTargets()
+	for _, target := range targets {
+		if problem := a.problem(ctx, marks, target); problem != "" {
+			all = append(all, fmt.Sprintf("the menu of %s names %s, which %s; store the menu again with 'bellwether attendant set'", dialplan.UserOf(number), target, problem))
+		}
+	}
+	return all
 }
 
 // mailboxOptions leaves out an internal operator whose number is now an outside one or another user's.

@@ -72,6 +72,10 @@ func TestTheNextHolderIsNoMemberNoTargetOfAMenuAndNoOperator(t *testing.T) {
 			if got := must(admin.References(t.Context(), "41")); len(got) != references || s.mailboxOptions().Operator != operator {
 				t.Errorf("41 is named by %v, and the operator is %q", got, s.mailboxOptions().Operator)
 			}
+			problem, menus := must(admin.VoicemailSettings(t.Context())).OperatorProblem, must(admin.Attendants(t.Context(), api.MediaListQuery{})).Attendants
+			if lapsed := operator == ""; (problem == api.NewHolder) != lapsed || (len(menus[0].Warnings) == 1) != lapsed {
+				t.Errorf("the lists say %q of the operator, and %q of the menu", problem, menus[0].Warnings)
+			}
 			for keys, want := range map[string]string{"1": key1, "2": key2, "64#": login} {
 				virtualtime.Test(t, func(t *testing.T) {
 					dialogue, _ := s.route(ivr.Service{URI: menuURI + target})

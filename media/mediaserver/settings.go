@@ -18,11 +18,12 @@ const testEmailTimeout = 12 * time.Second
 // VoicemailSettings implements api.VoicemailSettingsSource.
 func (a Admin) VoicemailSettings(ctx context.Context) (api.VoicemailSettings, error) {
 	o, err := options.Load(ctx, a.Store)
-	return viewOf(o), coded(api.Unavailable, err)
+	return a.viewOf(ctx, o), coded(api.Unavailable, err)
 }
 
-func viewOf(o options.Options) api.VoicemailSettings {
+func (a Admin) viewOf(ctx context.Context, o options.Options) api.VoicemailSettings {
 	view := o.View()
+	view.OperatorProblem = a.problem(ctx, o.Marks, o.Operator)
 	view.Recordings = prompt.Installed().Has(view.Language)
 	return view
 }
@@ -41,7 +42,7 @@ func (a Admin) SetVoicemailSettings(ctx context.Context, change api.VoicemailSet
 		before.Marks = nil
 	}
 	o.Marks = before.Marks.Mark([]string{o.Operator}, a.finder(ctx))
-	return viewOf(o), coded(api.Unavailable, o.Save(ctx, a.Store))
+	return a.viewOf(ctx, o), coded(api.Unavailable, o.Save(ctx, a.Store))
 }
 
 // SendTestEmail implements api.VoicemailSettingsSource.

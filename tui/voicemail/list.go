@@ -68,6 +68,8 @@ func attendantPage(ctx context.Context, c view.Context, q api.MediaListQuery) (r
 		state := draw.Cell{Text: "closed", Style: draw.Dim}
 		if a.Error != "" {
 			state = draw.Cell{Text: "unreadable", Style: draw.Bad}
+		} else if len(a.Warnings) > 0 {
+			state = draw.Cell{Text: "dead target", Style: draw.Bad}
 		} else if a.Open {
 			state = draw.Cell{Text: "open", Style: draw.Good}
 		}

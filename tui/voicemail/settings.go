@@ -65,7 +65,7 @@ func DescribeSettings(s api.VoicemailSettings) []string {
 	if s.SMTPOwnCA {
 		ca = "the given CA"
 	}
-	lines := []string{"Operator     " + cmp.Or(s.Operator, "none"), "Language     " + s.Language + " (" + voice + ")", "Mail server  " + cmp.Or(s.SMTPServer, "none")}
+	lines := []string{"Operator     " + cmp.Or(operatorOf(s).String(), "none"), "Language     " + s.Language + " (" + voice + ")", "Mail server  " + cmp.Or(s.SMTPServer, "none")}
 	if s.SMTPServer == "" {
 		return lines
 	}
@@ -80,7 +80,7 @@ func editSettings(c *view.Context, s api.VoicemailSettings) view.Open {
 		mode = s.SMTPTLS
 	}
 	fields := []form.Field{
-		{Name: "operator", Label: "Operator", Value: s.Operator, Hint: "the number for 0 in a greeting"},
+		{Name: "operator", Label: "Operator", Value: operatorOf(s).Named(), Hint: "the number for 0 in a greeting"},
 		{Name: "language", Label: "Language", Value: s.Language, Choice: api.PromptLanguages()},
 		{Name: "server", Label: "Mail server", Value: s.SMTPServer, Hint: "smtp.example.org:587"},
 		{Name: "tls", Label: "TLS", Value: mode, Choice: []string{byPort, "starttls", "implicit"}},
@@ -95,8 +95,11 @@ func editSettings(c *view.Context, s api.VoicemailSettings) view.Open {
 		Title: "voicemail settings", Verb: "save", Changes: api.Administrator, Within: time.Minute, Fields: fields,
 		Send: func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
 			change := api.VoicemailSettingsChange{
-				Operator: new(v["operator"]), Language: new(v["language"]), SMTPServer: new(v["server"]), SMTPFrom: new(v["from"]),
+				Language: new(v["language"]), SMTPServer: new(v["server"]), SMTPFrom: new(v["from"]),
 				SMTPTLS: new(strings.TrimPrefix(v["tls"], byPort)), SMTPUser: new(v["user"]), SMTPPassword: v["password"],
+			}
+			if v["operator"] != operatorOf(s).Named() { // to store it again would name a new holder
+				change.Operator = new(v["operator"])
 			}
 			if strings.TrimSpace(v[file]) != "" {
 				ca, err := ReadCA(export.Path(v[file]))
@@ -137,4 +140,8 @@ func testEmail(c *view.Context, to string) view.Open {
 			return "the mail server has taken the mail", source.SendTestEmail(ctx, strings.TrimSpace(v[addresses]))
 		},
 	})
+}
+
+func operatorOf(s api.VoicemailSettings) api.CallTarget {
+	return api.CallTarget{To: s.Operator, Problem: s.OperatorProblem}
 }

@@ -60,6 +60,11 @@ func AddMarks(ctx context.Context, store kv.Store, number string, find Finder) e
 	return store.Put(ctx, number, kv.Record{Name: recordName, Value: value})
 }
 
+// MarkedTargets returns those of transfers and deposits, with their marks.
+func (a *Attendant) MarkedTargets() ([]string, state.Names) {
+	return a.targets(transfer, mailbox), a.internal
+}
+
 // Names reports whether a menu sends callers to a holder, or to that holder's mailbox.
 func (a *Attendant) Names(holder state.Holder, is func(target string) bool) bool {
 	return slices.ContainsFunc(a.targets(transfer, mailbox), func(target string) bool { return is(target) && !a.internal.Lapsed(target, holder) })

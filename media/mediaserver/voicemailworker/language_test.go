@@ -2,10 +2,13 @@ package voicemailworker
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/media/mediaserver/email"
+	"bellwether/media/mediaserver/options"
 )
 
 func TestEveryWorkersCallsHaveTheConfiguredLanguage(t *testing.T) {
@@ -26,5 +29,14 @@ func TestEveryWorkersCallsHaveTheConfiguredLanguage(t *testing.T) {
 				t.Errorf("got %q and %q, want %q; the first worker is down: %v", a, b, want, down)
 			}
 		}
+	}
+}
+
+func TestCallsKnowWhomTheOperatorWasNamedForAndNoMailServer(t *testing.T) {
+	holder := newDirectory(t, upgrade)
+	stored := options.Options{Operator: "10", Marks: state.Names{"10 #1"}, SMTP: email.Server{Address: "smtp.test:587"}}
+	holder.check(stored.Save(t.Context(), holder.store))
+	if o := holder.options(); !slices.Equal(o.Marks, stored.Marks) || o.SMTP != (email.Server{}) {
+		t.Errorf("calls have %+v", o)
 	}
 }

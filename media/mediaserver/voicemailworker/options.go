@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"bellwether/cscf/role"
+	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/options"
 )
 
@@ -16,7 +17,8 @@ const optionsTimeout = 500 * time.Millisecond
 // callOptions leaves out the mail server, with its password.
 func (s *store) callOptions() options.Options {
 	o := s.options()
-	return options.Options{Operator: o.Operator, Language: o.Language}
+	o.SMTP = email.Server{}
+	return o
 }
 
 // options is that of mediaserver.Config. While the group with the mailboxes does not answer, it is
