@@ -201,7 +201,7 @@ func Remove(who string) form.Form {
 	const name = "name"
 	return form.New(form.Spec{
 		Title: "remove " + who, Verb: "remove", Changes: api.Administrator,
-		Note:   who + " will no longer be able to register. Calls end, except emergency calls. This cannot be undone.",
+		Note:   who + " will no longer be able to register. Calls end, except emergency calls. Only a backup undoes this.",
 		Fields: []form.Field{{Name: name, Label: "Type the user"}},
 		About:  func(ctx context.Context, c *api.Client) (string, error) { return losses(ctx, c, who) },
 		Check: func(v form.Values) map[string]string {

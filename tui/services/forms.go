@@ -112,17 +112,21 @@ func switchField(name, label string, on bool) form.Field {
 
 func groupForm(old api.Extension) view.Ask {
 	g := cmp.Or(old.Group, &api.RingGroup{Strategy: api.RingAll})
-	var members []string
+	var members, notes []string
 	for _, m := range g.Members {
-		members = append(members, m.To)
+		if m.Named() == "" {
+			notes = append(notes, m.To+" "+m.Problem+", who rings only if you enter "+m.To+" again.")
+		} else {
+			members = append(members, m.To)
+		}
 	}
-	return dialog(form.Spec{Title: "ring group", Verb: "set", Fields: []form.Field{
+	return dialog(form.Spec{Title: "ring group", Verb: "set", Note: strings.Join(notes, " "), Fields: []form.Field{
 		numberField(old, "60"),
 		{Name: "name", Label: "Name", Value: old.Name, Hint: "that the members' phones show"},
 		{Name: "members", Label: "Members", Value: strings.Join(members, ", "), Hint: "21, 22", List: true},
 		{Name: "strategy", Label: "Strategy", Value: g.Strategy, Choice: []string{api.RingAll, api.Linear}},
 		ringField(g.RingSeconds, "20"),
-		{Name: "overflow", Label: "Overflow", Value: g.Overflow.To, Hint: "off; a number or mailbox:USER"},
+		{Name: "overflow", Label: "Overflow", Value: g.Overflow.Named(), Hint: "off; a number or mailbox:USER"},
 	}}, func(ctx context.Context, c *api.Client, e edits) (api.DialPlanResult, error) {
 		if err := checkNew(ctx, c, old, e, api.ExtensionGroup); err != nil {
 			return api.DialPlanResult{}, err
@@ -163,7 +167,7 @@ func hoursForm(old api.Extension) view.Ask {
 		{Name: "hours", Label: "Hours", Value: h.Hours, Hint: "always; mon-fri 09:00-17:00", List: true},
 		{Name: "zone", Label: "Time zone", Value: h.Timezone, Hint: "such as Europe/Berlin"},
 		{Name: "days", Label: "Closed days", Value: h.ClosedDays, Hint: "none; 12-24..01-01", List: true},
-		{Name: "closed", Label: "When closed", Value: h.Closed.To, Hint: "a number or mailbox:USER"},
+		{Name: "closed", Label: "When closed", Value: h.Closed.Named(), Hint: "a number or mailbox:USER"},
 		{Name: "night", Label: "Night by", Value: h.NightUsers(), Hint: "nobody; users, callees, anybody", List: true},
 	}}, func(ctx context.Context, c *api.Client, e edits) (api.DialPlanResult, error) {
 		nightBy := e.list("night")

@@ -73,11 +73,11 @@ func UserKeys(from view.Screen, u api.UserServices) []view.Key {
 func servicesForm(u api.UserServices) view.Ask {
 	const target = "off; a user, a number or mailbox"
 	return dialog(form.Spec{Title: "services of " + u.IMPI, Verb: "set", Fields: []form.Field{
-		{Name: "always", Label: "Forward always", Value: u.Forward.To, Hint: target},
-		{Name: "busy", Label: "When busy", Value: u.ForwardBusy.To, Hint: target},
-		{Name: "no answer", Label: "On no answer", Value: u.ForwardNoAnswer.To, Hint: target},
-		{Name: "unreachable", Label: "When unreachable", Value: u.ForwardUnreachable.To, Hint: target},
-		{Name: "also", Label: "Also ring", Value: u.AlsoRing.To, Hint: "off; a user or a number"},
+		{Name: "always", Label: "Forward always", Value: u.Forward.Named(), Hint: target},
+		{Name: "busy", Label: "When busy", Value: u.ForwardBusy.Named(), Hint: target},
+		{Name: "no answer", Label: "On no answer", Value: u.ForwardNoAnswer.Named(), Hint: target},
+		{Name: "unreachable", Label: "When unreachable", Value: u.ForwardUnreachable.Named(), Hint: target},
+		{Name: "also", Label: "Also ring", Value: u.AlsoRing.Named(), Hint: "off; a user or a number"},
 		ringField(u.RingSeconds, "the mailbox's, or 20"),
 		switchField("dnd", "Do not disturb", u.DoNotDisturb),
 		switchField("withhold", "Withhold number", u.Withhold),
