@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -113,6 +114,9 @@ func (a *app) userAdd() *cobra.Command {
 			st, err := c.Status(ctx)
 			if err != nil {
 				return err
+			}
+			if strings.ContainsFunc(args[0], unicode.IsSpace) {
+				return usagef("%.70q is no number that colleagues can dial; write it as in user add 21 --name 'Front desk'", args[0])
 			}
 			impi := api.QualifiedIMPI(args[0], st.Domain)
 			if provisioning.RealmOf(impi) != st.Domain {

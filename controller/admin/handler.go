@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"bellwether/controller/api"
@@ -35,10 +36,11 @@ func Handler(src Source, more ...Route) http.Handler {
 }
 
 type handler struct {
-	src      Source
-	mux      *http.ServeMux
-	needs    map[string]api.Role // by pattern
-	watchers chan struct{}       // holds one token for each watch
+	src        Source
+	mux        *http.ServeMux
+	needs      map[string]api.Role // by pattern
+	watchers   chan struct{}       // holds one token for each watch
+	userChange sync.Mutex          // from the trial of a single user's merge to its end
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -42,6 +42,8 @@ func (h *handler) mergeSubscribers(w http.ResponseWriter, r *http.Request) {
 func (h *handler) merge(ctx context.Context, all []api.SubscriberUpdate, dryRun bool, progress func(api.MergeProgress)) (api.MergeResult, error) {
 	single := len(all) == 1 && all[0].Intent != ""
 	if single && !dryRun {
+		h.userChange.Lock()
+		defer h.userChange.Unlock()
 		if _, err := h.merge(ctx, all, true, func(api.MergeProgress) {}); err != nil {
 			return api.MergeResult{}, err
 		}

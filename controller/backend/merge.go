@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/merge"
+	"bellwether/controller/backend/trunking"
 	"bellwether/controller/backend/userdetails"
 	"bellwether/controller/state"
 )
@@ -181,6 +182,8 @@ func (s mergeStore) Owner(uri string) (string, bool) {
 	sub, ok := s.st.SubscriberByIdentity(uri)
 	return sub.IMPI, ok
 }
+
+func (s mergeStore) Service(uri string) string { return trunking.ServiceAt(s.st, uri) }
 
 // Subscriber leaves out the offset of the sequence numbers, which the state keeps
 // for as long as the keys are the same.

@@ -57,6 +57,8 @@ type store struct{ src *Source }
 
 func (s store) Owner(uri string) (string, bool) { return s.src.owner(uri) }
 
+func (store) Service(string) string { return "" }
+
 func (s store) Subscriber(impi string) (api.NewSubscriber, bool) {
 	if _, ok := s.src.subscribers[impi]; !ok {
 		return api.NewSubscriber{}, false

@@ -21,6 +21,8 @@ type Store interface {
 	Subscriber(impi string) (api.NewSubscriber, bool)
 	// Owner returns the IMPI of the subscriber that has a public identity.
 	Owner(uri string) (impi string, ok bool)
+	// Service names what else than a subscriber answers the calls for a public identity; "" if nothing does.
+	Service(uri string) string
 }
 
 // Import merges the rows of one file, in one or more batches.
@@ -46,7 +48,7 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 		old, exists := lookup(store, u)
 		next, err := apply(old, u)
 		if err = cmp.Or(checkIntent(old, exists, u), err); err == nil {
-			err = m.claim(next)
+			err = cmp.Or(m.claim(next), checkFree(store, old, next))
 		}
 		if e, ok := errors.AsType[*api.Error](err); ok {
 			return nil, e.OnLine(u.Line)
@@ -87,6 +89,16 @@ func checkIntent(old api.NewSubscriber, exists bool, u api.SubscriberUpdate) err
 	case u.Intent == api.AddUser && exists && (!sameSecret || old.Name != "" && old.Name != u.Name):
 		return api.Errorf(api.Conflict, "%s", strings.TrimSuffix(user+" is already a user: "+old.Name, ": ")).
 			Advise("choose another number; 'bellwether user set " + api.ShellQuote(user) + "' changes that user, and gives a --new-password")
+	}
+	return nil
+}
+
+// checkFree refuses a new identity that would take the calls of a service, or get none.
+func checkFree(store Store, old, next api.NewSubscriber) error {
+	for _, id := range next.Identities {
+		if service := store.Service(id.URI); service != "" && !has(old.Identities, id.URI) {
+			return api.Errorf(api.Conflict, "%s is %s", api.ShortName(strings.TrimPrefix(id.URI, "sip:")), service).Advise("choose another number")
+		}
 	}
 	return nil
 }

@@ -26,6 +26,10 @@ func (s store) Owner(uri string) (string, bool) {
 	return s.IMPI, slices.ContainsFunc(s.Identities, func(id api.Identity) bool { return id.URI == uri })
 }
 
+func (store) Service(uri string) string {
+	return map[string]string{"sip:60@a.test": "a ring group"}[uri]
+}
+
 func hex32(digit string) string { return strings.Repeat(digit, 32) }
 
 // ann has everything that a subscriber can have.
@@ -120,6 +124,7 @@ func TestARowThatWouldBreakASubscriberIsRefused(t *testing.T) {
 		"line 2: ben@a.test has no secret":                       {row("ben@a.test", 2, func(*update) {})},
 		"line 2: ann@a.test is stored with the realm other.test": {row("ann@a.test", 2, password)},
 		"line 2: the password of ann@a.test is stored for the":   {row("ann@a.test", 2, func(u *update) { u.Realm = "a.test" })},
+		"line 2: 60 is a ring group":                             {row("60@a.test", 2, password)},
 		"line 3: IMPI ben@a.test is on line 2 already":           {row("ben@a.test", 2, password), row("ben@a.test", 3, password)},
 		"line 3: sip:desk@a.test belongs to subscriber ann":      {row("ann@a.test", 2, func(*update) {}), row("desk@a.test", 3, password)},
 	} {

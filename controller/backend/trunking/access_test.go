@@ -47,6 +47,9 @@ func decideInRing(st *state.State, at dialplan.Sites, caller, uri string) (dialp
 func (in *installation) admin() *Admin {
 	a := &Admin{State: in.st, Home: home.Network{Domain: domain}, Propose: in.store, Refusal: Refused, Record: func(context.Context, string, string, string) {}}
 	a.Status = func(context.Context, trunkstatus.Query) (trunkstatus.Report, error) { return in.report, nil }
+	a.Identity = func(name string) (string, error) {
+		return "sip:" + strings.TrimSuffix(strings.TrimPrefix(name, "sip:"), "@"+domain) + "@" + domain, nil
+	}
 	if in.pns == nil {
 		return a
 	}

@@ -48,6 +48,7 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 		}
 	}
 	for i, s := range d.Steps {
+		s.Users = slices.DeleteFunc(slices.Clone(s.Users), dialplan.IsFormer)
 		step := api.RouteStep{Route: apiRoute(s.Route), Users: s.Users, Number: s.Number, CallerID: s.CallerID}
 		step.Text = cmp.Or(strings.Join(s.Users, ", "), step.Route.Target())
 		if q.FromTrunk != "" && reach.IsClosed(a.extension(d.Number).Hours, time.Now()) && !d.Emergency {
@@ -79,7 +80,7 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 		if d.Emergency && s.CallerID == "" {
 			e.Warnings = append(e.Warnings, "the emergency services get no number to call back; give trunk "+s.Trunk+" a --number")
 		}
-		if err := a.checkUsers(s.Route); err != nil {
+		if err := cmp.Or(a.checkUsers(s.Route), a.lapsedRoute(s.Route)); err != nil {
 			e.Warnings = append(e.Warnings, err.Error())
 		}
 	}

@@ -1,6 +1,7 @@
 package trunking
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
@@ -64,6 +65,19 @@ func (a *Admin) Merge(identity string, dryRun bool, change func() (api.DialPlanR
 	return result, changed && err == nil, err
 }
 
+// ServiceAt names what else than a subscriber answers the calls for an identity; "" if nothing does.
+func ServiceAt(st *state.State, identity string) string {
+	switch e, _ := st.Extension(dialplan.UserOf(identity)); {
+	case e.Group != nil:
+		return "a ring group"
+	case e.Room != nil:
+		return "a conference room"
+	case st.UserServices(identity).Attendant:
+		return "an attendant"
+	}
+	return ""
+}
+
 // CheckFree refuses an identity for a new user if something else than a subscriber answers its number.
 func (a *Admin) CheckFree(ctx context.Context, identity string) error {
 	if _, err := a.Identity(identity); err != nil { // a ring looks it up
@@ -73,16 +87,11 @@ func (a *Admin) CheckFree(ctx context.Context, identity string) error {
 		return nil
 	}
 	number := dialplan.UserOf(identity)
-	e, _ := a.State.Extension(number)
-	holder := a.holder(number)
-	switch {
-	case e.Group != nil:
-		holder = "a ring group"
-	case e.Room != nil:
-		holder = "a conference room"
-	}
-	if holder != "" {
+	if holder := cmp.Or(ServiceAt(a.State, identity), a.holder(number)); holder != "" {
 		return api.Errorf(api.Conflict, "%s is %s", number, holder).Advise("choose another number")
+	}
+	if _, routes, _ := a.routesOf(number); slices.ContainsFunc(routes, func(r *state.Route) bool { return !slices.Contains(r.Users, identity) }) {
+		return api.Errorf(api.Conflict, "%s is taken by the route for %s", number, apiRoute(routes[0])).Advise("choose another number")
 	}
 	clashes, err := a.EmergencyClashes(ctx, []string{identity})
 	if len(clashes) > 0 {
@@ -128,6 +137,9 @@ func (a *Admin) AddPublicNumber(ctx context.Context, identity, text string) (res
 	own := slices.IndexFunc(routes, func(r *state.Route) bool { return slices.Contains(r.Users, identity) })
 	other := slices.IndexFunc(routes, func(r *state.Route) bool { return r.Mailbox != identity })
 	switch {
+	case own >= 0 && len(routes[own].Users) > 1 && a.State.Lapsed(routes[own], identity):
+		return result, api.Errorf(api.Conflict, "%s rings other users too, and an earlier holder of %s", number, dialplan.UserOf(identity)).
+			Advise("name all who should ring with 'bellwether route add'")
 	case own >= 0 && len(routes[own].Users) > 1:
 		return result, nil
 	case own >= 0: // it may have been made for an earlier user of the number

@@ -3,6 +3,7 @@ package trunking
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -89,6 +90,7 @@ func (a *Admin) SetUserServices(ctx context.Context, c api.ServicesChange) (resu
 	if err != nil {
 		return result, err
 	}
+	before := u
 	u = a.call().WithoutLapsed(u)
 	assign(&u.RingSeconds, c.RingSeconds)
 	assign(&u.DoNotDisturb, c.DoNotDisturb)
@@ -112,7 +114,13 @@ func (a *Admin) SetUserServices(ctx context.Context, c api.ServicesChange) (resu
 	if err := a.stage(*u.PutOver(base).DialPlan); err != nil {
 		return result, err
 	}
-	return a.commit(ctx, "user services", u.IMPI, u.IMPI+": "+a.services(u).String())
+	result, err = a.commit(ctx, "user services", u.IMPI, u.IMPI+": "+a.services(u).String())
+	for _, target := range slices.Compact(slices.Sorted(slices.Values(before.Targets()))) {
+		if a.call().HasLapsed(before.Internal, target) && !slices.Contains(u.Targets(), target) {
+			result.Warnings = append(result.Warnings, fmt.Sprintf("the forwarding of %s to %s is removed: that number %s", api.ShortName(u.IMPI), target, api.NewHolder))
+		}
+	}
+	return result, err
 }
 
 func (a *Admin) setBlocked(u *state.MMTel, unblock, block []string) error {

@@ -2,6 +2,7 @@ package dialplan
 
 import (
 	"slices"
+	"strings"
 
 	"bellwether/controller/state"
 )
@@ -171,6 +172,9 @@ func overflows(found, next *state.Route) bool {
 // formerSuffix makes the name of a removed user one that nobody has. So a route works on as it did
 // before the number got its next holder: it stays a group, and its calls have records.
 const formerSuffix = "~former"
+
+// IsFormer reports whether a user of a Step stands for one whose number has a new holder.
+func IsFormer(user string) bool { return strings.HasSuffix(UserOf(user), formerSuffix) }
 
 // users returns the identities that a route rings.
 func (c *call) users(r *state.Route, number string) []string {

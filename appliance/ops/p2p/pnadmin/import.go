@@ -7,6 +7,8 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/merge"
+	"bellwether/controller/backend/trunking"
+	"bellwether/controller/state"
 	"bellwether/cscf/pn"
 )
 
@@ -17,6 +19,7 @@ const progressStep = 1000
 type stored struct {
 	domain string
 	users  map[string]pn.User
+	plan   *state.State
 }
 
 func (s *Source) readStored(ctx context.Context) (stored, error) {
@@ -24,7 +27,8 @@ func (s *Source) readStored(ctx context.Context) (stored, error) {
 	if !whole {
 		return stored{}, errPartial
 	}
-	all := stored{s.cfg.Domain, make(map[string]pn.User, len(users))}
+	plan, _ := s.pn.DialPlan()
+	all := stored{s.cfg.Domain, make(map[string]pn.User, len(users)), plan}
 	for _, u := range users {
 		all.users[impiOf(u)] = u
 	}
@@ -48,6 +52,8 @@ func (s stored) Subscriber(impi string) (api.NewSubscriber, bool) {
 
 // Owner finds nobody: an identity is its IMPI, which Subscriber has been asked for.
 func (stored) Owner(string) (string, bool) { return "", false }
+
+func (s stored) Service(uri string) string { return trunking.ServiceAt(s.plan, uri) }
 
 // checkAll refuses an import of which a ring cannot store a line.
 func (s *Source) checkAll(have stored, all []api.NewSubscriber) error {
