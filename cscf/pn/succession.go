@@ -42,6 +42,9 @@ func (s succession) changes(key string, stored []chord.Record, now time.Time) (c
 
 // succeed has the owner of a user make a succession, and store some records with it.
 func (p *PN) succeed(ctx context.Context, aor string, s succession, records ...kv.Record) error {
+	if s.Next == nil {
+		p.markInternalTargets() // while they still name this holder
+	}
 	if !p.hasHolders(ctx) {
 		return p.succeedAsEarlier(ctx, aor, s, records)
 	}
@@ -60,6 +63,9 @@ func (p *PN) answerSuccession(ctx context.Context, q query) error {
 	var s succession
 	if err := decoding.Unmarshal(q.Body, &s); err != nil {
 		return err
+	}
+	if s.Next == nil { // before the phones' PNs cancel their branches, after which a next step would follow
+		p.cancelHunts(q.Key)
 	}
 	stored, err := p.ofAllHolders(q.Key)
 	if err == nil {

@@ -20,6 +20,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/service/dialplan"
 )
 
 func newSubscriber(user, name, password string) api.NewSubscriber {
@@ -142,6 +143,22 @@ func TestATeamsMailboxIsNotSharedWithAMembersNextHolder(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAGroupWithoutMarksDoesNotMeanTheNextHolder(t *testing.T) {
+	simulate(t, 2, 0, 0, func(f *firm) {
+		hq, ctx := f.branches[0], f.Context()
+		f.must(hq.putUser("41", "", password))
+		group := state.Extension{Number: "60", Group: &state.RingGroup{Members: []state.Target{"41"}, Strategy: state.RingAll, RingSeconds: 20}}
+		f.must(hq.ChangeDialPlan(ctx, []state.Command{group.Put()}, dialplan.Sites{})) // as version 0.2.0 stored it
+		f.holder("41", "")
+		f.must(hq.removeUser("41"))
+		f.must(hq.putUser("41", "Next", "next"))
+		f.holder("41", "Next")
+		if all, err := hq.admin().DialPlan().Extensions(ctx); len(all) != 1 || all[0].Group.Members[0].Problem != api.NewHolder {
+			f.Errorf("the groups are %v, %v", all, err)
+		}
+	})
 }
 
 func TestARingHasTheHoldersAndNamesOfItsCluster(t *testing.T) {
