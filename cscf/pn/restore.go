@@ -120,11 +120,15 @@ func (s Saved) plan(domain string, present []User, now *state.State, stored map[
 			gone[impi] = true
 		}
 	}
+	rerouted := s.rerouted(now)
 	for _, key := range slices.Sorted(maps.Keys(s.Shared)) {
 		for _, record := range s.Shared[key] {
 			impi, current := userOfRecord(saved, domain, key, record)
 			_, has := kv.Find(stored[key], record.Name)
 			if has || record.Value == nil || !current || gone[impi] || s.Only != "" && s.Only != "sip:"+impi {
+				continue
+			}
+			if route, ok := routeIn(key, record); ok && route.Incoming && rerouted[route.Match] {
 				continue
 			}
 			if strings.HasPrefix(key, mmtelPrefix) {
@@ -148,6 +152,26 @@ func (s Saved) state() *state.State {
 	}
 	st, _ = st.Apply(1, cmds) // a user whom it refuses holds nothing
 	return st
+}
+
+// rerouted returns the incoming numbers that have got a route since the backup. They keep the routes of now.
+func (s Saved) rerouted(now *state.State) map[string]bool {
+	numbers := map[string]bool{}
+	for route := range now.Routes() {
+		if !route.Incoming {
+			break
+		}
+		key, name := routeKey(route)
+		if saved, _ := kv.Find(s.Shared[key], name); saved.Value == nil {
+			numbers[route.Match] = true
+		}
+	}
+	return numbers
+}
+
+func routeIn(key string, r kv.Record) (route state.Route, ok bool) {
+	ok = strings.HasPrefix(key, routesPrefix) && decoding.Unmarshal(r.Value, &route) == nil
+	return route, ok
 }
 
 // hasBecomeGroup reports whether a group or a room has got a number since the backup.
@@ -192,10 +216,9 @@ func boundRecord(saved *state.State, domain, key string, r kv.Record, gone map[s
 			e, _ = e.WithoutNightUser(impi)
 		}
 		return serviceRecord(r.Name, e)
-	case strings.HasPrefix(key, routesPrefix):
-		if route := (state.Route{}); decoding.Unmarshal(r.Value, &route) == nil {
-			r.Value, _ = cbor.Marshal(saved.Bind(route)) // its types always encode
-		}
+	}
+	if route, ok := routeIn(key, r); ok {
+		r.Value, _ = cbor.Marshal(saved.Bind(route)) // its types always encode
 	}
 	return r
 }

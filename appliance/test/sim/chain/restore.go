@@ -73,12 +73,6 @@ func (w *world) restore(user string) {
 	}
 }
 
-// canRestoreAll leaves out a ring whose Route has other users than in the backup. It would get both
-// routes, and the model has one.
-func (w *world) canRestoreAll(Action) bool {
-	return w.backup != nil && (!w.site["site"].Has("ring") || slices.Equal(mapped(w.members[Route], asNamed), mapped(w.backup.members[Route], asNamed)))
-}
-
 // restoreAll adds to a ring what it lacks. A cluster returns to the backup, but keeps the later mailboxes
 // of its users, and may lose its calls.
 func (w *world) restoreAll(Action) {
