@@ -33,7 +33,8 @@ func TestWhatNamedAnEarlierHolderSaysSo(t *testing.T) {
 		{fmt.Sprint(in.admin().Explain(ctx, api.RouteQuery{Number: shared, FromTrunk: "a"})), "22 has a new holder, who does not get these calls"},
 		{fmt.Sprint(in.admin().AddPublicNumber(ctx, second, shared)), "and an earlier holder of 22"},
 		{fmt.Sprint(in.admin().CheckFree(ctx, "sip:"+shared+"@"+domain)), "is taken by the route"},
-		{fmt.Sprint(in.admin().SetUserServices(ctx, api.ServicesChange{User: "21", DoNotDisturb: new(true)})), "the forwarding of 21 to 22 is removed"},
+		{fmt.Sprint(in.admin().SetUserServices(ctx, api.ServicesChange{User: "21", DoNotDisturb: new(true)})), "when busy to 22 (has a new holder)"},
+		{fmt.Sprint(in.admin().SetUserServices(ctx, api.ServicesChange{User: "21", AlsoRing: new("22")})), "meant an earlier holder of 22, and is removed"},
 	} {
 		if !strings.Contains(c.got, c.want) || strings.Contains(c.got, "~") {
 			t.Errorf("got %s, want %q", c.got, c.want)

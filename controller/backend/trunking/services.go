@@ -90,8 +90,6 @@ func (a *Admin) SetUserServices(ctx context.Context, c api.ServicesChange) (resu
 	if err != nil {
 		return result, err
 	}
-	before := u
-	u = a.call().WithoutLapsed(u)
 	assign(&u.RingSeconds, c.RingSeconds)
 	assign(&u.DoNotDisturb, c.DoNotDisturb)
 	assign(&u.Withhold, c.Withhold)
@@ -102,23 +100,28 @@ func (a *Admin) SetUserServices(ctx context.Context, c api.ServicesChange) (resu
 		u.PickupGroup = ""
 	}
 	owner := a.servedIdentity(u.IMPI)
+	var edited []*state.Target
+	set := func(field *state.Target, text *string) error {
+		if text != nil {
+			edited = append(edited, field)
+		}
+		return a.setTarget(field, owner, text)
+	}
 	if err := cmp.Or(
-		a.setTarget(&u.ForwardAlways, owner, c.Forward), a.setTarget(&u.ForwardBusy, owner, c.ForwardBusy),
-		a.setTarget(&u.ForwardNoAnswer, owner, c.ForwardNoAnswer), a.setTarget(&u.ForwardUnreachable, owner, c.ForwardUnreachable),
-		a.setTarget(&u.AlsoRing, owner, c.AlsoRing), a.setBlocked(&u, c.Unblock, c.Block),
+		set(&u.ForwardAlways, c.Forward), set(&u.ForwardBusy, c.ForwardBusy), set(&u.ForwardNoAnswer, c.ForwardNoAnswer),
+		set(&u.ForwardUnreachable, c.ForwardUnreachable), set(&u.AlsoRing, c.AlsoRing), a.setBlocked(&u, c.Unblock, c.Block),
 	); err != nil {
 		return result, err
 	}
+	dropped := a.call().NameAgain(&u, edited...)
 	base, _ := a.State.MMTel(u.IMPI)
 	u.Internal = a.call().Internal(u.Internal, u.Targets()...)
 	if err := a.stage(*u.PutOver(base).DialPlan); err != nil {
 		return result, err
 	}
 	result, err = a.commit(ctx, "user services", u.IMPI, u.IMPI+": "+a.services(u).String())
-	for _, target := range slices.Compact(slices.Sorted(slices.Values(before.Targets()))) {
-		if a.call().HasLapsed(before.Internal, target) && !slices.Contains(u.Targets(), target) {
-			result.Warnings = append(result.Warnings, fmt.Sprintf("the forwarding of %s to %s is removed: that number %s", api.ShortName(u.IMPI), target, api.NewHolder))
-		}
+	for _, target := range slices.Compact(dropped) {
+		result.Warnings = append(result.Warnings, fmt.Sprintf("another forwarding of %s meant an earlier holder of %s, and is removed", api.ShortName(u.IMPI), target))
 	}
 	return result, err
 }

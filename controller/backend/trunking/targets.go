@@ -122,6 +122,8 @@ func (a *Admin) checkTarget(owner string, target state.Target) error {
 		return api.Errorf(api.Invalid, "%s cannot send its calls to itself", dialplan.UserOf(owner)).Advise("give another target")
 	case problem == "":
 		return nil
+	case problem == noSuchTarget && t.Name == dialplan.UserOf(owner):
+		return api.Errorf(api.NotFound, "%s has no mailbox yet", t.Name).Advise("store it without this target, run 'bellwether voicemail set " + t.Name + "', and then add the target")
 	case problem == noSuchTarget:
 		return api.Errorf(api.NotFound, "%s %s", t.Name, problem).Advise("give a user, a group, a room, an attendant, an outside number or mailbox:USER")
 	case problem == noMailbox:

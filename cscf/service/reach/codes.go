@@ -132,7 +132,7 @@ func (c Call) ApplyCode(m *sipmsg.Message, dialled string) Outcome {
 		return Outcome{Says: service.Unavailable}
 	}
 	user, _ := c.State.MMTel(impi)
-	s := setting{Call: c, number: NumberAfter(dialled), user: c.WithoutLapsed(user)}
+	s := setting{Call: c, number: NumberAfter(dialled), user: user}
 	if strings.Trim(s.number, "+0123456789") != "" || !code.apply(&s) || s.user.Validate() != nil {
 		return Outcome{Says: service.InvalidNumber}
 	}
@@ -159,6 +159,7 @@ func (s *setting) forward(field *state.Target) bool {
 	if t.Kind == Outside && dialplan.IsPublic(t.Decision.Number) {
 		*field = state.Target(t.Decision.Number)
 	}
+	s.NameAgain(&s.user, field)
 	return s.Usable(s.Named(s.Caller, *field)) && !s.isCaller(t)
 }
 

@@ -108,16 +108,20 @@ func (c Call) Internal(marked state.Names, targets ...state.Target) state.Names 
 	return marked.Mark(names, c.HolderOf)
 }
 
-// WithoutLapsed returns services without the targets that have a new holder. An edit begins with
-// it, so that naming the new holder for one forwarding revives no other.
-func (c Call) WithoutLapsed(u state.MMTel) state.MMTel {
+// NameAgain makes some targets in the services of a user, which an edit has just set, mean their
+// current holders. Other fields that meant an earlier holder of such a number are cleared, and returned.
+func (c Call) NameAgain(u *state.MMTel, edited ...*state.Target) (dropped []state.Target) {
 	marks := u.Internal
 	for _, field := range []*state.Target{&u.ForwardAlways, &u.ForwardBusy, &u.ForwardNoAnswer, &u.ForwardUnreachable, &u.AlsoRing} {
-		if c.HasLapsed(marks, *field) {
-			u.Internal, *field = u.Internal.Unmark(string(*field)), ""
+		target := *field
+		if !c.HasLapsed(marks, target) || !slices.ContainsFunc(edited, func(e *state.Target) bool { return *e == target }) {
+			continue
+		}
+		if u.Internal = u.Internal.Unmark(string(target)); !slices.Contains(edited, field) {
+			dropped, *field = append(dropped, target), ""
 		}
 	}
-	return u
+	return dropped
 }
 
 // MarkInternal returns the commands that mark the internal targets of records that lack the marks,

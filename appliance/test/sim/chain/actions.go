@@ -331,7 +331,7 @@ func canSet(service string) func(*world, *party, string) bool {
 }
 
 func (w *world) set(a Action) {
-	w.dropLapsed(a.Party)
+	w.dropLapsed(a.Party, a.Target)
 	w.services[a.Party][a.Verb] = a.Target
 	if a.Target == "off" {
 		delete(w.services[a.Party], a.Verb)

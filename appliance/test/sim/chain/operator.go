@@ -73,7 +73,7 @@ func tasks() []task {
 		{"overflow", 2, func(w *world, a Action) bool { return a.Target == Group && w.canName(a.Value) }, (*world).setOverflow},
 		{"backup", 6, func(*world, Action) bool { return true }, (*world).backUp},
 		{"restore", 12, func(w *world, a Action) bool { return w.canRestore(a.Target) }, func(w *world, a Action) { w.restore(a.Target) }},
-		{"restore-all", 6, (*world).canRestoreAll, (*world).restoreAll},
+		{"restore-all", 6, func(w *world, _ Action) bool { return w.backup != nil }, (*world).restoreAll},
 	}
 }
 
@@ -246,11 +246,9 @@ func (w *world) rewrite(to map[string]string) {
 	}
 }
 
-// dropLapsed is part of each edit of a user's services: it removes the targets whose number has a new holder.
-func (w *world) dropLapsed(user string) {
-	maps.DeleteFunc(w.services[user], func(_, target string) bool {
-		return strings.HasPrefix(target, gonePrefix) && !w.isVacant(strings.TrimPrefix(asNamed(target), MailboxPrefix))
-	})
+// dropLapsed removes the forwardings of a user that meant an earlier holder of a target that is being named.
+func (w *world) dropLapsed(user, named string) {
+	maps.DeleteFunc(w.services[user], func(_, target string) bool { return strings.HasPrefix(target, gonePrefix) && asNamed(target) == named })
 }
 
 // checkArrivals wants nothing for a new holder, and the team's mailbox for a first one who is restored.
