@@ -126,6 +126,9 @@ func readAccount(aor string, records []kv.Record) account {
 	return a
 }
 
+// NameIn returns the name among the records of a user.
+func NameIn(aor string, records []kv.Record) string { return readAccount(aor, records).name }
+
 // ha1 returns a hash of the password, or "", and whether a challenge may offer its algorithm.
 // Without a password, all algorithms are offered.
 func (a account) ha1(algorithm digest.Algorithm, name string) (ha1 string, offered bool) {

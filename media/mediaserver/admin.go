@@ -37,16 +37,16 @@ type Admin struct {
 	Exists func(ctx context.Context, aor string) bool
 	// Holder, if not nil, returns that of an identity. What names a user means no later holder.
 	Holder func(ctx context.Context, aor string) state.Holder
-	// NameOf, if not nil, returns the name of a user, or "".
-	NameOf func(ctx context.Context, aor string) string
+	// NameOf, if not nil, returns the name of a user, or "". A ring has it among the records of the user's key.
+	NameOf func(aor string, records []kv.Record) string
 }
 
 // nameOf returns that of a mailbox's user. One that is set aside has none.
-func (a Admin) nameOf(ctx context.Context, key string) string {
+func (a Admin) nameOf(key string, records []kv.Record) string {
 	if a.NameOf == nil || voicemail.IsSetAside(key) {
 		return ""
 	}
-	return a.NameOf(ctx, key)
+	return a.NameOf(key, records)
 }
 
 var _ api.MediaCatalog = Admin{}
@@ -87,10 +87,11 @@ func (a Admin) Mailbox(ctx context.Context, user string) (api.Mailbox, error) {
 	if err != nil {
 		return api.Mailbox{}, err
 	}
+	records, _ := a.Store.Get(ctx, b.User) // only for the name
 	view := api.Mailbox{
 		User: b.User, Enabled: b.Enabled, RingSeconds: b.RingSeconds, MaxMessages: b.MaxMessages, RetentionDays: b.RetentionDays,
 		HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, Messages: []api.VoiceMessage{}, SetAsideUntil: b.SetAsideUntil(),
-		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.CurrentMembers(a.holders(ctx)), Name: a.nameOf(ctx, b.User),
+		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.CurrentMembers(a.holders(ctx)), Name: a.nameOf(b.User, records),
 	}
 	view.LockedUntil, view.OutsideLockedUntil = b.LockedUntil()
 	for _, m := range slices.Backward(b.Messages) {

@@ -26,7 +26,7 @@ func (a Admin) Mailboxes(ctx context.Context, q api.MediaListQuery) (api.Mailbox
 	rows, next, err := list(ctx, a.Store, q, func(key string, records []kv.Record) (api.MailboxSummary, bool) {
 		b := voicemail.Read(a.Store, key, records)
 		s := api.MailboxSummary{
-			User: key, Messages: len(b.Messages), MaxMessages: b.MaxMessages, Bytes: int64(b.Greeting.Size),
+			User: key, Name: a.nameOf(key, records), Messages: len(b.Messages), MaxMessages: b.MaxMessages, Bytes: int64(b.Greeting.Size),
 			HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, SetAsideUntil: b.SetAsideUntil(),
 		}
 		s.New, _ = b.Count()
@@ -35,9 +35,6 @@ func (a Admin) Mailboxes(ctx context.Context, q api.MediaListQuery) (api.Mailbox
 		}
 		return s, b.Exists()
 	})
-	for i := range rows {
-		rows[i].Name = a.nameOf(ctx, rows[i].User)
-	}
 	return api.MailboxPage{Mailboxes: rows, Next: next, Storage: a.storage(ctx)}, err
 }
 

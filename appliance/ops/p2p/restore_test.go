@@ -145,6 +145,10 @@ func TestOneUserOfARingIsRestored(t *testing.T) {
 		o.hasServices("[forward when busy to carol] 60  [ann, bob (does not exist) together for 20s]")
 		o.hasMailboxes("ann PIN late early", "bob aside early")
 	}
+	box, _ := o.Mailbox(ctx, "ann")
+	if page, err := o.Mailboxes(ctx, api.MediaListQuery{}); box.Name != "Dr ann" || page.Mailboxes[0].Name != box.Name {
+		t.Errorf("the mailbox is of %q, and listed as %+v, %v", box.Name, page, err)
+	}
 	after, _ := c.LookupUser(ctx, "ann")
 	if s, err := o.Subscriber(ctx, "ann"); s.Name != "Dr ann" || after.Holder != before.Holder {
 		t.Errorf("the user is %+v, %v, and the holder %d, was %d", s, err, after.Holder, before.Holder)

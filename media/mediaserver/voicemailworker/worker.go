@@ -29,6 +29,7 @@ import (
 	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/transaction"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/filestore"
 )
@@ -89,7 +90,7 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	g.lamps = startLamps(g.store)
 	g.store.useFiles(g.ctx, files)
 	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain, Email: email.Client{Machine: env.Machine}}
-	g.admin.NameOf = func(_ context.Context, aor string) string { return env.State().NameOf(aor) }
+	g.admin.NameOf = func(aor string, _ []kv.Record) string { return env.State().NameOf(aor) }
 	g.admin.Exists = func(_ context.Context, aor string) bool {
 		user := dialplan.UserOf(aor)
 		return strings.HasSuffix(aor, "@"+cfg.Domain) && dialplan.Identity(env.State(), cfg.Domain, user) != ""

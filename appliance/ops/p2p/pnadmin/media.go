@@ -30,15 +30,15 @@ type ringMedia struct {
 }
 
 // NewMedia returns the mailboxes and attendants of a ring.
-func NewMedia(pn MediaHost, domain string) api.MediaCatalog {
-	r := ringMedia{pn: pn}
-	r.Admin = mediaserver.Admin{Store: pn, Domain: domain, Storage: r.storage, Vacant: func(ctx context.Context, aor string) bool {
-		u, err := pn.LookupUser(ctx, aor)
+func NewMedia(host MediaHost, domain string) api.MediaCatalog {
+	r := ringMedia{pn: host}
+	r.Admin = mediaserver.Admin{Store: host, Domain: domain, Storage: r.storage, Vacant: func(ctx context.Context, aor string) bool {
+		u, err := host.LookupUser(ctx, aor)
 		return err == nil && !u.Subscriber
 	}}
-	r.Exists = r.exists
+	r.Exists, r.NameOf = r.exists, pn.NameIn
 	r.Holder = func(ctx context.Context, aor string) state.Holder {
-		u, _ := pn.LookupUser(ctx, aor) // a target that cannot be looked up is marked by the next audit
+		u, _ := host.LookupUser(ctx, aor) // a target that cannot be looked up is marked by the next audit
 		return state.Holder(u.Holder)
 	}
 	return r

@@ -21,7 +21,7 @@ func (s *Source) User(ctx context.Context, identity string) (api.User, error) {
 		return api.User{}, api.Errorf(api.NotFound, "%s is not registered", u.AOR).Advise("see 'bellwether call failures --refused' for what its phone was answered")
 	}
 	out := api.User{
-		Identity: u.AOR, IMPI: impiOf(u), Identities: []string{u.AOR}, PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner),
+		Identity: u.AOR, IMPI: impiOf(u), Name: u.Name, Identities: []string{u.AOR}, PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner),
 		Path: []string{}, ServiceRoute: []string{},
 	}
 	for _, c := range u.Phones {
