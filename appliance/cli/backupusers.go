@@ -102,6 +102,9 @@ func (a *app) restoreUser(cmd *cobra.Command, b backup.Backup, user string, f co
 		a.printRestoredUsers(&users)
 		a.printItem("Keeps", "all that this user has now, and everybody else")
 		a.printItem("Lacks", b.Manifest.Contents.Lacks...)
+		if b.Manifest.Format < backup.Format {
+			a.printItem("Then", "'bellwether voicemail restore' gives a mailbox that is set aside back")
+		}
 	}
 	return a.runRestore(ctx, f, restorePlan{b.Manifest, &users}, a.repeatable(run))
 }

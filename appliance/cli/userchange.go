@@ -51,7 +51,7 @@ func (f *userFlags) add(cmd *cobra.Command) {
 	offerWords(cmd, "caller-id", "default")
 }
 
-func parseName(text string) (string, error) { return strings.TrimSpace(text), nil }
+func parseName(text string) (string, error) { return provisioning.TypedName(text), nil }
 
 // userUpdate returns what the flags say of a user, and asks for the secrets that they name.
 func (a *app) userUpdate(ctx context.Context, f *userFlags, s api.NewSubscriber, algorithms provisioning.Algorithms) (u api.SubscriberUpdate, err error) {

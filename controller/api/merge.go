@@ -59,8 +59,10 @@ func (u SubscriberUpdate) Check() error {
 	switch {
 	case u.Intent != "" && u.Intent != AddUser && u.Intent != SetUser:
 		return Errorf(Invalid, "the intent is %.40q", u.Intent).Advise("write add or set, or leave it out")
-	case u.NoName && u.Name != "", u.Details.RemoveMailbox && u.Details.Mailbox != nil:
-		return Errorf(Invalid, "a name or a mailbox is both given and removed").Advise("ask for one of the two")
+	case u.NoName && u.Name != "":
+		return Errorf(Invalid, "the name is both given and removed").Advise("ask for one of the two")
+	case u.Details.RemoveMailbox && u.Details.Mailbox != nil:
+		return Errorf(Invalid, "the mailbox is both set and removed").Advise("ask for one of the two")
 	}
 	// Valid values stand in for those that are left out.
 	s := u.NewSubscriber

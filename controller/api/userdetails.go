@@ -48,7 +48,7 @@ type Intent string
 // The intents.
 const (
 	// AddUser refuses a number that is taken. It goes on with a subscriber that has the same
-	// secret or LockedCredentials, and no other name, so that it can be repeated.
+	// secret or LockedCredentials, and the same name, so that it can be repeated.
 	AddUser Intent = "add"
 	// SetUser refuses a subscriber that is not stored.
 	SetUser Intent = "set"

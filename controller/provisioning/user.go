@@ -121,6 +121,12 @@ func EndRegistrations(ctx context.Context, c *api.Client, s api.Subscriber) (war
 	return []string{"phones with the last password can call until they next register; run 'bellwether user deregister " + api.ShellQuote(s.IMPI) + "'"}
 }
 
+// TypedName returns a name without surrounding space, and without the marks of direction that
+// keyboards for Hebrew and Arabic add.
+func TypedName(text string) string {
+	return strings.TrimSpace(strings.NewReplacer("\u200e", "", "\u200f", "", "\u061c", "").Replace(text))
+}
+
 // Label names a user for people, as in "21 (Front desk)".
 func Label(impi, name string) string {
 	if name == "" {

@@ -80,7 +80,7 @@ func (r record) fields() []form.Field {
 
 // change returns what the fields change of the name and the details.
 func (r record) change(v form.Values) (u api.SubscriberUpdate) {
-	if name := strings.TrimSpace(v[userName]); name != r.Name {
+	if name := provisioning.TypedName(v[userName]); name != r.Name {
 		u.Name, u.NoName = name, name == ""
 	}
 	switch addresses := voicemail.SplitList(v[email]); {
@@ -111,7 +111,7 @@ func without(all, others []string) []string {
 func (r record) check(domain string) func(form.Values) map[string]string {
 	return func(v form.Values) map[string]string {
 		_, faults := read(v, r.Subscriber, domain)
-		if err := api.CheckName(strings.TrimSpace(v[userName])); err != nil {
+		if err := api.CheckName(provisioning.TypedName(v[userName])); err != nil {
 			faults[userName] = err.Error()
 		}
 		return faults

@@ -86,11 +86,13 @@ func checkIntent(old api.NewSubscriber, exists bool, u api.SubscriberUpdate) err
 	switch {
 	case u.Intent == api.SetUser && !exists:
 		return api.Errorf(api.NotFound, "there is no user %s", user).Advise("add one with 'bellwether user add'")
-	case u.Intent == api.AddUser && exists && (!sameSecret || old.Name != "" && old.Name != u.Name):
-		return api.Errorf(api.Conflict, "%s", strings.TrimSuffix(user+" is already a user: "+old.Name, ": ")).
-			Advise("choose another number; 'bellwether user set " + api.ShellQuote(user) + "' changes that user, and gives a --new-password")
+	case u.Intent != api.AddUser || !exists || sameSecret && old.Name == u.Name:
+		return nil
+	case old.HA1.Locked():
+		return api.Errorf(api.Conflict, "an addition of %s was cut off", user).Advise("repeat that command, or first run 'bellwether user remove " + api.ShellQuote(user) + "'")
 	}
-	return nil
+	return api.Errorf(api.Conflict, "%s", strings.TrimSuffix(user+" is already a user: "+old.Name, ": ")).
+		Advise("if you lack that user's password, run 'bellwether user set " + api.ShellQuote(user) + " --new-password'; for another person, choose another number")
 }
 
 // checkFree refuses a new identity that would take the calls of a service, or get none.

@@ -126,7 +126,13 @@ func TestANewUserIsRefusedAsAWhole(t *testing.T) {
 	must(c.MergeSubscribers(t.Context(), people(), false, nil))
 	must(c.SetRingGroup(t.Context(), api.RingGroupChange{Number: "60", Members: []string{"21"}}))
 	must(c.SetRoom(t.Context(), api.RoomChange{Number: "70"}))
+	samePassword, cutOff := user("24", "", api.UserDetails{}), user("26", "", api.UserDetails{})
+	cutOff.HA1 = api.LockedCredentials()
+	must(c.MergeSubscribers(t.Context(), []api.SubscriberUpdate{samePassword, cutOff}, false, nil))
+	samePassword.Name = "Eve"
 	for want, u := range map[string]api.SubscriberUpdate{
+		"24 is already a user;":                        samePassword,
+		"an addition of 26 was cut off":                user("26", "Eve", api.UserDetails{}),
 		"21 is already a user: Ann;":                   user("21", "Eve", api.UserDetails{}),
 		"23 is already a user;":                        user("23", "Eve", api.UserDetails{}),
 		"60 is a ring group":                           user("60", "Eve", api.UserDetails{}),
@@ -144,7 +150,7 @@ func TestANewUserIsRefusedAsAWhole(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	if n := len(must(c.Subscribers(t.Context(), api.SubscriberQuery{})).Subscribers); n != 3 || must(c.Mailbox(t.Context(), "25")).Enabled {
+	if n := len(must(c.Subscribers(t.Context(), api.SubscriberQuery{})).Subscribers); n != 5 || must(c.Mailbox(t.Context(), "25")).Enabled {
 		t.Errorf("there are %d subscribers, or a mailbox was stored", n)
 	}
 }
