@@ -165,13 +165,16 @@ func (d *deposit) take() error {
 func (d *deposit) greet() error {
 	// Most callers hang up after speaking, so a failing store must be known before the beep.
 	probed := make(chan error, 1)
-	go func() { probed <- retry(d.Call, func(ctx context.Context) error { return kv.Probe(ctx, d.Store) }) }()
+	probe := func() error { return retry(d.Call, func(ctx context.Context) error { return kv.Probe(ctx, d.Store) }) }
+	go func() { probed <- probe() }()
 	b, err := d.Open(d.at.User)
 	if err == nil {
 		if d.playGreeting(b) {
 			return nil
 		}
-		err = <-probed
+		if err = <-probed; errors.Is(err, kv.ErrDiskFull) { // its standby may have taken over during the greeting
+			err = probe()
+		}
 	}
 	if err == nil {
 		d.Say(prompt.Beep)

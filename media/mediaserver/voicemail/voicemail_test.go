@@ -165,6 +165,14 @@ func TestAFailingStore(t *testing.T) {
 			o.logged(errDisk.Error())
 		})
 	})
+	t.Run("is not announced if a full disk is mended during the greeting", func(t *testing.T) {
+		inOffice(t, func(o *office) {
+			o.store.Fail(nil, kv.ErrDiskFull)
+			time.AfterFunc(time.Second, func() { o.store.Fail(nil, nil) })
+			o.leave(440, time.Second)
+			o.equal(o.messages(), "[440 Hz, 1.0 s]")
+		})
+	})
 	t.Run("tells the caller, and takes the message when it has recovered", func(t *testing.T) {
 		inOffice(t, func(o *office) {
 			c := o.call(false)
