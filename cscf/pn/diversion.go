@@ -41,7 +41,6 @@ func (p *PN) callOf(m *sipmsg.Message) reach.Call {
 
 func (p *PN) startHunt(j *job, m *sipmsg.Message, plan reach.Plan) {
 	p.track(j, nil)
-	j.served, p.halves.pending[j.r.Message] = plan.Identity, j
 	h := &reach.Hunt{Proxy: serviceProxy{p, j}, Request: j.r, Invite: m, Network: p.cfg.Home, Call: p.callOf(m), Plan: plan, State: p.state}
 	h.Start()
 }

@@ -2,7 +2,6 @@ package pn
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -115,17 +114,6 @@ func (p *PN) release(h *half, cause string) {
 	}
 }
 
-// cancelHunts cancels the calls that the services of a user have ring, also at other phones.
-func (p *PN) cancelHunts(user string) {
-	p.sipMu.Lock()
-	defer p.sipMu.Unlock()
-	for _, j := range slices.Collect(maps.Values(p.halves.pending)) {
-		if j.served == user && !j.emergency {
-			j.r.Cancel(release.SubscriberRemoved)
-		}
-	}
-}
-
 // endCallsOfRemoved ends the calls that a subscriber has here when its copy loses the password, or
 // gets another holder. Emergency calls go on.
 func (p *PN) endCallsOfRemoved() {
@@ -137,7 +125,6 @@ func (p *PN) endCallsOfRemoved() {
 			delete(holders, key)
 		}
 		if held && (a.password == nil || a.since != since) {
-			p.cancelHunts(key)
 			order := release.Order{IMPI: key, Cause: release.SubscriberRemoved}
 			_, _ = p.answerHangUp(hangUp{Order: order, Side: callerSide}) // only the IBCF can fail
 			_, _ = p.answerHangUp(hangUp{Order: order, Side: calleeSide})

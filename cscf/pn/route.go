@@ -51,7 +51,6 @@ type job struct {
 	halves    [2]*half // of its call that are here, by side
 	emergency bool
 	callee    string          // whose redirection this PN follows
-	served    string          // whose services a reach.Hunt carries out
 	invite    *sipmsg.Message // as it was routed last, for a pickup
 	diversion private.Diverted
 	leg       private.Leg // of an INVITE that has entered the ring here

@@ -64,9 +64,6 @@ func (p *PN) answerSuccession(ctx context.Context, q query) error {
 	if err := decoding.Unmarshal(q.Body, &s); err != nil {
 		return err
 	}
-	if s.Next == nil { // before the phones' PNs cancel their branches, after which a next step would follow
-		p.cancelHunts(q.Key)
-	}
 	stored, err := p.ofAllHolders(q.Key)
 	if err == nil {
 		err = p.put(ctx, q.Key, append(s.changes(q.Key, stored, time.Now()), q.Records...))

@@ -22,6 +22,9 @@ const (
 	// ringingInterval is between the 180s of a group, which keep Timer C from ending its call.
 	ringingInterval = 5 * time.Second
 
+	// holderInterval is how long a Hunt may outlast its served user.
+	holderInterval = 5 * time.Second
+
 	positionParam = "hunt"
 )
 
@@ -84,6 +87,9 @@ func IsBranch(m *sipmsg.Message) bool {
 func (h *Hunt) Start() {
 	h.from, _ = h.Invite.Value(sipmsg.From)
 	h.stop = func() {}
+	if impi, ok := h.Call.State.PrivateIdentity(h.Plan.Identity); ok && !h.Call.State.Transient(impi) {
+		h.endWithHolder()
+	}
 	sent := h.Request.RecoveredBranch().Message
 	at, recovered := positionOf(sent)
 	if !recovered {
@@ -101,6 +107,21 @@ func (h *Hunt) Start() {
 	}
 	h.forward(nil)
 }
+
+// endWithHolder cancels the call, with all that it rings, once the served user has been removed.
+func (h *Hunt) endWithHolder() {
+	h.Request.Layer().Env().After(holderInterval, func() {
+		switch {
+		case h.Request.Finished():
+		case h.changedHands(h.served):
+			h.Request.Cancel(release.SubscriberRemoved)
+		default:
+			h.endWithHolder()
+		}
+	})
+}
+
+func (h *Hunt) served(Call) string { return h.Plan.Identity }
 
 func (h *Hunt) follow(p Plan) {
 	h.Plan, h.position = p, position{step: -1, event: p.Event, deflected: p.deflects()}
@@ -154,7 +175,7 @@ func (h *Hunt) deflects(t *transaction.Target, refusal *sipmsg.Message) bool {
 }
 
 func (h *Hunt) branches(s Step) (all []transaction.Target) {
-	if h.changedHands(func(Call) string { return h.Plan.Identity }) {
+	if h.changedHands(h.served) {
 		return nil
 	}
 	fallback := h.hasFallback() || s.Phones && s.Ring > 0 // else silence would count as no answer
@@ -173,7 +194,8 @@ func (h *Hunt) branches(s Step) (all []transaction.Target) {
 		add(h.Invite.Clone(), true, 0)
 	}
 	for _, t := range s.Targets {
-		if t.Refusal == "" && !h.changedHands(func(c Call) string { return c.identityOf(t) }) {
+		justNamed := s.Reason == Deflection
+		if t.Refusal == "" && (justNamed || !h.changedHands(func(c Call) string { return c.identityOf(t) })) {
 			add(h.invite(s, t), false, h.Call.width(t)-1)
 		}
 	}
