@@ -145,7 +145,7 @@ func formerView(phones []formerPhone) (v chain.View) {
 // Belongings adds the team's mailbox, if the user's phone may watch it.
 func (s *chainStage) Belongings(user string) ([]string, error) {
 	all, err := s.Operator.Belongings(user)
-	if s.agents[user].MayWatchMailbox(chain.Group) {
+	if s.site[chain.Group].Has("team") && s.agents[user].MayWatchMailbox(chain.Group) {
 		all = append(all, chain.TeamMailbox)
 	}
 	return all, err

@@ -2,6 +2,7 @@ package chain
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -60,6 +61,7 @@ type hunt struct {
 	member    bool
 	diverters []string
 
+	planned string // the steps at its start
 	steps   []step
 	step    step
 	cause   cause // of the number's own phones or members
@@ -128,6 +130,14 @@ func (w *world) plan(h *hunt) []step {
 		step{on: busy, targets: []string{s["forward-busy"]}},
 		step{on: noAnswer, targets: []string{s["forward-no-answer"]}},
 		step{on: unreachable, targets: []string{cmp.Or(s["forward-unreachable"], s["forward-no-answer"])}})
+}
+
+// hasChangedPlan reports whether a call's services have been edited since it arrived. A standby would
+// go on with the new ones.
+func (w *world) hasChangedPlan() bool {
+	return slices.ContainsFunc(w.hunts(), func(h *hunt) bool {
+		return h.parent != nil && !h.over && fmt.Sprint(w.fixed(w.plan(new(*h)))) != h.planned
+	})
 }
 
 // fixed keeps those who are gone when a plan is made out of it, also if they are restored.
@@ -313,6 +323,7 @@ func (w *world) try(h *hunt, target string) {
 	default:
 		next := &hunt{call: c, parent: h, number: target, member: member, diverters: diverters}
 		next.steps = w.fixed(w.plan(next))
+		next.planned = fmt.Sprint(next.steps)
 		h.hunts, h.pending = append(h.hunts, next), h.pending+1
 		w.advance(next)
 	}

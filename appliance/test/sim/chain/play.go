@@ -186,6 +186,7 @@ func (w *world) begin(a Action, took span) {
 	}
 	w.apply(a)
 	if a.Fault != nil {
+		w.raced = w.raced || w.hasChangedPlan()
 		w.interrupt()
 	}
 }
