@@ -386,7 +386,9 @@ func (w *world) answer(c *call, by *leg, through []string) {
 		})
 		w.noteMiss(c)
 	}
-	by.remote = c.caller.user()
+	if by.remote = c.caller.user(); by.party != nil && by.party.outside() { // that call stays theirs after a transfer
+		by.through = slices.Concat(by.through, through)
+	}
 	w.finish(c)
 	if transferor := c.caller.peer; transferor != nil {
 		w.remove(transferor)
