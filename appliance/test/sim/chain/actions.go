@@ -168,7 +168,18 @@ func (p *party) toHangUp() *leg {
 	return first(p.lines(), func(*leg) bool { return true })
 }
 
-func (w *world) hangUp(p *party, _ Action) { w.end(p.toHangUp()) }
+func (w *world) hangUp(p *party, _ Action) {
+	l := p.toHangUp()
+	if failed, peer := l.failed, l.peer; failed != nil && peer != nil && peer.call == nil {
+		if w.event.from < failed.from+recallTime {
+			w.remove(l)
+			w.dial(&call{caller: peer, target: UserOf(p.name), transferor: p, recall: true})
+			return
+		}
+		w.raced = w.raced || w.event.from < failed.to-w.pace.Slack+recallTime
+	}
+	w.end(l)
+}
 
 func (p *party) toResume() *leg {
 	if l := first(p.lines(), func(l *leg) bool { return l.held }); l.established() {

@@ -15,6 +15,7 @@ const (
 	silentTime    = 6 * time.Second
 	reconnectTime = 13 * time.Second // in place of silentTime, where a fault may have broken the connection
 	replacedTime  = 3 * time.Second  // until a call ends that a phone has failed to replace
+	recallTime    = 2 * time.Second  // after a failed transfer, in which the transferor's BYE counts as earlier
 	timerB        = 32 * time.Second
 	timerC        = 3 * time.Minute
 )
@@ -418,6 +419,9 @@ func (w *world) fail(c *call) {
 	case l.peer != nil && l.peer.service == Menu:
 		w.repeatMenu(l.peer)
 	case l.peer != nil:
+		if p := l.peer.party; l.party.outside() && p != nil && p.habits.Has("holds-first") { // any other phone now sends a re-INVITE
+			l.peer.failed = new(w.event)
+		}
 	case c.transferor != nil && l.party.outside() && !c.recall:
 		w.dial(&call{caller: l, target: UserOf(c.transferor.name), transferor: c.transferor, recall: true})
 	default:

@@ -69,6 +69,7 @@ type leg struct {
 	since   time.Duration // when it began to ring, or was connected to its peer
 	call    *call         // that it waits for, as the caller or in a transfer
 	record  *record
+	failed  *span // when its party's last transfer of an outside party has failed
 
 	service string // Menu, Room, or a mailbox
 	sound   sound  // of a service
