@@ -27,7 +27,7 @@ func (a *Admin) apiExtension(e state.Extension) api.Extension {
 		out.Group = &api.RingGroup{Strategy: g.Strategy, RingSeconds: g.RingSeconds, Overflow: a.apiTarget(owner, g.Overflow)}
 		for _, member := range g.Members {
 			t := a.apiTarget(owner, member)
-			t.Problem = cmp.Or(t.Problem, a.nestingProblem(member, e.Number))
+			t.Problem = cmp.Or(t.Problem, a.nestingProblem(member, e.Number), a.absence(member))
 			out.Group.Members = append(out.Group.Members, t)
 		}
 	}
@@ -202,4 +202,12 @@ func (a *Admin) RemoveExtension(ctx context.Context, r api.ExtensionRemoval) (re
 		result.Warnings = slices.Insert(result.Warnings, 0, e.Number+" is still a target of "+strings.Join(names, ", "))
 	}
 	return result, err
+}
+
+// absence says that a member is a user of an outside HSS whose handset is off, or is "".
+func (a *Admin) absence(member state.Target) string {
+	if impi, ok := a.State.PrivateIdentity(dialplan.Identity(a.State, a.Home.Domain, string(member))); ok && a.State.Released(impi) {
+		return "is not registered"
+	}
+	return ""
 }
