@@ -28,7 +28,7 @@ func TestAHandsetReachesTheServerOnceThePackageIsInstalled(t *testing.T) {
 	})
 	withPhone(t, func(p *phone) {
 		recorded := make(chan []byte, 1)
-		p.has(p.invite(func(c Call) { recorded <- c.Record(time.Minute) }, h.sdp(), supported), "RTP/AVP 102 100\r\n", "b=AS:37\r\n")
+		p.has(p.invite(func(c Call) { recorded <- c.Record(time.Minute) }, h.sdp()), "RTP/AVP 102 100\r\n", "b=AS:37\r\n")
 		p.ack("")
 		p.stream(h.packets(g711.PCMU.Decode(nil, toneIn(g711.PCMU, time.Second))))
 		p.rtp(phoneAddr, rtp.Header{PayloadType: h.event, Marker: true}, []byte{11, 0x80, 3, 0})

@@ -29,9 +29,9 @@ import (
 	"bellwether/cscf/service/notifier/mwi"
 	"bellwether/cscf/transaction"
 	"bellwether/media/mediaserver"
-	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/filestore"
+	"bellwether/media/mediaserver/kv"
 )
 
 // Config is the part of a node's configuration that is about voicemail.
