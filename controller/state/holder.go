@@ -29,10 +29,19 @@ func (s Subscriber) Holder() Holder {
 
 // HolderOf returns the holder of a canonical identity.
 func (s *State) HolderOf(identity string) Holder {
-	if sub, ok := s.SubscriptionByIdentity(identity); ok {
-		return sub.Holder()
+	impi, _ := valueAt(s.identities, identity)
+	return s.HolderOfIMPI(impi)
+}
+
+// HolderOfIMPI returns the holder of a private identity. Each call asks, so it allocates nothing for a usual user.
+func (s *State) HolderOfIMPI(impi string) Holder {
+	k, ok := valueAt(s.subscribers, impi)
+	if !ok {
+		return 0
 	}
-	return 0
+	var ids [4]Identity
+	sub, _, _ := k.split(ids[:0])
+	return sub.Holder()
 }
 
 // NameOf returns the name of the holder of a canonical identity, or "".

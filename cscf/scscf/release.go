@@ -120,12 +120,7 @@ func (l *dialogs) noteHolders(e *dialogSet) {
 	}
 }
 
-func (l *dialogs) holder(impi string) state.Holder {
-	if sub, ok := l.c.core.State().Subscription(impi); ok {
-		return sub.Holder()
-	}
-	return 0
-}
+func (l *dialogs) holder(impi string) state.Holder { return l.c.core.State().HolderOfIMPI(impi) }
 
 // removed reports whether a party of a session is no subscriber any more, whoever has its IMPI now. Of a Transient one, only an RTR says so.
 func (l *dialogs) removed(e *dialogSet, impi string) bool {
