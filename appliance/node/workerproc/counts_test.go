@@ -21,7 +21,8 @@ import (
 type allocations map[string][3]int64
 
 // allocated reads the heap profile, without the test's own phones and fronts and without
-// heartbeats or the ticks of the call records' replicator.
+// heartbeats or the ticks of the call records' replicator. Its own collections empty the pools, and
+// how many refills follow depends on the scheduler, so those do not count either.
 func allocated() allocations {
 	runtime.GC()
 	runtime.GC()
@@ -30,7 +31,7 @@ func allocated() allocations {
 	n, _ = runtime.MemProfile(records, true)
 	all := allocations{}
 	for _, r := range records[:n] {
-		site, sip, test, ticks := "", false, false, false
+		site, sip, test, ticks, refill := "", false, false, false, false
 		for frames, more := runtime.CallersFrames(r.Stack()), true; more; {
 			var f runtime.Frame
 			f, more = frames.Next()
@@ -40,8 +41,9 @@ func allocated() allocations {
 			sip = sip || strings.HasPrefix(f.Function, "bellwether/cscf/")
 			test = test || strings.HasSuffix(f.File, "_test.go")
 			ticks = ticks || strings.HasSuffix(f.Function, "replica.(*Replicator).Run")
+			refill = refill || f.Function == "sync.(*Pool).Get"
 		}
-		if sip && !test && !ticks && !strings.HasPrefix(site, "eventrouter.") {
+		if sip && !test && !ticks && !refill && !strings.HasPrefix(site, "eventrouter.") {
 			all[site] = [3]int64{all[site][0] + r.AllocObjects, all[site][1] + r.AllocBytes, all[site][2] + r.InUseBytes()}
 		}
 	}
@@ -81,13 +83,13 @@ func TestAllocationsParsesTransactionsAndRecords(t *testing.T) {
 			limits map[string]int64
 		}{
 			{"call", func() { phones.call(fmt.Sprint("c", inShardZero("c%d"))) },
-				map[string]int64{"parses": 6, "server transactions": 9, "client transactions": 9, "records": 17, "allocations": 590, "kB": 86, "kB retained": 10}},
+				map[string]int64{"parses": 6, "server transactions": 9, "client transactions": 9, "records": 17, "allocations": 587, "kB": 86, "kB retained": 10}},
 			{"registration", func() {
 				port++
 				if err := c.register(fmt.Sprint("u", inShardZero("sip:u%d@ims.test")), phones.group, flowAt("n3", port)); err != nil {
 					t.Fatal(err)
 				}
-			}, map[string]int64{"parses": 2, "server transactions": 6, "client transactions": 4, "records": 2, "allocations": 437, "kB": 43, "kB retained": 5}},
+			}, map[string]int64{"parses": 2, "server transactions": 6, "client transactions": 4, "records": 2, "allocations": 425, "kB": 40, "kB retained": 5}},
 		} {
 			const times = 10
 			runtime.MemProfileRate = 1

@@ -165,7 +165,7 @@ func TestAFailingStore(t *testing.T) {
 			o.logged(errDisk.Error())
 		})
 	})
-	t.Run("is not announced if a full disk is mended during the greeting", func(t *testing.T) {
+	t.Run("is not announced if a full disk gets room during the greeting", func(t *testing.T) {
 		inOffice(t, func(o *office) {
 			o.store.Fail(nil, kv.ErrDiskFull)
 			time.AfterFunc(time.Second, func() { o.store.Fail(nil, nil) })
