@@ -150,10 +150,10 @@ func TestPickupByReplaces(t *testing.T) {
 		return "Replaces: " + k.ringing.CallID() + ";to-tag=" + k.ringing.FromTag() + ";from-tag=bob;early-only"
 	}
 	whileBobRings(t, "a member of the group gets the call", func(t *testing.T, k ringingCall) {
-		k.carol.Call("INVITE", k.alice.AOR, "Supported: replaces", names(k))
+		own := k.carol.Call("INVITE", k.alice.AOR, "Supported: replaces", names(k))
 		k.carol.Expect(180, "INVITE")
 		k.Sleep(100 * time.Millisecond)
-		k.goesToCarol(t, k.carol.Expect(0, "INVITE"))
+		k.goesToCarol(t, wantText(t, k.carol.Expect(0, "INVITE"), "Replaces: "+own.CallID()))
 	})
 	whileBobRings(t, "nobody else does", func(_ *testing.T, k ringingCall) {
 		k.Subscriber("erin", "sip:erin@ims.test")

@@ -119,8 +119,10 @@ func Serve(r *transaction.Request, o Order, ask func(Order) []Ringing) {
 		r.Reply(403, "Not in Your Groups", nil)
 		return
 	}
-	p := pickup{r, ask}
+	p, named := pickup{r, ask}, o.CallID
+	o.CallID = "" // with it, the first order would already pick the call up
 	p.order(o, func(found []Ringing) {
+		found = slices.DeleteFunc(found, func(call Ringing) bool { return named != "" && call.CallID != named })
 		if len(found) == 0 {
 			r.Reply(404, "No Call to Pick Up", nil)
 			return
