@@ -136,7 +136,7 @@ func (o *Coordinator) beat(ctx context.Context) {
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	slots := make(chan struct{}, maxBeats)
+	slots, began := make(chan struct{}, maxBeats), o.now()
 	for {
 		if !o.carried.Swap(false) && o.Replayed() {
 			select {
@@ -151,9 +151,18 @@ func (o *Coordinator) beat(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-cadence.After(lease.RenewEvery):
+		case <-cadence.After(beatPeriod(o.front.Ends() != 0, o.now()-began)):
 		}
 	}
+}
+
+// beatPeriod is how often a front asks for its lease. A restarted one is refused until its
+// predecessor's lease is over, and serves no address meanwhile, so it asks more often.
+func beatPeriod(everGranted bool, running time.Duration) time.Duration {
+	if !everGranted && running < lease.Length+lease.Drift {
+		return lease.RenewEvery / 5
+	}
+	return lease.RenewEvery
 }
 
 // hold asks once for the lease of this front.
