@@ -20,13 +20,17 @@ func (a *app) configCheck() *cobra.Command {
 	return &cobra.Command{
 		Use:         "check",
 		Short:       "Check a configuration without starting anything",
-		Annotations: runs(onNode),
+		Annotations: runs(onNode | onPN),
 		Long: "Validate a configuration without starting anything. Print a summary, or each error with its line and\n" +
-			"a fix. Whether the addresses belong to this machine is checked when the node starts.",
+			"a fix. Whether the addresses belong to this machine is checked when the node starts.\n" +
+			"At a PN, check its pn.json.",
 		Example:    "  bellwether config check -c n1.yaml",
 		SuggestFor: []string{"test", "validate", "lint", "verify", "show"},
 		Args:       exactly(),
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(c *cobra.Command, _ []string) error {
+			if dir := a.onlyPN(c); dir != "" {
+				return a.checkPNSettings(dir)
+			}
 			cfg, err := config.Load(a.config)
 			if err != nil {
 				return err

@@ -123,3 +123,20 @@ func TestTheSupportBundleOfAPNHasNoSecret(t *testing.T) {
 		}
 	}
 }
+
+func TestConfigCheckAtAPNChecksItsFile(t *testing.T) {
+	dir, stop := startPN(t, 1, p2p.Settings{CA: true})
+	stop()
+	t.Setenv(pnDirVariable, dir)
+	text, err := os.ReadFile(p2p.SettingsFile(dir))
+	noError(t, err)
+	for line, want := range map[string]string{
+		`"metrics_listen": ":9090",`: "Metrics      0.0.0.0:9090",
+		`"metric_listen": ":9090",`:  `pn.json:2: unknown key "metric_listen"; write metrics_listen`,
+	} {
+		write(t, p2p.SettingsFile(dir), strings.Replace(string(text), "{", "{\n"+line, 1))
+		if r := run(t, Hooks{}, "", "config", "check"); !strings.Contains(r.out+r.err, want) || (r.code == OK) != (r.err == "") {
+			t.Errorf("got %+v, want %q", r, want)
+		}
+	}
+}

@@ -51,8 +51,8 @@ func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
 		case (s.Certificate == "") != (s.Key == ""):
 			return usagef("--tls-certificate and --tls-key belong together; write both")
 		}
-		if err := s.CheckWebSocket([2]string{"--ws-port", "--wss-port"}); err != nil {
-			return usagef("%v", err)
+		if all := s.WebSocketProblems([2]string{"--ws-port", "--wss-port"}); all != nil {
+			return usagef("%s %s; %s", all[0].Key, all[0].What, all[0].Write)
 		}
 		if s.Address, err = parse("address", address); err == nil && public != "" {
 			s.Public, err = parse("public-address", public)

@@ -28,19 +28,9 @@ func Document(name string, data []byte) (*yaml.Node, error) {
 		p.File, p.Line = name, max(p.Line, 1)
 		return nil, Problems{p}
 	}
-	if len(data) > MaxSize {
-		return fail(Problem{What: "the file is larger than 1 MB", Write: "write only the keys of a node"})
-	}
-	lines := splitLines(decodeUTF16(data))
-	for i, line := range lines {
-		if p, found := encodingMistake(line); found {
-			p.Line = i + 1
-			return fail(p)
-		}
-		lines[i] = syntaxSpaces.ReplaceAllStringFunc(line, asciiSpaces)
-		if codeFence.MatchString(lines[i]) {
-			lines[i] = ""
-		}
+	lines, p := plainLines(data)
+	if p != nil {
+		return fail(*p)
 	}
 	var root *yaml.Node
 	for dec := yaml.NewDecoder(strings.NewReader(strings.Join(lines, "\n"))); ; {
@@ -62,6 +52,25 @@ func Document(name string, data []byte) (*yaml.Node, error) {
 			root = doc.Content[0]
 		}
 	}
+}
+
+// plainLines returns the lines of a file without what editors and web pages add, or why it is no text.
+func plainLines(data []byte) ([]string, *Problem) {
+	if len(data) > MaxSize {
+		return nil, &Problem{What: "the file is larger than 1 MB", Write: "write only the keys of a node"}
+	}
+	lines := splitLines(decodeUTF16(data))
+	for i, line := range lines {
+		if p, found := encodingMistake(line); found {
+			p.Line = i + 1
+			return nil, &p
+		}
+		lines[i] = syntaxSpaces.ReplaceAllStringFunc(line, asciiSpaces)
+		if codeFence.MatchString(lines[i]) {
+			lines[i] = ""
+		}
+	}
+	return lines, nil
 }
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }

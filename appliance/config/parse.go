@@ -41,6 +41,7 @@ func (r *reader) checked(root *yaml.Node) (*Config, error) {
 // reader walks a document and collects problems instead of stopping at the first.
 type reader struct {
 	file     string
+	json     bool // it is that of ParseJSON, and has none of a node's keys
 	problems Problems
 	lines    map[string]int // where each scalar was written
 }
@@ -82,7 +83,7 @@ func (r *reader) mapping(n *yaml.Node, path string, f fields) map[string]*yaml.N
 		read, known := f[k.Value]
 		switch {
 		case k.Kind != yaml.ScalarNode || !known:
-			r.problem(k.Line, "unknown key "+show(k, key), suggest(path, k.Value, f))
+			r.problem(k.Line, "unknown key "+show(k, key), r.suggest(path, k.Value, f))
 		case seen[k.Value] != nil:
 			r.problem(k.Line, fmt.Sprintf("%s is written twice, first on line %d", key, seen[k.Value].Line), "write it once")
 		case path == "" && isNull(v): // a section without keys is as good as none

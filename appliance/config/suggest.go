@@ -9,12 +9,12 @@ import (
 
 // suggest says what to write for an unknown key of the mapping at path: the key that
 // was probably meant, its right place, or which keys there are.
-func suggest(path, key string, f fields) string {
+func (r *reader) suggest(path, key string, f fields) string {
 	all := slices.Sorted(maps.Keys(f))
 	if p, found := mistake(key); found {
 		return p.What + ": " + p.Write
 	}
-	if advice, found := misplaced(path, key); found {
+	if advice, found := misplaced(path, key); found && !r.json {
 		return advice
 	}
 	if near, ok := Nearest(strings.ToLower(key), all); ok {

@@ -1,7 +1,6 @@
 package p2p
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -17,9 +16,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"bellwether/appliance/sys/durable"
 	"bellwether/appliance/sys/smallfile"
@@ -103,40 +99,6 @@ func (s Settings) dial(m machine.Machine) dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		return m.Dial(ctx, net.Dialer{LocalAddr: &net.TCPAddr{IP: s.Address.AsSlice()}}, network, address)
 	}
-}
-
-// Load reads the settings of a directory's PN.
-func Load(dir string) (s Settings, err error) {
-	file := filepath.Join(dir, settingsFile)
-	b, err := smallfile.Read(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return s, fmt.Errorf("%s %w", dir, ErrNoPN)
-	} else if err != nil {
-		return s, err
-	}
-	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), b) // as editors on Windows save it
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	switch err := decoder.Decode(&s); {
-	case s.Version > settingsVersion || err == nil && s.Version < 1:
-		return s, fmt.Errorf("read %s: it has version %d, and this program supports %d", file, s.Version, settingsVersion)
-	case err != nil:
-		return s, fmt.Errorf("read %s: %w", file, err)
-	case len(s.Ring.Secret) != secretSize || s.Ring.Domain == "" || !s.Address.IsValid():
-		return s, fmt.Errorf("read %s: the ring's secret or domain, or the address, is missing", file)
-	case s.keepDays() < 0 || s.keepDays() > maxKeepDays:
-		return s, fmt.Errorf("read %s: cdr_keep_days is %d; write up to %d days, or 0 for no call records", file, s.keepDays(), maxKeepDays)
-	case s.SIPPort == 0 || s.SIPPort == 65535 || s.RingPort == 0:
-		return s, fmt.Errorf("read %s: sip_port is %d and ring_port is %d; write ports from 1 to 65534", file, s.SIPPort, s.RingPort)
-	case s.Metrics.IsValid() && s.Metrics.Port() == 0:
-		return s, fmt.Errorf("read %s: metrics_listen has the port 0; write it as 192.0.2.1:9090", file)
-	case s.BackupHook != "" && !filepath.IsAbs(s.BackupHook):
-		return s, fmt.Errorf("read %s: backup_hook is not an absolute path", file)
-	}
-	if err := s.CheckWebSocket([2]string{"ws_port", "wss_port"}); err != nil {
-		return s, fmt.Errorf("read %s: %w", file, err)
-	}
-	return s, nil
 }
 
 // Node is a PN that is to run.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
@@ -86,29 +85,5 @@ func TestTheLastPNKeepsEverythingOverARestart(t *testing.T) {
 		ring[1].stop()
 		start(t, ring[1].Dir, nil)
 		alice.reaches(bob, uriOf(bob))
-	})
-}
-
-func TestSettingsAsPeopleSaveThem(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		founder := newRing(t, 1)[0]
-		founder.stop()
-		file := filepath.Join(founder.Dir, settingsFile)
-		b, err := os.ReadFile(file)
-		must(t, err)
-		clean := string(b)
-		for text, want := range map[string]string{
-			"\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"):                  "",
-			strings.Replace(clean, "sip_port", "sip-port", 1):                   `unknown field "sip-port"`,
-			strings.Replace(clean, "15060", "0", 1):                             "sip_port is 0",
-			strings.Replace(clean, `"version": 2`, `"version": 3, "new": 1`, 1): "version 3",
-			clean[:len(clean)/2]: "unexpected EOF",
-		} {
-			must(t, os.WriteFile(file, []byte(text), 0o600))
-			s, err := Load(founder.Dir)
-			if want == "" && (err != nil || !reflect.DeepEqual(s, founder.Settings)) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-				t.Errorf("got %v, want %q", err, want)
-			}
-		}
 	})
 }
