@@ -46,7 +46,7 @@ func (a *app) remoteFile(c *cobra.Command) (string, error) {
 		return "", usagef("--socket is for a local node, --cluster and --access for a remote one; use only one of them")
 	case a.pass != "":
 		return a.pass, nil
-	case !remote && (named("socket") || named("config")):
+	case !remote && (named("socket") || named("config") || a.dir != ""):
 		return "", nil
 	case variable != "":
 		return variable, nil

@@ -196,7 +196,7 @@ func TestTheCommandsThatAlarmsAdviseRunWhereTheAlarmsShow(t *testing.T) {
 		finds []string // some of what is advised, from each kind of source
 	}{
 		{"the SSH console", textsOfCluster(t), advice.checkBySSH, []string{"call hangup --user USER", "node giveback NODE", "cluster recover"}},
-		{"a PN", textsOfPN(t), advice.checkOnPN, []string{"call hangup --user USER", "pn forget NODE", "pn ca install"}},
+		{"a PN", textsOfPN(t), advice.checkOnPN, []string{"call hangup --user USER", "pn remove NODE", "pn ca install"}},
 	} {
 		var found []string
 		for _, text := range slices.Compact(slices.Sorted(slices.Values(tt.texts))) {

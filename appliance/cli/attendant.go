@@ -21,7 +21,7 @@ const (
 )
 
 func (a *app) attendant() *cobra.Command {
-	return a.withDir(group("attendant", "Manage the auto-attendants", []string{"ivr", "menu"},
+	return ofMedia(group("attendant", "Manage the auto-attendants", []string{"ivr", "menu"},
 		a.attendantList(), a.attendantSet(), a.attendantCheck(), a.attendantShow(), a.attendantExport(), a.attendantRemove()))
 }
 

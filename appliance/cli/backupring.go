@@ -55,7 +55,7 @@ func (a *app) restoreRing(ctx context.Context, b backup.Backup, nodeOnly bool, t
 	}
 	pn := p2p.Client{Dir: a.pnHome()}
 	if pn.Dir == "" {
-		return fmt.Errorf("the backup is a ring's, and no PN is here; run 'bellwether pn found %s' or 'pn join' first, name a PN with --socket, or give --node-only", clean(b.Ring.Domain))
+		return fmt.Errorf("the backup is a ring's, and no PN is here; run 'bellwether pn found %s' or 'pn join' first, name a PN with --dir, or give --node-only", clean(b.Ring.Domain))
 	}
 	users, err := pn.PlanRestore(ctx, b, "")
 	if err != nil {
@@ -80,7 +80,7 @@ func (a *app) planPNRestore(b backup.Backup) (run func() error, _ error) {
 		dir = filepath.Dir(a.socket)
 	}
 	if _, err := p2p.Load(dir); !errors.Is(err, p2p.ErrNoPN) {
-		return nil, cmp.Or(err, fmt.Errorf("%s has a PN already; restore without --node-only, or name another directory in $%s", dir, pnDirVariable))
+		return nil, cmp.Or(err, fmt.Errorf("%s has a PN already; restore without --node-only, or name another --dir", dir))
 	}
 	if !a.json {
 		a.printItem("Plan", fmt.Sprintf("%s gets the settings and certificates of PN %s;", dir, b.Manifest.Node), "users and voicemail come from the other PNs")

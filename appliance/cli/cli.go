@@ -148,6 +148,7 @@ type app struct {
 
 	config string
 	socket string
+	dir    string // of a PN; the commands of bellwether pn have a flag of their own
 	json   bool
 	atPN   bool // the command asks a PN
 
@@ -175,6 +176,7 @@ func (a *app) root() *cobra.Command {
 	if a.distant == nil {
 		a.configFlag(root)
 		f.StringVar(&a.socket, "socket", "", "`PATH` of the admin socket of a node or a PN (default: from the configuration)")
+		a.dirFlag(root)
 		f.StringSliceVar(&a.at, "cluster", nil, "connect to a remote cluster at `HOST[:PORT]` (default: from the access file)")
 		f.StringVar(&a.pass, "access", "", "access `FILE` for a remote cluster; also $"+accessVariable)
 	}

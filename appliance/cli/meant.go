@@ -73,6 +73,7 @@ var meant = map[string]string{
 	"subscriber change": anewSubscriber,
 	"subscriber passwd": "use bellwether subscriber password IMPI",
 
+	"pn user":              "use bellwether user add NUMBER on the PN's machine",
 	"pn alarm":             "use bellwether alarm list on the PN's machine",
 	"pn backup":            "use bellwether backup on the PN's machine",
 	"pn subscriber import": "use bellwether subscriber import FILE.csv on the PN's machine",

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -19,39 +18,10 @@ import (
 
 const aboutRings = "With --dir, or on a machine with a PN and no node, the commands apply to the ring of that PN."
 
-// withDir gives the commands of a group the flag that selects a ring.
-func (a *app) withDir(c *cobra.Command) *cobra.Command {
+// ofMedia explains where the commands of a group apply.
+func ofMedia(c *cobra.Command) *cobra.Command {
 	c.Long = c.Short + " of a cluster. The first one adds its voicemail workers.\n" + aboutRings
-	if a.distant == nil {
-		c.PersistentFlags().String("dir", "", "the `DIRECTORY` of a PN, for a ring; also $"+pnDirVariable)
-	}
 	return c
-}
-
-// ringDir returns the directory of the PN that a command is about; "" for a cluster.
-func (a *app) ringDir(c *cobra.Command) (string, error) {
-	if a.distant != nil {
-		return "", nil
-	}
-	named := c.Flags().Changed
-	cluster := named("config") || named("socket") || named("cluster") || named("access")
-	dir, _ := c.Flags().GetString("dir") // withDir has added the flag
-	switch {
-	case named("dir") && dir == "":
-		return "", usagef("--dir is empty; give the directory of a PN")
-	case dir != "" && cluster:
-		return "", usagef("--dir is for a ring, and --config, --socket, --cluster and --access are for a cluster; give one of them")
-	case dir != "" || cluster:
-		return dir, nil
-	case os.Getenv(pnDirVariable) != "":
-		return pnDir(), nil
-	case a.config != DefaultConfig || os.Getenv(accessVariable) != "" || exists(DefaultConfig) || exists(defaultSocket):
-		return "", nil
-	}
-	if _, err := p2p.Load(defaultPNDir); errors.Is(err, p2p.ErrNoPN) {
-		return "", nil
-	}
-	return defaultPNDir, nil
 }
 
 // askMedia completes a command that asks the media server of a cluster or a ring. With
@@ -85,10 +55,7 @@ func askMediaWithin[T any](a *app, timeout time.Duration, c *cobra.Command, ask 
 }
 
 func (a *app) mediaSource(ctx context.Context, c *cobra.Command) (_ api.MediaCatalog, done func(), _ error) {
-	dir, err := a.ringDir(c)
-	if err != nil {
-		return nil, nil, err
-	}
+	dir := a.ringDir(c)
 	if a.atPN = dir != ""; a.atPN {
 		pn := p2p.Client{Dir: dir}
 		domain, err := pn.Domain(ctx)

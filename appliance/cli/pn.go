@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -14,31 +12,14 @@ import (
 	"bellwether/media/mediaserver/filestore"
 )
 
-const (
-	pnDirVariable = "BELLWETHER_PN_DIR"
-	defaultPNDir  = p2p.DefaultDir
-	workerPNDir   = "/var/lib/bellwether/" + p2p.WorkerDir
-	pnUserArg     = "a user, such as 1001"
-)
+const pnUserArg = "a user, such as 1001"
 
 func (a *app) pn() *cobra.Command {
 	dir := new(string)
 	c := group("pn", "Run a P2P-SIP ring, which needs no controllers", []string{"p2p", "ring", "chord"},
-		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnPromote(dir), a.pnForget(dir), a.pnRemove(dir), a.pnCA(dir), a.pnTUI(dir),
-		group("subscriber", "Add, list and remove the ring's subscribers", []string{"user"}, a.pnSubscriberAdd(dir), a.pnSubscriberList(dir), a.pnSubscriberRemove(dir)))
+		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnPromote(dir), a.pnForget(dir), a.pnRemove(dir), a.pnCA(dir), a.pnTUI(dir), a.pnSubscribers(dir))
 	c.PersistentFlags().StringVar(dir, "dir", pnDir(), "the PN's `DIRECTORY`; also $"+pnDirVariable)
 	return c
-}
-
-// pnDir returns the directory of this machine's PN, which may be a worker of its node.
-func pnDir() string {
-	dir := defaultPNDir
-	if _, err := p2p.Load(dir); errors.Is(err, p2p.ErrNoPN) {
-		if _, err := os.Stat(workerPNDir); err == nil {
-			dir = workerPNDir
-		}
-	}
-	return cmp.Or(os.Getenv(pnDirVariable), dir)
 }
 
 func advisePN(err error) error {
@@ -135,78 +116,6 @@ func (a *app) pnLookup(dir *string) *cobra.Command {
 			t := a.table(a.out, "CONTACT", "FLOW AT", "TRANSPORT", "SOURCE", "EXPIRES")
 			for _, c := range u.Contacts {
 				t.add(c.URI, c.PN, c.Transport, c.Source.String(), fmt.Sprint(c.Expires, "s"))
-			}
-			return t.end()
-		})
-}
-
-func (a *app) pnForget(dir *string) *cobra.Command {
-	return askPN(a, dir, &cobra.Command{
-		Use: "forget ADDRESS", Short: "Forget a PN that is permanently down", Args: exactly("a PN as pn list shows it"),
-		Annotations: runs(onPN),
-		Long:        "Remove a PN that is down from the member lists of all running PNs. It keeps its certificate, and rejoins if started;\n'bellwether pn remove' locks it out.",
-	}, func(ctx context.Context, c p2p.Client, args []string) (string, error) {
-		return args[0], c.Forget(ctx, args[0])
-	},
-		func(address string) error { return a.printLine("%s is forgotten", address) })
-}
-
-func (a *app) pnSubscriberAdd(dir *string) *cobra.Command {
-	var stdin, existed bool
-	c := askPN(a, dir, &cobra.Command{
-		Use: "add USER", Short: "Add a subscriber, or set its password", Args: exactly(pnUserArg), SuggestFor: []string{"password"},
-		Annotations: runs(onPN),
-		Long:        "Add a subscriber to the ring, at any PN, or set its password. The password is asked for; only hashes are stored.",
-		Example:     "  bellwether pn subscriber add 1001",
-	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
-		u, err := c.LookupUser(ctx, args[0])
-		if err != nil {
-			return u, err
-		}
-		var warnings []string
-		password, err := a.password(ctx, u.AOR, stdin, "--password-stdin")
-		if err == nil {
-			warnings = ringClashes(ctx, c, u.AOR)
-			u, err = c.SetPassword(ctx, u.AOR, password)
-		}
-		if err == nil {
-			err = a.printWithWarnings(warnings)
-		}
-		existed, u.Subscriber = u.Subscriber, true
-		return u, err
-	}, func(u api.RingUser) error {
-		if existed {
-			return a.printLine("%s has a new password", clean(u.AOR))
-		}
-		return a.printLine("%s is added", clean(u.AOR))
-	})
-	c.Flags().BoolVar(&stdin, "password-stdin", false, "read the password from standard input")
-	return c
-}
-
-func (a *app) pnSubscriberRemove(dir *string) *cobra.Command {
-	var force bool
-	c := askPN(a, dir, &cobra.Command{
-		Use: "remove USER", Short: "Remove a subscriber with its registrations and its mailbox", Args: exactly(pnUserArg),
-		Annotations: runs(onPN),
-	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
-		u, err := c.Remove(ctx, args[0], force)
-		if err == nil && !u.Subscriber {
-			err = fmt.Errorf("%s is not a subscriber", clean(u.AOR))
-		}
-		return u, err
-	}, func(u api.RingUser) error { return a.printLine("%s is removed", clean(u.AOR)) })
-	c.Flags().BoolVar(&force, "force", false, "even if its mailbox has messages")
-	return c
-}
-
-func (a *app) pnSubscriberList(dir *string) *cobra.Command {
-	return askPN(a, dir, &cobra.Command{Use: "list", Annotations: runs(onPN), Short: "List the subscribers", Args: exactly()},
-		func(ctx context.Context, c p2p.Client, _ []string) ([]string, error) { return c.Subscribers(ctx) },
-		func(users []string) error {
-			t := a.table(a.out, "SUBSCRIBER")
-			for _, user := range users {
-				t.add(user)
 			}
 			return t.end()
 		})

@@ -17,6 +17,7 @@ import (
 
 	"bellwether/appliance/ops/p2p"
 	"bellwether/appliance/sys/procs"
+	"bellwether/controller/api"
 	"bellwether/ha/chord/overlay"
 )
 
@@ -76,9 +77,7 @@ func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error
 			_ = json.NewEncoder(out).Encode(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": dir})
 			return
 		}
-		_, _ = fmt.Fprintf(out, "This PN serves %s at %s.\n"+
-			"Add a phone:  bellwether pn subscriber add 1001 --dir %[3]s\nAdd a PN:     bellwether pn token --dir %[3]s\n"+
-			"Ctrl+C stops it, and 'bellwether pn run --dir %[3]s' starts it again.\n", s.Ring.Domain, s.SIP(), dir)
+		_, _ = fmt.Fprint(out, nextAtPN(s, dir, p2p.CreatesTokens(dir, s)))
 	}}
 	if s == nil {
 		err = node.Run(ctx)
@@ -102,6 +101,16 @@ func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error
 		return fmt.Errorf("%w; check that a PN runs there and that its ring port is open, or give --bootstrap", err)
 	}
 	return advisePN(err)
+}
+
+// nextAtPN says what can be done at a PN that has started.
+func nextAtPN(s p2p.Settings, dir string, createsTokens bool) string {
+	flag := " --dir " + api.ShellQuote(dir)
+	text := fmt.Sprintf("This PN serves %s at %s.\nAdd a user:  bellwether user add 1001%s\n", s.Ring.Domain, s.SIP(), flag)
+	if createsTokens {
+		text += "Add a PN:    bellwether pn token" + flag + "\n"
+	}
+	return text + "Ctrl+C stops it, and 'bellwether pn run" + flag + "' starts it again.\n"
 }
 
 func (a *app) pnFound(dir *string) *cobra.Command {

@@ -149,6 +149,7 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 		Annotations: runs(onPN),
 		Long:        "Have every PN trust only the new CA. Run this at a PN that holds its key. It is refused while a PN lacks the new CA.",
 	}, finish, nil)
+	finishing.Flags().BoolP("yes", "y", false, "as for pn ca replace; this command never asks")
 	finishing.Flags().BoolVar(&finish.Force, "force", false, "even though PNs lack the new CA, which locks them out until it is installed there")
 	return group("ca", "Show and replace the ring's CA, and name who holds its key", []string{"holder", "trust", "certificate"},
 		a.pnCAShow(dir), replacing, finishing,

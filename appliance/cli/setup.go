@@ -85,7 +85,7 @@ func (a *app) setup() *cobra.Command {
 // welcome is what the program does without a command: at the first boot, the wizard; at a PN, its ring.
 func (a *app) welcome(c *cobra.Command, _ []string) error {
 	_, attended := a.terminal()
-	switch dir, _ := a.ringDir(c); {
+	switch dir := a.ringDir(c); {
 	case a.distant != nil || !attended || a.json || a.config != DefaultConfig:
 	case dir != "":
 		return a.runPNTUI(c, dir, false)

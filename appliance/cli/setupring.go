@@ -17,6 +17,9 @@ func (a *app) setUpPN(ctx context.Context, answers wizard.Answers) error {
 	if a.json {
 		return a.print(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": setup.PNDir})
 	}
-	return a.printLine("\nNext:\n" + nextUser +
-		"  sudo bellwether pn token\n    (at a holder of the CA's key, such as the first PN; another machine joins with it, in its own wizard)\n  sudo bellwether\n    (shows the ring)")
+	next := nextUser
+	if s.Bootstrap == "" { // it has made the CA
+		next += "  sudo bellwether pn token\n    (another machine joins with it, in its own wizard)\n"
+	}
+	return a.printLine("\nNext:\n%s  sudo bellwether\n    (shows the ring)", next)
 }

@@ -2,15 +2,10 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
 	"bellwether/controller/monitor/alarm"
 )
@@ -23,34 +18,6 @@ func (a *app) lookTimeout() time.Duration {
 		return ringTimeout
 	}
 	return lookIn
-}
-
-// onlyPN returns the directory of this machine's PN, if there is no node and no flag names one.
-func (a *app) onlyPN(c *cobra.Command) string {
-	if c.Flags().Changed("config") {
-		return ""
-	}
-	return a.localPN()
-}
-
-// pnHome is the directory of the PN that --socket names, or else localPN.
-func (a *app) pnHome() string {
-	if dir := filepath.Dir(a.socket); a.socket != "" && p2p.HasJournal(dir) {
-		return dir
-	} else if a.socket != "" {
-		return ""
-	}
-	return a.localPN()
-}
-
-func (a *app) localPN() string {
-	if a.config != DefaultConfig || exists(DefaultConfig) || exists(defaultSocket) {
-		return ""
-	}
-	if _, err := p2p.Load(pnDir()); errors.Is(err, p2p.ErrNoPN) {
-		return ""
-	}
-	return pnDir()
 }
 
 // warnIfPartial says after the last page of a list that a PN may lack users of its ring.

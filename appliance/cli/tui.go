@@ -36,7 +36,7 @@ func (a *app) tui() *cobra.Command {
 			"is shown first. ? lists the keys. With --plain, or on a dumb terminal, each change is\n" +
 			"one line, as with bellwether status --watch.\n\nOn a machine with a PN and no node, this is bellwether pn tui.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if dir, _ := a.ringDir(cmd); dir != "" {
+			if dir := a.ringDir(cmd); dir != "" {
 				return a.runPNTUI(cmd, dir, plain)
 			}
 			if plain || a.json || !a.interactive() {
@@ -80,7 +80,7 @@ func commandLine(where places) screens.CommandLine {
 		return why
 	}}
 	for _, sub := range leaves(root) {
-		if !sub.Hidden && placesOf(sub)&where != 0 {
+		if !sub.Hidden && !sub.Parent().Hidden && placesOf(sub)&where != 0 {
 			_, takes, _ := strings.Cut(sub.Use, " ")
 			line.Commands = append(line.Commands, screens.Command{Words: wordsOf(sub), Takes: takes, Does: sub.Short, Flags: flags(sub)})
 		}

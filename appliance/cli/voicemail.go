@@ -21,7 +21,7 @@ import (
 const messageArg = "the ID of a message, as voicemail show lists it"
 
 func (a *app) voicemail() *cobra.Command {
-	return a.withDir(group("voicemail", "Manage the mailboxes and messages", []string{"mailbox", "mailboxes", "vm"},
+	return ofMedia(group("voicemail", "Manage the mailboxes and messages", []string{"mailbox", "mailboxes", "vm"},
 		a.voicemailList(), a.voicemailSet(), a.voicemailShow(), a.voicemailGet(), a.voicemailExport(), a.voicemailDelete(), a.voicemailRemove(),
 		a.voicemailRestore(), a.voicemailSettings(), a.voicemailConfigure(), a.voicemailTestEmail()))
 }

@@ -120,7 +120,7 @@ func RingAlarms(r api.Ring, complete bool, ahead map[string]time.Duration) (out 
 	for _, m := range r.PNs {
 		if !m.Up {
 			a := alarm.NodeDown.Alarm(m.Address, m.Address, "PN "+m.Address+" is down")
-			a.WhatToDo = "start the PN or restore connectivity; if it is permanently lost, run 'bellwether pn forget " + m.Address + "'"
+			a.WhatToDo = "start the PN or restore connectivity; if it is permanently lost, run 'bellwether pn remove " + m.Address + "' at a holder of the CA's key"
 			consequence(a)
 		}
 	}

@@ -188,7 +188,7 @@ func field(label, value string) string { return draw.Dim.In(draw.Fit(label, 8)) 
 
 func (m model) describe(p api.PN, w int) []string {
 	if !p.Up {
-		return append(draw.Paragraph(draw.Warn, "This PN is down. Start it, or remove it:", w), draw.Paragraph(draw.Normal, "bellwether pn forget "+p.Address, w)...)
+		return append(draw.Paragraph(draw.Warn, "This PN is down. Start it, or remove it:", w), draw.Paragraph(draw.Normal, "bellwether pn remove "+p.Address, w)...)
 	}
 	tier, keeps := "ordinary node without a super node", "no users"
 	switch ordinary := len(m.attachedTo(p.Address)); {

@@ -50,7 +50,7 @@ func planned(r api.Ring, address string) (api.PN, error) {
 	case !ok:
 		return p, fmt.Errorf("the ring has no PN %.100q; see bellwether pn list", address)
 	case !p.Up:
-		return p, fmt.Errorf("%s is down; start it, or drop it with bellwether pn forget %[1]s", address)
+		return p, fmt.Errorf("%s is down; start it, or run bellwether pn remove %[1]s", address)
 	}
 	return p, nil
 }

@@ -92,6 +92,12 @@ func CheckKeyring(dir string, s Settings) error {
 	return err
 }
 
+// CreatesTokens reports whether the PN of a directory can.
+func CreatesTokens(dir string, s Settings) bool {
+	k, _, err := readKeyring(dir, s)
+	return err == nil && (k.Holder() || k.Derived() && !k.HasCA())
+}
+
 // openTrust reads the PN's keyring. A directory of format 1 gets one.
 func (n Node) openTrust(s Settings, dial dialer) (*trust, error) {
 	t := &trust{node: n, settings: s, dial: dial, wake: make(chan struct{}, 1), linked: map[chord.Peer]bool{}}

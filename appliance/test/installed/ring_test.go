@@ -70,7 +70,7 @@ func (l *life) ring(t *testing.T) {
 	l.n2.do(t, `test -z "$(find /var/lib/bellwether-pn ! -user bellwether-pn)"; stat --format %U /proc/`+pid+"; cat /proc/"+pid+"/status", "bellwether-pn\n", "CapEff:\t0000000000000000")
 	l.n2.do(t, "! runuser -u nobody bellwether pn token", "permission denied")
 	l.n2.do(t, "bellwether pn srv", "_sips._tcp")
-	l.n3.do(t, "for u in alice bob; do echo pw | bellwether pn subscriber add $u --password-stdin; done; bellwether voicemail set bob")
+	l.n3.do(t, "for u in alice bob; do echo pw | bellwether subscriber add $u --password-stdin; done; bellwether voicemail set bob")
 	shell(t, `printf 'SEQUENTIAL\nalice;%[1]s;5090;[authentication username=alice password=pw];bob\n' >%[2]s/fields
 		sipp -sf ../../lab/bench/peer/files/register.xml -inf %[2]s/fields -i %[1]s -p 5090 -m 1 -timeout 60s -timeout_error -nostdin %[3]s`, host(phonesAt), t.TempDir(), host(machinesAt+2))
 	alice, err := phone.New(phone.Config{AOR: "sip:alice@" + domain, Password: "pw", Domain: domain, Proxy: netip.AddrPortFrom(host(machinesAt+1), 5060), LocalIP: host(phonesAt)})

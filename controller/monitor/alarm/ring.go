@@ -9,7 +9,7 @@ var (
 		Do:    "restore the network of PN NODE, or start the other PNs; the ring then merges by itself. A PN that was removed needs 'bellwether pn ca install'"})
 	RingIncomplete = define(Definition{Code: "ring_incomplete", Severity: Critical,
 		Means: "three or more PNs are down or still rejoining, so some users may be missing from the ring",
-		Do:    "start the PNs or restore connectivity; run 'bellwether pn forget' for one that is permanently lost"})
+		Do:    "start the PNs or restore connectivity; for one that is permanently lost, run 'bellwether pn remove' at a holder of the CA's key"})
 	PairUnreachable = define(Definition{Code: "pair_unreachable", About: "PN/PN", Severity: Critical, After: 10 * time.Second,
 		Means: "two PNs are up, but reach each other neither directly nor by way of a third, so some users and calls are not served",
 		Do:    "open the ring port between PNs SUBJECT, or from both to a third PN"})
