@@ -123,14 +123,22 @@ func (a *app) warnLines(lines []string) {
 }
 
 func (a *app) pnRemove(dir *string) *cobra.Command {
-	return a.pnTrustChange(dir, &cobra.Command{
-		Use: "remove PN", Short: "Revoke a PN's certificate, so that every PN refuses it", Args: exactly(pnArg), SuggestFor: []string{"revoke", "stolen"},
+	change := &api.RingTrustChange{Op: api.RemovePNOp}
+	c := a.pnTrustChange(dir, &cobra.Command{
+		Use: "remove PN", Short: "Lock out a PN that is lost or stolen", Args: exactly(pnArg), SuggestFor: []string{"revoke", "stolen", "lost"},
 		Annotations: runs(onPN),
-		Long: "Lock a PN out, whether it is up or down, and forget it. Run this at a PN that holds the CA's key. It also revokes\n" +
-			"every token. A PN that is cut off refuses the removed one as soon as it reaches another PN again. To take a\n" +
-			"working PN out of the ring, run 'bellwether pn leave' first. See docs/guides/ring-security.md.",
-		Example: "  bellwether pn remove 198.51.100.1:7500",
-	}, &api.RingTrustChange{Op: api.RemovePNOp}, &consent{})
+		Long: "Lock a PN out, whether it is up or down, so that the ring stops waiting for it. Run this at a PN that holds the CA's\n" +
+			"key. It also revokes every token. A PN that is cut off refuses the removed one as soon as it reaches another PN\n" +
+			"again. The PN is not asked; 'bellwether pn leave' has one that works hand over and stop. See docs/guides/ring.md.",
+		Example: "  bellwether pn remove munich",
+	}, change, &consent{})
+	former := c.Flags().Bool("former", false, "lock out only the other machines that have had the PN's address")
+	c.PreRun = func(*cobra.Command, []string) {
+		if *former {
+			change.Op = api.RemoveFormerOp
+		}
+	}
+	return c
 }
 
 func (a *app) pnCA(dir *string) *cobra.Command {
@@ -177,8 +185,8 @@ func (a *app) pnCAShow(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "show", Short: "Show the CA, who holds its key, and which PNs lack it", Args: exactly(), SuggestFor: []string{"list", "status"},
 		Annotations: runs(onPN),
-		Long: "Show the CA's fingerprint, and each PN that is in the ring or has been given a certificate. An absent PN has left,\n" +
-			"is forgotten, or is an ordinary node that is down. TOKEN is the one that admitted the PN.",
+		Long: "Show the CA's fingerprint, and each PN that is in the ring or has been given a certificate. An absent PN has left\n" +
+			"or is removed. A former one is a machine whose address another has now. TOKEN is the one that admitted the PN.",
 	}, func(ctx context.Context, c p2p.Client, _ []string) (api.RingTrust, error) { return c.Trust(ctx) }, func(r api.RingTrust) error {
 		defer a.warnLines(ringtrust.Advice(r))
 		if _, err := fmt.Fprintf(a.out, "CA  %s\n\n", ringtrust.CA(r)); err != nil {
@@ -187,6 +195,9 @@ func (a *app) pnCAShow(dir *string) *cobra.Command {
 		t := a.table(a.out, "PN", "STATE", "CERTIFICATE", "CA'S KEY", "TOKEN", "ADMITTED")
 		for _, m := range r.PNs {
 			t.add(m.Address, m.State, m.Certificate, ringtrust.Holds(m), m.Token, m.Admitted)
+			for _, f := range m.Former {
+				t.add(m.Address, "former", api.CertificateValid, ringtrust.Holds(api.RingMember{Holder: f.Holder}), f.Token, f.Admitted)
+			}
 		}
 		return t.end()
 	})

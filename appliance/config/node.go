@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -76,8 +75,8 @@ func (r *reader) config(root *yaml.Node) *Config {
 		"flood":   func(n *yaml.Node) { r.flood(n, &c.Flood) },
 		"alarms": func(n *yaml.Node) {
 			r.mapping(n, "alarms", fields{
-				"webhook": parsed(r, "alarms.webhook", &c.Alarms.Webhook, "write a URL, such as https://alerts.example.org/bellwether", webhook),
-				"syslog":  parsed(r, "alarms.syslog", &c.Alarms.Syslog, "write local, or udp://10.0.0.9:514, or tcp://10.0.0.9:514", syslogTo),
+				"webhook": parsed(r, "alarms.webhook", &c.Alarms.Webhook, writeWebhook, webhook),
+				"syslog":  parsed(r, "alarms.syslog", &c.Alarms.Syslog, writeSyslog, syslogTo),
 			})
 		},
 		"console": func(n *yaml.Node) {
@@ -126,27 +125,6 @@ func (r *reader) config(root *yaml.Node) *Config {
 		}
 	}
 	return c
-}
-
-// webhook reads a URL for alarms.
-func webhook(s string) (string, error) {
-	u, err := url.Parse(s)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return "", errors.New("is not a URL with http or https")
-	}
-	return s, nil
-}
-
-// syslogTo reads where syslog messages go.
-func syslogTo(s string) (string, error) {
-	if strings.EqualFold(s, "local") {
-		return "local", nil
-	}
-	u, err := url.Parse(s)
-	if err != nil || u.Scheme != "udp" && u.Scheme != "tcp" || u.Hostname() == "" || u.Port() == "" || u.Path != "" {
-		return "", errors.New("is not a syslog destination")
-	}
-	return s, nil
 }
 
 func (r *reader) node(n *yaml.Node, c *Config) {

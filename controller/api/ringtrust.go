@@ -17,6 +17,7 @@ const (
 	CreateTokenOp  = "create-token"  // with TTL
 	RevokeTokenOp  = "revoke-token"  // Token is an ID, or the token
 	RemovePNOp     = "remove-pn"     // PN
+	RemoveFormerOp = "remove-former" // PN, whose Former are locked out
 	AddHolderOp    = "add-holder"    // PN
 	RemoveHolderOp = "remove-holder" // PN
 	ReplaceCAOp    = "replace-ca"    // creates a token, too, with TTL
@@ -68,6 +69,17 @@ type RingMember struct {
 	Holder      bool      `json:"holder"`          // of the CA's key
 	Token       string    `json:"token,omitempty"` // the ID of the one that admitted it
 	Admitted    time.Time `json:"admitted,omitzero"`
+
+	Trunks []string `json:"trunks,omitempty"` // that it runs
+	// Former are the other machines with a valid certificate for the address of a PN that is up.
+	Former []FormerMember `json:"former,omitempty"`
+}
+
+// FormerMember is a machine whose address another one has now.
+type FormerMember struct {
+	Holder   bool      `json:"holder"`
+	Token    string    `json:"token,omitempty"`
+	Admitted time.Time `json:"admitted"`
 }
 
 // The states of a RingJoinToken.

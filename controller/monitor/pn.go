@@ -137,6 +137,14 @@ func RingAlarms(r api.Ring, complete bool, ahead map[string]time.Duration) (out 
 	return out
 }
 
+// CAAlarms returns the condition of a trusted CA whose key a removed PN has held; "" is none.
+func CAAlarms(exposed string) []api.Alarm {
+	if exposed == "" {
+		return nil
+	}
+	return []api.Alarm{alarm.CAExposed.Alarm(exposed, "", "a removed PN has held the key of the CA "+exposed+", and can get back in while that is trusted")}
+}
+
 // The metrics of a machine, which is a node or a PN.
 var (
 	DescInfo     = prometheus.NewDesc("bellwether_build_info", "Always 1; the labels give this node's name and version.", []string{"node", "version"}, nil)

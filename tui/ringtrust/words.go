@@ -74,6 +74,9 @@ func Advice(r api.RingTrust) (lines []string) {
 	case missing != "":
 		lines = []string{"Locked out until 'bellwether pn ca install' is run there with a token: " + missing + "."}
 	}
+	for _, pn := range addresses(r, func(m api.RingMember) bool { return m.Former != nil }) {
+		lines = append(lines, "Another machine has had the address of "+pn+", and is still admitted. Lock it out with 'bellwether pn remove "+pn+" --former'.")
+	}
 	if r.Exposed {
 		lines = append(lines, "A removed PN has held the CA's key, with which it can get back in. Run 'bellwether pn ca replace'.")
 	} else if len(holders(r)) == 0 {
@@ -116,13 +119,39 @@ func Effects(r api.RingTrust, c api.RingTrustChange) ([]string, error) {
 		return []string{c.PN + " gets the CA's key. If that machine is stolen, the CA must be replaced."}, nil
 	case c.Op == api.RemoveHolderOp:
 		return []string{c.PN + " deletes the CA's key."}, nil
+	case c.Op == api.RemoveFormerOp:
+		return formerRemoval(r.PNs[at])
 	}
-	lines := []string{"Every PN refuses " + c.PN + ", and forgets it.", "Every token is revoked."}
-	if r.PNs[at].State == api.MemberUp {
-		lines = append(lines, "It is up, and hands nothing over. Its phones must register at another PN.")
+	return removal(r.PNs[at]), nil
+}
+
+func removal(m api.RingMember) []string {
+	lines := []string{"Every PN refuses " + m.Address + ", and forgets it.", "Every token is revoked."}
+	if m.State == api.MemberUp {
+		lines = append(lines, "It is up, and hands nothing over, as it would with 'bellwether pn leave'. Its phones must register at another PN.")
 	}
-	if r.PNs[at].Holder {
+	if m.Former != nil {
+		lines = append(lines, "Another machine has had its address, and is locked out too; --former locks out only that one.")
+	}
+	for _, trunk := range m.Trunks {
+		lines = append(lines, "Trunk "+trunk+" stops, also for emergency calls, until it is moved with 'bellwether trunk set "+trunk+" --pn PN'.")
+	}
+	if m.Holder {
 		lines = append(lines, "It holds the CA's key, so it is locked out only when the CA is replaced.")
+	}
+	return lines
+}
+
+func formerRemoval(m api.RingMember) ([]string, error) {
+	switch {
+	case m.State != api.MemberUp:
+		return nil, fmt.Errorf("%s is not up, so it cannot be told from a former machine; start it, or leave out --former", m.Address)
+	case m.Former == nil:
+		return nil, fmt.Errorf("no other machine has a certificate for %s; see bellwether pn ca show", m.Address)
+	}
+	lines := []string{"Every PN refuses the other machines that have had the address of " + m.Address + ". The present one stays.", "Every token is revoked."}
+	if slices.ContainsFunc(m.Former, func(f api.FormerMember) bool { return f.Holder }) {
+		lines = append(lines, "One holds the CA's key, so it is locked out only when the CA is replaced.")
 	}
 	return lines, nil
 }
@@ -134,6 +163,8 @@ func Done(r api.RingTrust, c api.RingTrustChange) string {
 		return "the token is revoked"
 	case api.RemovePNOp:
 		return c.PN + " is removed"
+	case api.RemoveFormerOp:
+		return "the former machines of " + c.PN + " are removed"
 	case api.AddHolderOp:
 		if !slices.Contains(holders(r), c.PN) {
 			return c.PN + " is named as a holder, and gets the CA's key when it reaches one"

@@ -67,7 +67,7 @@ func (p *Process) assemble() (err error) {
 	p.backups = p.newKeeper()
 	p.monitor = monitor.New(monitor.Config{
 		Node: node, Probes: probes, Controller: p.ctl, Mesh: p.mesh, Front: p.front, Guard: limits, Hub: p.hub,
-		Addresses: p.addresses, Notify: notify.New(node, append(targets(cfg), p.targets...), p.log), Log: p.log, Machine: p.os,
+		Addresses: p.addresses, Notify: notify.New(node, append(notify.Targets(p.os, node, cfg.Alarms.Webhook, cfg.Alarms.Syslog), p.targets...), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 
 		Fitness: p.fitness, Interfaces: p.interfaces(), Interface: cfg.SIP.Interface, ClusterAddr: cfg.Cluster.Address.Addr(),
@@ -128,18 +128,6 @@ func (interfaces) Find(a netip.Addr, name string) (vip.Place, error) {
 
 func (interfaces) Carrier(index int) (string, bool)  { return hostaddr.Carrier(index) }
 func (interfaces) Neighbours(index int) []netip.Addr { return hostaddr.Neighbours(index) }
-
-// targets are where alarms are sent.
-func targets(cfg *config.Config) []notify.Target {
-	var out []notify.Target
-	if u := cfg.Alarms.Webhook; u != "" {
-		out = append(out, notify.NewWebhook(u))
-	}
-	if to := cfg.Alarms.Syslog; to != "" {
-		out = append(out, notify.NewSyslog(to, cfg.Node.Name))
-	}
-	return out
-}
 
 func entries(cfg *config.Config) []front.Entry {
 	var out []front.Entry

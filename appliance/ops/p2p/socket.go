@@ -55,7 +55,8 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	source := pnadmin.New(p, pnadmin.Config{
-		Self: string(s.Peer()), Domain: s.Ring.Domain, Dir: n.Dir, Version: n.Version, Log: n.Log, Metrics: s.Metrics, BackupHook: s.BackupHook,
+		ExposedCA: p.Trust().(*trust).exposedCA,
+		Self:      string(s.Peer()), Domain: s.Ring.Domain, Dir: n.Dir, Version: n.Version, Log: n.Log, Metrics: s.Metrics, BackupHook: s.BackupHook,
 		Machine: n.Machine,
 	})
 	wg.Go(func() { source.Run(ctx) })

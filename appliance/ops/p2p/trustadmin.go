@@ -55,6 +55,14 @@ func (c Client) Token(ctx context.Context) (string, error) { return tokenRoute.c
 
 func fingerprint(ca ringca.Key) string { return joining.Short(sha256.Sum256(ca[:])) }
 
+// exposedCA is that of pnadmin.Config.
+func (t *trust) exposedCA() string {
+	if ca, exposed := t.keyring.Load().Exposed(); exposed {
+		return fingerprint(ca)
+	}
+	return ""
+}
+
 // survey is the ring, and what its PNs say of themselves.
 type survey struct {
 	ring      api.Ring
@@ -106,7 +114,9 @@ func (s survey) describe(k *ringca.Keyring, now time.Time) api.RingTrust {
 			states[string(m.Peer)] = api.MemberAbsent
 		}
 	}
+	trunks := map[string][]string{}
 	for _, m := range s.ring.PNs {
+		trunks[m.Address] = m.Trunks
 		if states[m.Address] = api.MemberDown; m.Up {
 			states[m.Address] = api.MemberUp
 		}
@@ -114,7 +124,7 @@ func (s survey) describe(k *ringca.Keyring, now time.Time) api.RingTrust {
 	holders := log.Holders()
 	for _, address := range slices.Sorted(maps.Keys(states)) {
 		peer := chord.Peer(address)
-		row := api.RingMember{Address: address, State: states[address], Certificate: api.CertificateMissing}
+		row := api.RingMember{Address: address, State: states[address], Certificate: api.CertificateMissing, Trunks: trunks[address]}
 		standing, asked := s.standings[address]
 		if slices.Contains(gone, peer) {
 			row.Certificate = api.CertificateRevoked
@@ -128,6 +138,9 @@ func (s survey) describe(k *ringca.Keyring, now time.Time) api.RingTrust {
 			if m.Peer == peer && asked && m.Key == standing.Key { // a later one may be of a join that was refused
 				break
 			}
+		}
+		if asked {
+			row.Former = formerMembers(log, peer, standing.Key)
 		}
 		r.PNs = append(r.PNs, row)
 	}
@@ -146,6 +159,13 @@ func (s survey) describe(k *ringca.Keyring, now time.Time) api.RingTrust {
 		r.Tokens = append(r.Tokens, row)
 	}
 	return r
+}
+
+func formerMembers(log *ringca.Log, peer chord.Peer, present ringca.Key) (all []api.FormerMember) {
+	for _, m := range log.Former(peer, present) {
+		all = append(all, api.FormerMember{Holder: log.Holds(m.Key), Token: m.Token, Admitted: time.Unix(m.Admitted, 0).UTC()})
+	}
+	return all
 }
 
 // bootstrap returns the PNs for a token: super nodes that are up and have the CA, this PN first.
@@ -243,10 +263,12 @@ func (s survey) decide(k *ringca.Keyring, c api.RingTrustChange) (*ringca.Keyrin
 			return k, fmt.Errorf("%.100q is not a PN of the ring; see bellwether pn ca show", c.PN)
 		}
 		return k.Remove(peer)
-	case api.AddHolderOp:
+	case api.AddHolderOp, api.RemoveFormerOp:
 		standing, up := s.standings[c.PN]
 		if !up {
 			return k, fmt.Errorf("%.100q is not a PN that is up; see bellwether pn ca show", c.PN)
+		} else if c.Op == api.RemoveFormerOp {
+			return k.RemoveFormer(peer, standing.Key)
 		}
 		return k.AddHolder(peer, standing.Key)
 	case api.RemoveHolderOp:

@@ -95,13 +95,7 @@ func (k *Keyring) Remove(peer chord.Peer) (*Keyring, error) {
 	if peer == k.pn.Peer {
 		return k, errors.New("a PN cannot remove itself; use bellwether pn leave, or remove it at another holder")
 	}
-	var ids []string
-	for _, t := range k.Log().Tokens {
-		if !k.Log().Revoked(t.Key.ID()) {
-			ids = append(ids, t.Key.ID())
-		}
-	}
-	s := k.Log().revocation(ids)
+	s := k.tokenRevocation()
 	s.Gone = []chord.Peer{peer}
 	for _, a := range k.cas {
 		for _, m := range a.log.Members {
@@ -114,6 +108,29 @@ func (k *Keyring) Remove(peer chord.Peer) (*Keyring, error) {
 		return k, fmt.Errorf("this PN knows of no certificate for %.100q; see bellwether pn ca show", peer)
 	}
 	return k.state(s)
+}
+
+// RemoveFormer is Remove for all but the PN that has the address now, with a key.
+func (k *Keyring) RemoveFormer(peer chord.Peer, present Key) (*Keyring, error) {
+	if k.Holder() && k.Log().Former(peer, present) == nil {
+		return k, fmt.Errorf("no other machine has a certificate for %.100q; see bellwether pn ca show", peer)
+	}
+	s := k.tokenRevocation()
+	for _, m := range k.Log().Former(peer, present) {
+		s.Removed = append(s.Removed, m.Key)
+	}
+	return k.state(s)
+}
+
+// tokenRevocation returns the statement that revokes every token.
+func (k *Keyring) tokenRevocation() statement {
+	var ids []string
+	for _, t := range k.Log().Tokens {
+		if !k.Log().Revoked(t.Key.ID()) {
+			ids = append(ids, t.Key.ID())
+		}
+	}
+	return k.Log().revocation(ids)
 }
 
 // AddHolder names the PN of an address and a key as a holder. It then asks for the CA's key.

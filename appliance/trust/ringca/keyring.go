@@ -210,6 +210,18 @@ func (k *Keyring) Gone() (all []chord.Peer) {
 	return slices.DeleteFunc(slices.Compact(all), func(peer chord.Peer) bool { return len(k.signers[peer]) > 0 })
 }
 
+// Exposed returns a trusted CA of which a PN that is locked out has ever been a holder.
+func (k *Keyring) Exposed() (ca Key, exposed bool) {
+	for i, a := range k.cas {
+		for key := range a.log.holders {
+			if m, ok := a.log.member(key); !ok || !k.valid(i, m) {
+				return a.log.CA, true
+			}
+		}
+	}
+	return Key{}, false
+}
+
 // Merge adds statements of a CA. It returns k if that is not trusted, or none is new.
 func (k *Keyring) Merge(ca Key, statements [][]byte) (*Keyring, error) {
 	at := slices.IndexFunc(k.cas, func(a authority) bool { return a.log.CA == ca })

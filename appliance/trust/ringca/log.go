@@ -205,6 +205,17 @@ func (l *Log) Has(peer chord.Peer) bool {
 	return slices.ContainsFunc(l.Members, func(m Member) bool { return m.Peer == peer && l.Valid(m) })
 }
 
+// Former returns the valid members at an address, but for the one with the key that is there now
+// and those that have got another address since.
+func (l *Log) Former(peer chord.Peer, present Key) (all []Member) {
+	for _, m := range l.Members {
+		if latest, valid := l.member(m.Key); valid && latest == m && m.Peer == peer && m.Key != present {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
 // Holds reports whether the PN of a key is named as a holder.
 func (l *Log) Holds(key Key) bool {
 	if l.holders[key]%2 == 0 {

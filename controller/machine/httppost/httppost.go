@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -37,9 +38,18 @@ type Client struct {
 }
 
 // New returns the client of an http or https URL. A user in the URL is sent by basic authentication.
-func New(u string) *Client {
+func New(u string) *Client { return NewWith(u, new(net.Dialer).DialContext) }
+
+// Dial opens a connection, as net.Dialer.DialContext does.
+type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// NewWith is New with what opens the connections.
+func NewWith(u string, dial Dial) *Client {
 	return &Client{url: u, http: http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, MaxResponseHeaderBytes: maxResponse, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: 10 * time.Second},
+		Transport: &http.Transport{
+			DialContext: dial, ForceAttemptHTTP2: true, Proxy: http.ProxyFromEnvironment,
+			MaxResponseHeaderBytes: maxResponse, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: 10 * time.Second,
+		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }

@@ -7,6 +7,9 @@ var (
 	CutOff = define(Definition{Code: "cut_off", Severity: Critical,
 		Means: "a PN reaches no other PN of its ring: it serves its own phones alone",
 		Do:    "restore the network of PN NODE, or start the other PNs; the ring then merges by itself. A PN that was removed needs 'bellwether pn ca install'"})
+	CAExposed = define(Definition{Code: "ca_exposed", About: "CA", Severity: Critical,
+		Means: "a PN that has been removed has held the key of a CA that the ring still trusts, so whoever has its disk can get back in",
+		Do:    "run 'bellwether pn ca replace' at one PN, 'bellwether pn ca install' at each other, and then 'bellwether pn ca finish'"})
 	RingIncomplete = define(Definition{Code: "ring_incomplete", Severity: Critical,
 		Means: "three or more PNs are down or still rejoining, so some users may be missing from the ring",
 		Do:    "start the PNs or restore connectivity; for one that is permanently lost, run 'bellwether pn remove' at a holder of the CA's key"})

@@ -1,4 +1,4 @@
-// Package notify sends alarms out of the cluster: to a webhook and to syslog.
+// Package notify sends alarms out of a cluster or a PN: to a webhook and to syslog.
 //
 // A [Sender] is told each second which alarms there are ([Sender.See]) and sends
 // one message when an alarm begins and one when it ends. Only the leader of the

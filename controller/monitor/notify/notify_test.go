@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/machine"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/packaging/testport"
 	"bellwether/packaging/virtualtime"
@@ -134,7 +135,7 @@ func TestWebhook(t *testing.T) {
 		w.WriteHeader(status)
 	}))
 	defer srv.Close()
-	w := NewWebhook(srv.URL + "/hook?key=secret")
+	w := newWebhook(srv.URL + "/hook?key=secret")
 	m := Message{Event: "raised", Cluster: "k", Node: "n1", At: time.Unix(1, 0).UTC(), Alarm: alarm.Drained.Alarm("p1", "n2", "x")}
 	if err := w.Send(t.Context(), m); err != nil || got != m {
 		t.Errorf("got %+v, %v", got, err)
@@ -145,7 +146,7 @@ func TestWebhook(t *testing.T) {
 			t.Errorf("%d: %v", code, err)
 		}
 	}
-	w = NewWebhook("http://" + testport.At(t, "127.0.0.1").String() + "/hook?key=secret")
+	w = newWebhook("http://" + testport.At(t, "127.0.0.1").String() + "/hook?key=secret")
 	if err := w.Send(t.Context(), m); err == nil || errors.Is(err, ErrRefused) || strings.Contains(err.Error()+w.String(), "secret") {
 		t.Errorf("nobody there: %v", err)
 	}
@@ -199,3 +200,5 @@ func TestSyslog(t *testing.T) {
 		t.Errorf("%d bytes", len(got))
 	}
 }
+
+func newWebhook(u string) Target { return Targets(machine.Machine{}, "n1", u, "")[0] }

@@ -13,17 +13,31 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/machine"
 	"bellwether/controller/machine/httppost"
 	"bellwether/controller/monitor/alarm"
 )
+
+// Targets returns those of the values of alarms.webhook and alarms.syslog; "" is none.
+func Targets(m machine.Machine, node, webhook, syslog string) (all []Target) {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		return m.Dial(ctx, net.Dialer{}, network, address)
+	}
+	if webhook != "" {
+		all = append(all, &Webhook{httppost.NewWith(webhook, dial)})
+	}
+	if syslog != "" {
+		s := NewSyslog(syslog, node)
+		s.machine = m
+		all = append(all, s)
+	}
+	return all
+}
 
 // Webhook posts messages in JSON to a URL. An answer of 2xx means that it was
 // taken; one of 4xx, save 408 and 429, that it never will be. Redirects are not
 // followed.
 type Webhook struct{ client *httppost.Client }
-
-// NewWebhook returns a target for an http or https URL.
-func NewWebhook(u string) *Webhook { return &Webhook{httppost.New(u)} }
 
 // String names the host only: a URL may hold a secret.
 func (w *Webhook) String() string { return "webhook at " + w.client.Host() }
@@ -50,6 +64,7 @@ func (w *Webhook) Send(ctx context.Context, m Message) error {
 type Syslog struct {
 	network, address string
 	host, node       string
+	machine          machine.Machine
 }
 
 // LocalSyslog is the syslog socket of this machine.
@@ -71,8 +86,7 @@ func (s *Syslog) String() string { return "syslog at " + s.address }
 
 // Send opens a connection for m: alarms are rare.
 func (s *Syslog) Send(ctx context.Context, m Message) error {
-	var d net.Dialer
-	c, err := d.DialContext(ctx, s.network, s.address)
+	c, err := s.machine.Dial(ctx, net.Dialer{}, s.network, s.address)
 	if err != nil {
 		return fmt.Errorf("send to syslog: %w", err)
 	}

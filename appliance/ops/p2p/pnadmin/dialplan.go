@@ -1,16 +1,14 @@
 package pnadmin
 
 import (
-	"cmp"
 	"context"
-	"slices"
-	"time"
+	"sync"
 
-	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/controller/backend/trunking"
 	"bellwether/controller/backend/userdetails"
 	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/dialplan"
 )
@@ -29,7 +27,7 @@ func (s *Source) MergeDetails(ctx context.Context, all []api.SubscriberUpdate, d
 func (s *Source) dialPlan() *trunking.Admin {
 	st, sites := s.pn.DialPlan()
 	a := &trunking.Admin{
-		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.pn.RingTrunkReport, Record: s.Record,
+		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.trunkReport, Record: s.Record,
 		Ring: &trunking.Ring{
 			Network: s.pn.Network(sites), Members: s.members, PhonesOf: s.phonesOf, Warnings: s.pn.Overrides,
 			Check: func(ctx context.Context, pn string) error {
@@ -52,44 +50,19 @@ func (s *Source) dialPlan() *trunking.Admin {
 	return a
 }
 
-// settings are those that a ring has.
-var settings = append([]api.Setting{trunking.DSCPSetting, trunking.RelaySetting, trunking.SRTPSetting}, trunking.Settings...)
-
-// Settings is that of admin.Source.
-func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
-	st, _ := s.pn.DialPlan()
-	for _, x := range settings {
-		all = append(all, trunking.InForce(st, x))
+// trunkReport is that of the ring, and tells a trunk whose PN is gone from one whose PN is down.
+func (s *Source) trunkReport(ctx context.Context, q trunkstatus.Query) (trunkstatus.Report, error) {
+	report, err := s.pn.RingTrunkReport(ctx, q)
+	_, sites := s.pn.DialPlan()
+	members := sync.OnceValue(func() map[string]bool { return s.members(ctx) })
+	for i, t := range report.Trunks {
+		if t.State != trunkstatus.Unknown {
+			continue
+		}
+		pn := sites.Trunks[t.Name].PN
+		if _, member := members()[pn]; !member {
+			report.Trunks[i].Cause = "PN " + pn + " is not in the ring any more; move the trunk with 'bellwether trunk set " + t.Name + " --pn PN'"
+		}
 	}
-	return all, nil
-}
-
-// Set is that of admin.Source.
-func (s *Source) Set(ctx context.Context, name, value string, was *string, within time.Duration) (x api.Setting, err error) {
-	st, sites := s.pn.DialPlan()
-	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == name })
-	switch {
-	case i < 0:
-		return x, api.Errorf(api.NotFound, "a ring has no setting %.60q", name).Advise("list them with 'bellwether settings list'")
-	case within != 0:
-		return x, admin.ErrTrial
-	}
-	if now := trunking.InForce(st, settings[i]).Value; was != nil && *was != now {
-		return x, api.Errorf(api.Conflict, "%s has been changed to %q meanwhile", name, now).Advise("check it, and set it again")
-	}
-	if value, err = dialplan.ParseSetting(st, name, value); err != nil {
-		return x, api.Errorf(api.Invalid, "setting %s: %v", name, err)
-	}
-	cmd := state.Command{Set: &state.Set{Name: name, Value: value}}
-	if err := cmd.Validate(); err != nil {
-		return x, trunking.Refused(err)
-	}
-	if err := s.pn.ChangeDialPlan(context.WithoutCancel(ctx), []state.Command{cmd}, sites); err != nil {
-		return x, unavailable(err)
-	}
-	s.Record(ctx, "settings set", name, name+" is "+cmp.Or(value, "the default"))
-	now := s.dialPlan()
-	x = trunking.InForce(now.State, settings[i])
-	x.Notes = now.SettingNotes(ctx, name, st)
-	return x, nil
+	return report, err
 }

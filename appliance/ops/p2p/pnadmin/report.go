@@ -38,6 +38,10 @@ type report struct {
 	Alarms      []api.Alarm  `json:"alarms"`
 	Backlog     *api.Backlog `json:"backlog,omitempty"`
 
+	// Sends says that the PN sends its own alarms to the targets. Sent are the others that it has sent.
+	Sends bool     `json:"sends,omitempty"`
+	Sent  []string `json:"sent,omitempty"`
+
 	received time.Time
 }
 
@@ -73,8 +77,13 @@ func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, erro
 	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Complete(), Calls: s.pn.CallsBegun(), NoPhones: !s.pn.HasPhones()}
 	r.Backlog = monitor.DescribeBacklog(s.pn.Backlog())
 	r.Subscribers, r.Registered = s.pn.CountUsers()
-	r.Alarms = s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.certificateAlarms(r.Clock)), r.Clock)
+	d, _ := s.sending.now()
+	r.Alarms, r.Sends, r.Sent = s.ownAlarms(r.Clock), true, d.names()
 	return json.Marshal(r)
+}
+
+func (s *Source) ownAlarms(now time.Time) []api.Alarm {
+	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.certificateAlarms(now)), now)
 }
 
 // reports returns those of the PNs that answer, by address.
@@ -121,7 +130,10 @@ func (s *Source) surveyRing(ctx context.Context) api.Status {
 	phones, conditions := withPhones(ring.PNs, reports), monitor.RingAlarms(ring, complete, ahead)
 	s.phones.Store(&phones)
 	conditions = append(conditions, s.accessAlarms(phones, slices.Concat(st.Alarms, conditions))...)
-	st.Alarms = append(st.Alarms, s.alarms.ring.Update(conditions, time.Now())...)
+	conditions = append(conditions, monitor.CAAlarms(s.cfg.ExposedCA())...)
+	ofRing := s.alarms.ring.Update(conditions, time.Now())
+	s.sending.surveyed(ring, conditions, ofRing, reports)
+	st.Alarms = s.named(append(st.Alarms, ofRing...))
 	for i, a := range st.Alarms {
 		st.Alarms[i].Key = alarm.Key(a)
 	}

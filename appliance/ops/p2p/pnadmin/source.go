@@ -35,6 +35,8 @@ type Config struct {
 	Version string // of the program
 	Log     *slog.Logger
 	Machine machine.Machine
+	// ExposedCA returns the fingerprint of a trusted CA whose key a removed PN has held, or "".
+	ExposedCA func() string
 
 	Metrics    netip.AddrPort // zero: no port is opened
 	BackupHook string         // the program that copies each backup; "": none
@@ -46,6 +48,7 @@ type Source struct {
 	cfg     Config
 	survey  survey
 	alarms  alarms
+	sending sending
 	backups *backup.Keeper
 
 	phones atomic.Pointer[map[string]bool] // whether each PN of the last survey has any
@@ -63,14 +66,16 @@ func New(p *pn.PN, cfg Config) *Source {
 	}
 	s.backups = s.newKeeper()
 	p.Handle(reportService, s.answerReport)
+	p.Handle(changedService, s.answerChanged)
 	return s
 }
 
-// Run keeps the status up to date, makes the nightly backups and serves the metrics, until ctx ends.
+// Run keeps the status up to date, sends the alarms, makes the nightly backups and serves the metrics, until ctx ends.
 func (s *Source) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.backups.Run(ctx) })
+	wg.Go(func() { s.sendAlarms(ctx) })
 	if s.cfg.Metrics.IsValid() {
 		wg.Go(func() { s.serveMetrics(ctx) })
 	}

@@ -56,10 +56,7 @@ func (v *survey) status(ctx context.Context) api.Status {
 		if at.After(oldest) {
 			return last
 		}
-		select {
-		case v.due <- struct{}{}:
-		default:
-		}
+		v.ask()
 		select {
 		case <-renewed:
 		case <-timeout:
@@ -116,5 +113,13 @@ func (s *Source) Watch(ctx context.Context, send func(api.Event) error) error {
 			return nil
 		case <-tick:
 		}
+	}
+}
+
+// ask has the status renewed soon.
+func (v *survey) ask() {
+	select {
+	case v.due <- struct{}{}:
+	default:
 	}
 }

@@ -1,0 +1,81 @@
+package pnadmin
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"bellwether/controller/api"
+	"bellwether/controller/monitor/alarm"
+)
+
+const (
+	// sendAfter is how long an alarm of the ring must have been this PN's to send. The PNs of a
+	// side see a cut or a heal a moment apart, and a restart pages nobody.
+	sendAfter = 5 * time.Second
+	// followFor outlasts the delays of the ring's alarms.
+	followFor = 80 * time.Second
+)
+
+// duty is one PN's part in sending the alarms that all PNs see alike. On each side of a cut one
+// PN leads, and sends those that no PN there has sent. Who has sent an alarm also sends its end.
+type duty struct {
+	leads bool
+	due   map[string]time.Time // since when an alarm has been this PN's to send, by its name in open
+	sent  map[string]api.Alarm
+}
+
+// open returns the alarms that no PN sends as its own: the ring's by code, since their node
+// may be the PN that sees them, and the others by key.
+func open(ofRing []api.Alarm, reports map[string]report) map[string]api.Alarm {
+	all := map[string]api.Alarm{}
+	for _, a := range ofRing {
+		all[a.Code] = a
+	}
+	for _, a := range unsentAlarms(reports) {
+		all[alarm.Key(a)] = a
+	}
+	return all
+}
+
+// leader returns the first super node that sends alarms, or else the first ordinary node.
+func leader(pns []api.PN, reports map[string]report) string {
+	for _, tier := range []string{api.SuperNode, api.OrdinaryNode} {
+		for _, m := range pns {
+			if m.Tier == tier && reports[m.Address].Sends {
+				return m.Address
+			}
+		}
+	}
+	return ""
+}
+
+// after returns the duty after a survey.
+func (d duty) after(ring api.Ring, ofRing []api.Alarm, reports map[string]report, now time.Time) duty {
+	next := duty{leads: leader(ring.PNs, reports) == ring.Self, due: map[string]time.Time{}, sent: map[string]api.Alarm{}}
+	var sentByAny []string
+	for _, r := range reports {
+		sentByAny = append(sentByAny, r.Sent...)
+	}
+	for name, a := range open(ofRing, reports) {
+		_, sent := d.sent[name]
+		since, due := d.due[name]
+		switch {
+		case sent:
+			next.sent[name] = a
+		case !next.leads || a.Suppressed || slices.Contains(sentByAny, name):
+		case !due:
+			next.due[name] = now
+		case now.Sub(since) < sendAfter:
+			next.due[name] = since
+		default:
+			next.sent[name] = a
+		}
+	}
+	return next
+}
+
+// follows reports whether the PN must notice when the ring's alarms change.
+func (d duty) follows() bool { return d.leads || len(d.sent) > 0 }
+
+func (d duty) names() []string { return slices.Sorted(maps.Keys(d.sent)) }

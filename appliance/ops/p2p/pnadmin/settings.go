@@ -1,0 +1,83 @@
+package pnadmin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"bellwether/appliance/config"
+	"bellwether/controller/admin"
+	"bellwether/controller/api"
+	"bellwether/controller/backend/trunking"
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
+)
+
+// settings are those that a ring has.
+var settings = append([]api.Setting{trunking.DSCPSetting, trunking.RelaySetting, trunking.SRTPSetting, webhookSetting, syslogSetting}, trunking.Settings...)
+
+// inForce is trunking.InForce without secrets.
+func inForce(st *state.State, x api.Setting) api.Setting {
+	x = trunking.InForce(st, x)
+	x.Value = shownValue(x.Name, x.Value)
+	return x
+}
+
+func shownValue(name, value string) string {
+	if name == webhookSetting.Name {
+		return hostOnly(value)
+	}
+	return value
+}
+
+func parseSetting(st *state.State, name, value string) (string, error) {
+	switch {
+	case value == "":
+		return "", nil
+	case name == webhookSetting.Name:
+		return parseWebhook(st, value)
+	case name == syslogSetting.Name:
+		return config.ParseAlarmSyslog(value)
+	}
+	return dialplan.ParseSetting(st, name, value)
+}
+
+// Settings is that of admin.Source.
+func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
+	st, _ := s.pn.DialPlan()
+	for _, x := range settings {
+		all = append(all, inForce(st, x))
+	}
+	return all, nil
+}
+
+// Set is that of admin.Source.
+func (s *Source) Set(ctx context.Context, name, value string, was *string, within time.Duration) (x api.Setting, err error) {
+	st, sites := s.pn.DialPlan()
+	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == name })
+	switch {
+	case i < 0:
+		return x, api.Errorf(api.NotFound, "a ring has no setting %.60q", name).Advise("list them with 'bellwether settings list'")
+	case within != 0:
+		return x, admin.ErrTrial
+	}
+	if now := inForce(st, settings[i]).Value; was != nil && *was != now {
+		return x, api.Errorf(api.Conflict, "%s has been changed to %q meanwhile", name, now).Advise("check it, and set it again")
+	}
+	if value, err = parseSetting(st, name, value); err != nil {
+		return x, api.Errorf(api.Invalid, "setting %s: %v", name, err)
+	}
+	cmd := state.Command{Set: &state.Set{Name: name, Value: value}}
+	if err := cmd.Validate(); err != nil {
+		return x, trunking.Refused(err)
+	}
+	if err := s.pn.ChangeDialPlan(context.WithoutCancel(ctx), []state.Command{cmd}, sites); err != nil {
+		return x, unavailable(err)
+	}
+	s.Record(ctx, "settings set", name, name+" is "+cmp.Or(shownValue(name, value), "the default"))
+	now := s.dialPlan()
+	x = inForce(now.State, settings[i])
+	x.Notes = now.SettingNotes(ctx, name, st)
+	return x, nil
+}
