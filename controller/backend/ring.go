@@ -17,7 +17,7 @@ import (
 func (s *Backend) AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage, error) {
 	groups := slices.DeleteFunc(slices.Collect(s.cfg.Controller.State().Groups()), func(g state.Group) bool { return g.Kind != state.PN })
 	if len(groups) == 0 {
-		return nil, api.Errorf(api.NotFound, "the cluster has no pn worker").Advise("add one to workers in a node's configuration; see docs/guides/ring.md")
+		return nil, api.Errorf(api.NotFound, "the cluster has no pn worker").Advise("add one to workers in a node's configuration; see docs/reference/ring.md")
 	}
 	query, changes := adminquery.Ring, q.Op == api.LeaveOp || q.Op == api.PromoteOp
 	query.Idempotent = !changes

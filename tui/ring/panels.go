@@ -97,7 +97,7 @@ func (s Screen) unread(w int) []string {
 	return slices.Concat(
 		draw.Paragraph(draw.Strong, "This cluster has no ring.", w), []string{""},
 		draw.Paragraph(draw.Normal, "A ring is a peer-to-peer SIP network. Its nodes, the PNs, share the users and their registrations, and connect calls without a central server.", w), []string{""},
-		draw.Paragraph(draw.Normal, "To get one, add a pn worker to workers in a node's configuration; see docs/guides/ring.md.", w))
+		draw.Paragraph(draw.Normal, "To get one, add a pn worker to workers in a node's configuration; see docs/reference/ring.md.", w))
 }
 
 func (s Screen) found() bool { return s.user != "" && s.lookup.Read }

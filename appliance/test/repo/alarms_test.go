@@ -20,7 +20,7 @@ func TestAlarmsAreDocumented(t *testing.T) {
 	b.WriteString("# Alarms\n\n" +
 		"Every alarm that a cluster or a [ring](../operate/monitoring.md#a-ring) can raise, by code. `make docs` generates this page from the registry in `controller/monitor/alarm`.\n\n" +
 		"`bellwether alarm list` shows the active alarms. `bellwether alarm ack KEY` acknowledges one for all operators, until a minute after it clears. `alarms.webhook` and `alarms.syslog` in the " +
-		"configuration send a notification when an alarm is raised and when it clears, once for the whole cluster. [Maintenance and consequences](../operate/incidents.md#who-is-paged) page nobody. Codes are stable. The subject follows a colon, as in `node_down:n2`.\n\n" +
+		"configuration, or in [a ring's settings](ring.md#who-sends-an-alarm), send a notification when an alarm is raised and when it clears, once for the whole cluster. [Maintenance and consequences](../operate/incidents.md#who-is-paged) page nobody. Codes are stable. The subject follows a colon, as in `node_down:n2`.\n\n" +
 		"critical: users are affected, or will be at the next failure. warning: needs attention soon.\n\n" +
 		"| code | subject | severity | meaning | remedy |\n| --- | --- | --- | --- | --- |\n")
 	for _, d := range alarm.All() {
