@@ -157,7 +157,7 @@ func (a *app) calls() *cobra.Command {
 	}
 	list.Flags().StringVar(&q.Match, "match", "", "only calls with this `TEXT` in the Call-ID or an identity")
 	list.Flags().StringVar(&q.State, "state", "", "only calls in this `STATE`: trying, ringing or confirmed")
-	list.Flags().StringVar(&q.Worker, "worker", "", "only calls through this `WORKER`")
+	list.Flags().StringVar(&q.Worker, "worker", "", "only calls through this `WORKER`, or in a ring this PN")
 	sorted(list, &q.Sort, api.CallColumns)
 	list.Flags().BoolFunc("newest", "the newest first, as with --sort -started", func(string) error { q.Sort = "-started"; return nil })
 	list.Flags().StringVar(&q.After, "after", "", "continue a truncated list from the `NEXT` value of its JSON")

@@ -17,7 +17,7 @@ const pnUserArg = "a user, such as 1001"
 func (a *app) pn() *cobra.Command {
 	dir := new(string)
 	c := group("pn", "Run a P2P-SIP ring, which needs no controllers", []string{"p2p", "ring", "chord"},
-		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnPromote(dir), a.pnForget(dir), a.pnRemove(dir), a.pnCA(dir), a.pnTUI(dir), a.pnSubscribers(dir))
+		a.pnFound(dir), a.pnJoin(dir), a.pnRun(dir), a.pnToken(dir), a.pnList(dir), a.pnSet(dir), a.pnLookup(dir), a.pnSRV(dir), a.pnLeave(dir), a.pnPromote(dir), a.pnForget(dir), a.pnRemove(dir), a.pnCA(dir), a.pnTUI(dir), a.pnSubscribers(dir))
 	c.PersistentFlags().StringVar(dir, "dir", pnDir(), "the PN's `DIRECTORY`; also $"+pnDirVariable)
 	return c
 }
@@ -64,11 +64,12 @@ func (a *app) pnList(dir *string) *cobra.Command {
 			"AUDIO is that of mailboxes and attendants, and how much its disk has room for.\n" +
 			"A second table lists the pairs of PNs without a direct link, and the PN that forwards between them.",
 	}, listPNs, func(l api.Ring) error {
-		t := a.table(a.out, "PN", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS", "AUDIO")
+		names := l.Names()
+		t := a.table(a.out, "PN", "SITE", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS", "AUDIO").optional("SITE")
 		for _, m := range l.PNs {
 			tier := m.Tier
 			if m.AttachedTo != "" {
-				tier += ", at " + m.AttachedTo
+				tier += ", at " + names.Of(m.AttachedTo)
 			} else if m.Cluster {
 				tier += ", of the cluster"
 			}
@@ -76,35 +77,38 @@ func (a *app) pnList(dir *string) *cobra.Command {
 			if s := m.Storage; s != nil {
 				audio = fmt.Sprintf("%d of %d MB", (s.Bytes+1<<20-1)>>20, (s.Limit+1<<20-1)>>20)
 				for _, line := range filestore.Warnings(*s) {
-					a.warn(m.Address + ": " + line)
+					a.warn(names.Of(m.Address) + ": " + line)
 				}
 			}
 			if m.Up {
-				t.add(m.Address, "up", tier, m.SIP.String(), fmt.Sprintf("%.0f%%", 100*m.Share), m.Users, m.Replicas, m.CallRecords, audio)
+				t.add(names.Of(m.Address), m.Site, "up", tier, m.SIP.String(), fmt.Sprintf("%.0f%%", 100*m.Share), m.Users, m.Replicas, m.CallRecords, audio)
 			} else {
-				t.add(m.Address, "down", "", "", "", "", "", "", "")
+				t.add(names.Of(m.Address), m.Site, "down", "", "", "", "", "", "", "")
 			}
 		}
 		if err := t.end(); err != nil {
 			return err
 		}
-		return a.printCuts(l.Cuts)
+		return a.printCuts(l.Cuts, names)
 	})
 }
 
 func (a *app) pnLookup(dir *string) *cobra.Command {
+	var names api.PNNames
 	return askPN(a, dir, &cobra.Command{
 		Use: "lookup USER", Short: "Show a user's owner, the lookup path, and the user's phones", Args: exactly(pnUserArg), SuggestFor: []string{"find"},
 		Annotations: runs(onPN),
 	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
+		r, _ := c.Ring(ctx) // without it the PNs are shown by address
+		names = r.Names()
 		return c.LookupUser(ctx, args[0])
 	},
 		func(u api.RingUser) error {
 			way := "this PN"
 			for _, hop := range u.Hops {
-				way += " → " + hop
+				way += " → " + names.Of(hop)
 			}
-			if err := a.printLine("User   %s\nOwner  %s, SIP at %v\nHops   %s\n", clean(u.AOR), u.Owner, u.SIP, way); err != nil {
+			if err := a.printLine("User   %s\nOwner  %s, SIP at %v\nHops   %s\n", clean(u.AOR), names.Of(u.Owner), u.SIP, way); err != nil {
 				return err
 			}
 			switch {
@@ -115,7 +119,7 @@ func (a *app) pnLookup(dir *string) *cobra.Command {
 			}
 			t := a.table(a.out, "CONTACT", "FLOW AT", "TRANSPORT", "SOURCE", "EXPIRES")
 			for _, c := range u.Contacts {
-				t.add(c.URI, c.PN, c.Transport, c.Source.String(), fmt.Sprint(c.Expires, "s"))
+				t.add(c.URI, names.Of(c.PN), c.Transport, c.Source.String(), fmt.Sprint(c.Expires, "s"))
 			}
 			return t.end()
 		})

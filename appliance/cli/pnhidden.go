@@ -14,11 +14,16 @@ import (
 
 func (a *app) pnForget(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
-		Use: "forget PN", Short: "Forget a PN that is permanently down", Args: exactly("a PN as pn list shows it"), Hidden: true,
+		Use: "forget PN", Short: "Forget a PN that is permanently down", Args: exactly(pnArg), Hidden: true,
 		Annotations: runs(onPN),
 		Long:        "Remove a PN that is down from the member lists of all running PNs. It keeps its certificate, and rejoins if started;\n'bellwether pn remove' locks it out.",
 	}, func(ctx context.Context, c p2p.Client, args []string) (string, error) {
-		return args[0], c.Forget(ctx, args[0])
+		r, err := c.Ring(ctx)
+		if err != nil {
+			return "", err
+		}
+		address := r.Names().Address(args[0])
+		return address, c.Forget(ctx, address)
 	},
 		func(address string) error { return a.printLine("%s is forgotten", address) })
 }

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"context"
-	"net"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -12,31 +10,19 @@ import (
 	"bellwether/tui/ring"
 )
 
-// pnNamed adds the port to an IP address that only one PN has.
-func pnNamed(r api.Ring, name string) string {
-	matches := slices.DeleteFunc(slices.Clone(r.PNs), func(m api.PN) bool {
-		host, _, _ := net.SplitHostPort(m.Address)
-		return host != name
-	})
-	if len(matches) == 1 {
-		return matches[0].Address
-	}
-	return name
-}
-
 // pnChange completes a command that changes one PN, by default this one, after its plan.
 func (a *app) pnChange(dir *string, c *cobra.Command, done string,
 	plan func(api.Ring, string) (ring.Plan, error), change func(context.Context, p2p.Client, string) error,
 ) *cobra.Command {
 	var f consent
 	f.flags(c)
-	c.Args = between(0, "a PN as pn list shows it")
+	c.Args = between(0, pnArg)
 	return askPN(a, dir, c, func(ctx context.Context, client p2p.Client, args []string) (ring.Plan, error) {
 		r, err := client.Ring(ctx)
 		if err != nil {
 			return ring.Plan{}, err
 		}
-		p, err := plan(r, pnNamed(r, append(args, r.Self)[0]))
+		p, err := plan(r, append(args, r.Self)[0])
 		if err != nil {
 			return p, err
 		}
@@ -56,7 +42,7 @@ func (a *app) pnChange(dir *string, c *cobra.Command, done string,
 		if f.dry {
 			return nil
 		}
-		return a.printLine("%s %s", p.PN, done)
+		return a.printLine("%s %s", clean(p.Label()), done)
 	})
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -40,7 +41,7 @@ func (a *app) pnSRV(dir *string) *cobra.Command {
 func ringZone(ring api.Ring) (lines, warnings []string) {
 	for i, m := range ring.PNs {
 		if !m.Up {
-			warnings = append(warnings, "PN "+m.Address+" is down, so its site has no records; run this again when it is up")
+			warnings = append(warnings, "PN "+cmp.Or(m.Name, m.Address)+" is down, so its site has no records; run this again when it is up")
 			continue
 		}
 		// Phones elsewhere may not reach an ordinary node.
@@ -53,7 +54,7 @@ func ringZone(ring api.Ring) (lines, warnings []string) {
 		if m.SIP.Addr().Is6() {
 			kind = "AAAA"
 		}
-		comment := "; the phones at PN " + m.Address + " have the outbound proxy " + strings.TrimSuffix(host, ".")
+		comment := "; the phones at PN " + cmp.Or(m.Name, m.Address) + " have the outbound proxy " + strings.TrimSuffix(host, ".")
 		if m.Tier == api.OrdinaryNode {
 			comment += "; an ordinary node, which phones elsewhere may not reach"
 		}

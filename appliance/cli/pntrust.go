@@ -16,7 +16,7 @@ import (
 	"bellwether/tui/ringtrust"
 )
 
-const pnArg = "a PN as pn ca show shows it"
+const pnArg = "the name or address of a PN"
 
 func validityFlag(c *cobra.Command, good *time.Duration) {
 	c.Flags().DurationVar(good, "for", 0, "how long the token is valid, a `TIME` such as 30m or 2h, at most 168h (default 24h)")
@@ -76,17 +76,19 @@ func (a *app) pnTrustChange(dir *string, c *cobra.Command, change *api.RingTrust
 	if f != nil {
 		f.flags(c)
 	}
+	var names api.PNNames // before the change
 	return askPN(a, dir, c, func(ctx context.Context, client p2p.Client, args []string) (api.RingTrust, error) {
 		r, err := client.Trust(ctx)
 		if err != nil {
 			return r, err
 		}
+		names = r.Names()
 		if change.Op == api.InstallCAOp {
 			if change.Token = append(args, os.Getenv(pnTokenVariable))[0]; change.Token == "" {
 				return r, usagef("%s needs a token; set %s to what 'bellwether pn ca replace' has printed", c.CommandPath(), pnTokenVariable)
 			}
 		} else if len(args) > 0 {
-			change.PN = ringtrust.Named(r, args[0])
+			change.PN = names.Address(args[0])
 		}
 		if f != nil {
 			effects, err := ringtrust.Effects(r, *change)
@@ -111,7 +113,7 @@ func (a *app) pnTrustChange(dir *string, c *cobra.Command, change *api.RingTrust
 			return nil
 		}
 		defer a.warnLines(ringtrust.Advice(r))
-		return a.printLine("%s", cmp.Or(r.Token, clean(ringtrust.Done(r, *change))))
+		return a.printLine("%s", cmp.Or(r.Token, clean(names.In(ringtrust.Done(r, *change)))))
 	})
 }
 
@@ -192,11 +194,11 @@ func (a *app) pnCAShow(dir *string) *cobra.Command {
 		if _, err := fmt.Fprintf(a.out, "CA  %s\n\n", ringtrust.CA(r)); err != nil {
 			return err
 		}
-		t := a.table(a.out, "PN", "STATE", "CERTIFICATE", "CA'S KEY", "TOKEN", "ADMITTED")
+		t := a.table(a.out, "PN", "NAME", "STATE", "CERTIFICATE", "CA'S KEY", "TOKEN", "ADMITTED").optional("NAME")
 		for _, m := range r.PNs {
-			t.add(m.Address, m.State, m.Certificate, ringtrust.Holds(m), m.Token, m.Admitted)
+			t.add(m.Address, m.Name, m.State, m.Certificate, ringtrust.Holds(m), m.Token, m.Admitted)
 			for _, f := range m.Former {
-				t.add(m.Address, "former", api.CertificateValid, ringtrust.Holds(api.RingMember{Holder: f.Holder}), f.Token, f.Admitted)
+				t.add(m.Address, "", "former", api.CertificateValid, ringtrust.Holds(api.RingMember{Holder: f.Holder}), f.Token, f.Admitted)
 			}
 		}
 		return t.end()

@@ -52,7 +52,7 @@ func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
 	defer admin.Close()
 	return screens.Run(ctx, screens.Config{
 		Client: admin, Ring: pn, Voicemail: pnadmin.NewMedia(pn, r.Domain),
-		Name: "at PN " + r.Self, Aside: figures, CommandLine: commandLine(onPN),
+		Name: "at PN " + r.Names().Of(r.Self), Aside: figures, CommandLine: commandLine(onPN),
 	})
 }
 
@@ -62,7 +62,7 @@ func pnBanner(ctx context.Context) string {
 	if err != nil {
 		return "The PN does not answer; 'journalctl -u bellwether-pn' says why."
 	}
-	known := len(r.PNs)
+	self, known := r.Names().Of(r.Self), len(r.PNs)
 	up := len(slices.DeleteFunc(r.PNs, func(p api.PN) bool { return !p.Up }))
-	return clean(fmt.Sprintf("PN %s of the ring %s; %d of %d PNs are up.", r.Self, r.Domain, up, known))
+	return clean(fmt.Sprintf("PN %s of the ring %s; %d of %d PNs are up.", self, r.Domain, up, known))
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -46,7 +47,7 @@ func countUp(s api.Status) (up int) {
 // ringHead is head for a ring.
 func ringHead(w io.Writer, s api.Status) {
 	_, _ = fmt.Fprintf(w, "Ring         %s, %d of %d PNs up\nAnswered by  PN %s, version %s\nUsers        %d registered, %d subscriber%s\nCalls        %d\n",
-		clean(s.Domain), countUp(s), len(s.Nodes), clean(s.Node), clean(s.Version), s.Users, s.Subscribers, ending(s.Subscribers), s.Calls)
+		clean(s.Domain), countUp(s), len(s.Nodes), clean(s.Ring.Names().Of(s.Node)), clean(s.Version), s.Users, s.Subscribers, ending(s.Subscribers), s.Calls)
 	printBacklog(w, s.Backlog)
 }
 
@@ -63,7 +64,7 @@ func (a *app) printPNs(w io.Writer, s api.Status) error {
 		if m.Up {
 			sip = m.SIP.String()
 		}
-		t.add(m.Address, s.NodeState(s.Nodes[i]), m.Tier, sip, s.Nodes[i].Version)
+		t.add(cmp.Or(m.Name, m.Address), s.NodeState(s.Nodes[i]), m.Tier, sip, s.Nodes[i].Version)
 	}
 	return t.end()
 }

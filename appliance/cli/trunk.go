@@ -58,7 +58,7 @@ func (a *app) printTrunks(all []api.Trunk) error {
 	if all[0].PN != "" {
 		t := a.table(a.out, "TRUNK", "PN", "SHARED", "SERVER", "STATE", "CALLS", "ROUTES", "CAUSE").spared("ROUTES").keyed("TRUNK")
 		for _, trunk := range all {
-			t.add(trunk.Name, trunk.PN, trunks.Shared(trunk), trunk.Server, trunk.State, trunk.Calls, trunk.Routes, trunk.Cause)
+			t.add(trunk.Name, cmp.Or(trunk.PNName, trunk.PN), trunks.Shared(trunk), trunk.Server, trunk.State, trunk.Calls, trunk.Routes, trunk.Cause)
 		}
 		return t.end()
 	}

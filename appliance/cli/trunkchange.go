@@ -57,7 +57,7 @@ func trunkFlags(f *pflag.FlagSet, s *api.TrunkSettings) {
 	f.BoolVar(&s.SpreadMedia, "spread-media", s.SpreadMedia, "relay at any node, if the other side allows that; false: pinned to the signalling address")
 	f.BoolVar(&s.SRTP, "srtp", s.SRTP, "offer SRTP with SDES")
 	f.BoolVar(&s.RequireSRTP, "require-srtp", s.RequireSRTP, "refuse calls without SRTP; implies --srtp")
-	f.StringVar(&s.PN, "pn", s.PN, "in a ring, the `ADDRESS` of the PN that runs the trunk; empty: this one")
+	f.StringVar(&s.PN, "pn", s.PN, "in a ring, the name or address of the `PN` that runs the trunk; empty: this one")
 	f.BoolVar(&s.Share, "share", s.Share, "in a ring, let the other PNs use the trunk, except for emergency calls")
 	f.BoolVar(&s.ShareEmergency, "share-emergency", s.ShareEmergency, "in a ring, let the other PNs use it for emergency calls, which then show this location")
 }

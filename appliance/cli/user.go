@@ -26,7 +26,7 @@ func (a *app) users() *cobra.Command {
 		}, a.printUsers),
 	}
 	users.Flags().StringVar(&q.Match, "match", "", "only users with this `TEXT` in the IMPI, the name or an identity")
-	users.Flags().StringVar(&q.Worker, "worker", "", "only users assigned to or served by this `WORKER`")
+	users.Flags().StringVar(&q.Worker, "worker", "", "only users assigned to or served by this `WORKER`, or in a ring this PN")
 	sorted(users, &q.Sort, api.UserColumns)
 	return plural(group("user", "Add, change and remove users, and show their registrations", []string{"registration"},
 		a.userAdd(), a.userSet(), a.userRemove(), a.userShow(), a.userServices(), a.userDeregister()), "users", users)

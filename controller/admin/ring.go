@@ -16,7 +16,7 @@ func (h *handler) ringRoutes() []Route {
 			return h.src.AskRing(r.Context(), api.RingQuery{Op: op, PN: pn, Force: force})
 		})
 	}
-	pn := required("pn", "The address of the PN's ring port.", "192.0.2.1:7500")
+	pn := required("pn", "The PN's name, its IP address if no other PN has that, or the address of its ring port.", "192.0.2.1:7500")
 	return []Route{{
 		ID: "getRing", Method: "GET", Path: api.PathRing, Role: api.Viewer,
 		Summary: "Get the PNs of the P2P-SIP ring beside the cluster", Response: api.Ring{},
@@ -40,5 +40,13 @@ func (h *handler) ringRoutes() []Route {
 		ID: "promotePN", Method: "POST", Path: api.PathRingPromote, Role: api.Administrator,
 		Summary: "Make an ordinary node a super node", Params: []Param{pn}, Response: Nullable{struct{}{}},
 		answer: aboutPN(api.PromoteOp),
+	}, {
+		ID: "setPN", Method: "POST", Path: api.PathRingPN, Role: api.Administrator,
+		Summary: "Change the name or the site of a PN", Params: []Param{pn}, Request: api.PNSettings{}, Response: Nullable{struct{}{}},
+		answer: named("pn", func(r *http.Request, pn string) (any, error) {
+			return received(func(r *http.Request, s api.PNSettings) (any, error) {
+				return h.src.AskRing(r.Context(), api.RingQuery{Op: api.SetPNOp, PN: pn, Settings: s})
+			})(r)
+		}),
 	}}
 }

@@ -22,12 +22,19 @@ type RingSource interface {
 	Promote(ctx context.Context, pn string) error
 }
 
+// PNSetter is a RingSource that changes the name and the site of a PN, which may be down.
+type PNSetter interface {
+	SetPN(ctx context.Context, pn string, s PNSettings) error
+}
+
 // RingQuery is a call of a RingSource, on its way to the process of a PN.
 type RingQuery struct {
 	Op    string `json:"op"`
 	PN    string `json:"pn,omitempty"`
 	User  string `json:"user,omitempty"`
 	Force bool   `json:"force,omitempty"`
+
+	Settings PNSettings `json:"settings,omitzero"`
 }
 
 // RingReply answers a RingQuery.
@@ -43,6 +50,7 @@ const (
 	LookupOp       = "lookup"
 	LeaveOp        = "leave"
 	PromoteOp      = "promote"
+	SetPNOp        = "set"
 )
 
 // Ask makes the call.
@@ -58,6 +66,10 @@ func (q RingQuery) Ask(ctx context.Context, s RingSource) (any, error) {
 		return nil, s.LeaveRing(ctx, q.PN, q.Force)
 	case PromoteOp:
 		return nil, s.Promote(ctx, q.PN)
+	case SetPNOp:
+		if setter, ok := s.(PNSetter); ok {
+			return nil, setter.SetPN(ctx, q.PN, q.Settings)
+		}
 	}
 	return nil, fmt.Errorf("the PN does not support the operation %.64q", q.Op)
 }

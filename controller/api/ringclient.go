@@ -1,7 +1,10 @@
 package api
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -14,6 +17,7 @@ const (
 	PathRingUser     = "/v1/ring/user"          // ?user= ; a RingUser
 	PathRingLeave    = "/v1/ring/leave"         // POST ?pn= (&force=true)
 	PathRingPromote  = "/v1/ring/promote"       // POST ?pn=
+	PathRingPN       = "/v1/ring/pn"            // POST ?pn= ; PNSettings
 )
 
 // Ring is that of RingSource.
@@ -31,16 +35,22 @@ func (c *Client) LookupUser(ctx context.Context, user string) (RingUser, error) 
 
 // LeaveRing is that of RingSource.
 func (c *Client) LeaveRing(ctx context.Context, pn string, force bool) error {
-	return c.changeRing(ctx, PathRingLeave, url.Values{"pn": {pn}, "force": {strconv.FormatBool(force)}})
+	return c.changeRing(ctx, PathRingLeave, url.Values{"pn": {pn}, "force": {strconv.FormatBool(force)}}, nil)
 }
 
 // Promote is that of RingSource.
 func (c *Client) Promote(ctx context.Context, pn string) error {
-	return c.changeRing(ctx, PathRingPromote, url.Values{"pn": {pn}})
+	return c.changeRing(ctx, PathRingPromote, url.Values{"pn": {pn}}, nil)
 }
 
-func (c *Client) changeRing(ctx context.Context, path string, q url.Values) error {
-	resp, err := c.call(ctx, http.MethodPost, path, q, nil)
+// SetPN is that of PNSetter.
+func (c *Client) SetPN(ctx context.Context, pn string, s PNSettings) error {
+	body, _ := json.Marshal(s) // its types always encode
+	return c.changeRing(ctx, PathRingPN, url.Values{"pn": {pn}}, bytes.NewReader(body))
+}
+
+func (c *Client) changeRing(ctx context.Context, path string, q url.Values, body io.Reader) error {
+	resp, err := c.call(ctx, http.MethodPost, path, q, body)
 	if err != nil {
 		return err
 	}

@@ -64,6 +64,7 @@ const (
 // RingMember is a PN that is in the ring, or has been given a certificate.
 type RingMember struct {
 	Address     string    `json:"address"`
+	Name        string    `json:"name,omitempty"`
 	State       string    `json:"state"`
 	Certificate string    `json:"certificate"`
 	Holder      bool      `json:"holder"`          // of the CA's key

@@ -80,6 +80,7 @@ type TrunkRemoval struct {
 // Trunk is a trunk with its state. The counters restart at a failover.
 type Trunk struct {
 	TrunkSettings
+	PNName      string   `json:"pn_name,omitempty"`
 	HasPassword bool     `json:"has_password"`
 	Routes      int      `json:"routes"`
 	Addresses   []string `json:"addresses,omitempty"` // of the cluster, to give to the provider

@@ -19,7 +19,7 @@ func (s *Backend) AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage
 	if len(groups) == 0 {
 		return nil, api.Errorf(api.NotFound, "the cluster has no pn worker").Advise("add one to workers in a node's configuration; see docs/reference/ring.md")
 	}
-	query, changes := adminquery.Ring, q.Op == api.LeaveOp || q.Op == api.PromoteOp
+	query, changes := adminquery.Ring, q.Op == api.LeaveOp || q.Op == api.PromoteOp || q.Op == api.SetPNOp
 	query.Idempotent = !changes
 	anyWorker := func(ctx context.Context, request []byte) (_ []byte, failure error) {
 		for _, g := range groups {

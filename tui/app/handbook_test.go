@@ -121,7 +121,7 @@ func sit(t *testing.T, recipe string) *window {
 		}
 	}
 	c.Drill = func(context.Context, func(string)) (string, error) { return "", nil }
-	c.Ring, c.Voicemail = viewtest.NewRing(4, 1), viewtest.NewVoicemail()
+	c.Ring, c.Voicemail = viewtest.NewRing(4, 1).Named("berlin", "hamburg", "cologne", "munich", "ship"), viewtest.NewVoicemail()
 	w := newWindow(t, admintest.Serve(t, known(t, &c)), &c.Status)
 	w.m.c, w.at = c, c.Now
 	w.tell(tea.WindowSizeMsg{Width: 80, Height: 24})

@@ -101,6 +101,7 @@ func ringCommands() []view.Command {
 	return []view.Command{
 		{Words: "pn list", Also: "ring", Ask: show},
 		{Words: "pn lookup", Takes: "USER", With: request(ring.Lookup)},
+		{Words: "pn set", Takes: "PN", Role: api.Administrator, Ask: request(ring.Set)(""), With: request(ring.Set)},
 		{Words: "pn leave", Takes: "PN", Role: api.Administrator, Ask: request(ring.Leave)(""), With: request(ring.Leave)},
 		{Words: "pn promote", Takes: "PN", Role: api.Administrator, Ask: request(ring.Promote)(""), With: request(ring.Promote)},
 	}

@@ -24,10 +24,10 @@ func planOf(r api.Ring, action, pn string) (Plan, error) {
 
 func newDialog(source api.RingSource, p Plan) form.Form { return form.New(dialog(source, p)) }
 
-// dialog shows a plan and carries it out. A leave cannot be undone, so the address must be typed.
+// dialog shows a plan and carries it out. A leave cannot be undone, so the PN must be named again.
 func dialog(source api.RingSource, p Plan) form.Spec {
-	const address = "address"
-	spec := form.Spec{Title: "pn " + p.Action + " " + p.PN, Verb: p.Action, Changes: api.Administrator, Within: changeTimeout}
+	const again = "pn"
+	spec := form.Spec{Title: "pn " + p.Action + " " + p.Label(), Verb: p.Action, Changes: api.Administrator, Within: changeTimeout}
 	var warnings []draw.Cell
 	for _, c := range p.cells() {
 		if c.Style == draw.Warn || c.Style == draw.Bad {
@@ -41,10 +41,10 @@ func dialog(source api.RingSource, p Plan) form.Spec {
 		spec.Verb += " by force"
 	}
 	if p.Action == Leave {
-		spec.Fields = []form.Field{{Name: address, Label: "Address", Hint: "type " + p.PN + " to confirm"}}
+		spec.Fields = []form.Field{{Name: again, Label: "PN", Hint: "type " + p.Label() + " to confirm"}}
 		spec.Check = func(v form.Values) map[string]string {
-			if strings.TrimSpace(v[address]) != p.PN {
-				return map[string]string{address: "type " + p.PN}
+			if !slices.Contains([]string{p.Label(), p.PN}, strings.TrimSpace(v[again])) {
+				return map[string]string{again: "type " + p.Label()}
 			}
 			return nil
 		}
@@ -66,7 +66,7 @@ func run(ctx context.Context, source api.RingSource, shown Plan) (string, error)
 	case p.SuperNodes != shown.SuperNodes || len(p.Warnings) > len(shown.Warnings) || !slices.Equal(p.Reattach, shown.Reattach) || (p.Refusal == "") != (shown.Refusal == ""):
 		return "", form.Changed{Spec: dialog(source, p), Err: errors.New("the ring has changed, so nothing was done; this is the new plan")}
 	case p.Action == Promote:
-		return p.PN + " is a super node", source.Promote(ctx, p.PN)
+		return p.Label() + " is a super node", source.Promote(ctx, p.PN)
 	}
-	return p.PN + " has left the ring", source.LeaveRing(ctx, p.PN, p.Refusal != "")
+	return p.Label() + " has left the ring", source.LeaveRing(ctx, p.PN, p.Refusal != "")
 }

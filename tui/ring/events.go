@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -23,7 +24,9 @@ type event struct {
 func addEvents(events []event, before, after api.Ring, now time.Time) []event {
 	var added []event
 	for _, p := range after.PNs {
-		add := func(text string, style draw.Style) { added = append(added, event{now, p.Address, text, style}) }
+		add := func(text string, style draw.Style) {
+			added = append(added, event{now, cmp.Or(p.Name, p.Address), text, style})
+		}
 		switch was, known := find(before, p.Address); {
 		case !p.Up && (was.Up || !known):
 			add("down", draw.Bad)
@@ -40,7 +43,7 @@ func addEvents(events []event, before, after api.Ring, now time.Time) []event {
 	}
 	for _, p := range before.PNs {
 		if _, known := find(after, p.Address); !known {
-			added = append(added, event{now, p.Address, "left", draw.Warn})
+			added = append(added, event{now, cmp.Or(p.Name, p.Address), "left", draw.Warn})
 		}
 	}
 	events = slices.Concat(added, events)

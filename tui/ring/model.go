@@ -12,6 +12,7 @@ import (
 // model is a ring with what the screens derive from it.
 type model struct {
 	api.Ring
+	names api.PNNames
 	arcs  arcs
 	index map[string]int // in PNs, by address
 	slots map[string]int // of letters and colours, by address
@@ -19,7 +20,7 @@ type model struct {
 }
 
 func newModel(r api.Ring) model {
-	m := model{Ring: r, arcs: arcsOf(r.PNs), index: map[string]int{}}
+	m := model{Ring: r, names: r.Names(), arcs: arcsOf(r.PNs), index: map[string]int{}}
 	for i, p := range r.PNs {
 		m.index[p.Address] = i
 	}
@@ -81,8 +82,8 @@ func (m model) style(address string) draw.Style {
 	return draw.Series(m.slots[address])
 }
 
-// name is a PN's letter and address.
-func (m model) name(address string) string { return m.letter(address) + " " + address }
+// name is a PN's letter, and its name or else its address.
+func (m model) name(address string) string { return m.letter(address) + " " + m.names.Of(address) }
 
 func (m model) styledName(address string) string {
 	return m.style(address).In(draw.Clean(m.name(address)))

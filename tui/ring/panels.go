@@ -31,6 +31,9 @@ func (s Screen) layout(w, h int) (l layout) {
 	if slices.ContainsFunc(s.ring.Value.PNs, func(p api.PN) bool { return p.Storage != nil }) {
 		l.detail++
 	}
+	if slices.ContainsFunc(s.ring.Value.PNs, func(p api.PN) bool { return Site(p) != "" }) {
+		l.detail++
+	}
 	if s.user != "" {
 		l.detail = frame + max(4, len(s.lookupLines(l.right-frame-1)))
 	}
@@ -114,7 +117,7 @@ func (s Screen) table() view.List {
 func tableWidth(m model) (w int) {
 	const others = 65
 	for _, p := range m.PNs {
-		w = max(w, len(p.Address))
+		w = max(w, len(m.names.Of(p.Address)))
 	}
 	return w + others
 }
@@ -177,6 +180,9 @@ func (s Screen) detail(p api.PN, w, h int) []string {
 		title = "No PN is selected"
 	default:
 		title, lines = m.name(p.Address), m.describe(p, w-3)
+		if p.Name != "" {
+			title += ", " + p.Address
+		}
 		if p.Address == m.Self {
 			note = draw.Dim.In("this PN")
 		}
@@ -188,7 +194,7 @@ func field(label, value string) string { return draw.Dim.In(draw.Fit(label, 8)) 
 
 func (m model) describe(p api.PN, w int) []string {
 	if !p.Up {
-		return append(draw.Paragraph(draw.Warn, "This PN is down. Start it, or remove it:", w), draw.Paragraph(draw.Normal, "bellwether pn remove "+p.Address, w)...)
+		return append(draw.Paragraph(draw.Warn, "This PN is down. Start it, or remove it:", w), draw.Paragraph(draw.Normal, "bellwether pn remove "+m.names.Of(p.Address), w)...)
 	}
 	tier, keeps := "ordinary node without a super node", "no users"
 	switch ordinary := len(m.attachedTo(p.Address)); {
@@ -211,6 +217,9 @@ func (m model) describe(p api.PN, w int) []string {
 		records = draw.Warn.In(fmt.Sprint(p.CallRecords, " queued for the cluster"))
 	}
 	lines := []string{field("Tier", tier), field("SIP", draw.Clean(sip)), field("Stores", keeps), field("CDRs", records)}
+	if site := Site(p); site != "" {
+		lines = slices.Insert(lines, 0, field("Site", draw.Clean(site)))
+	}
 	if p.Storage != nil {
 		lines = append(lines, field("Audio", audio(*p.Storage)))
 	}

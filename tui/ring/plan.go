@@ -15,17 +15,19 @@ import (
 // fullCopies is how many super nodes keep a user if there are enough.
 const fullCopies = 3
 
-// The actions of a Request. All but Lookup have a Plan.
+// The actions of a Request. Leave and Promote have a Plan.
 const (
 	Lookup  = "lookup"
 	Leave   = "leave"
 	Promote = "promote"
+	Set     = "set"
 )
 
 // Plan says what a change of the ring would do, without doing it.
 type Plan struct {
 	Action     string   `json:"action"`
 	PN         string   `json:"pn"`
+	Name       string   `json:"name,omitempty"`     // of PN
 	Moves      []Move   `json:"moves"`              // the largest first
 	Users      int      `json:"users"`              // that get another owner
 	Reattach   []string `json:"reattach,omitempty"` // ordinary nodes that need another super node
@@ -34,6 +36,8 @@ type Plan struct {
 	Warnings   []string `json:"warnings,omitempty"`
 	// Refusal is why the ring does this only by force; empty: it needs none.
 	Refusal string `json:"refusal,omitempty"`
+
+	names api.PNNames
 }
 
 // Move is a part of the circle that gets another owner.
@@ -44,15 +48,13 @@ type Move struct {
 	Users int     `json:"users"` // estimated from Share
 }
 
-func planned(r api.Ring, address string) (api.PN, error) {
-	p, ok := find(r, address)
-	switch {
-	case !ok:
-		return p, fmt.Errorf("the ring has no PN %.100q; see bellwether pn list", address)
-	case !p.Up:
-		return p, fmt.Errorf("%s is down; start it, or run bellwether pn remove %[1]s", address)
+// planned finds a PN that is up by what an operator calls it.
+func planned(r api.Ring, pn string) (api.PN, error) {
+	p, err := Find(r, pn)
+	if err == nil && !p.Up {
+		return p, fmt.Errorf("%s is down; start it, or run bellwether pn remove %[1]s", cmp.Or(p.Name, p.Address))
 	}
-	return p, nil
+	return p, err
 }
 
 // PlanLeave plans the leave of a PN. It fails for one that is unknown, down or a worker of a cluster.
@@ -62,12 +64,12 @@ func PlanLeave(r api.Ring, pn string) (Plan, error) {
 		return Plan{}, err
 	}
 	if leaver.Cluster {
-		return Plan{}, fmt.Errorf("%s is a worker of the cluster; remove the worker, and then have the ring forget the PN", pn)
+		return Plan{}, fmt.Errorf("%s is a worker of the cluster; remove the worker, then run bellwether pn forget", pn)
 	}
-	staying := filter(r.PNs, func(p api.PN) bool { return isSuper(p) && p.Address != pn })
-	plan := newPlan(r, Leave, pn, len(staying))
+	staying := filter(r.PNs, func(p api.PN) bool { return isSuper(p) && p.Address != leaver.Address })
+	plan := newPlan(r, Leave, leaver, len(staying))
 	for _, p := range r.PNs {
-		if p.Up && p.AttachedTo == pn {
+		if p.Up && p.AttachedTo == leaver.Address {
 			plan.Reattach = append(plan.Reattach, p.Address)
 		}
 	}
@@ -77,7 +79,7 @@ func PlanLeave(r api.Ring, pn string) (Plan, error) {
 	}
 	var refusals []string
 	if isSuper(leaver) && len(staying) == 0 {
-		refusals = append(refusals, fmt.Sprintf("%s is the last super node that is up: the ring would lose %s", pn, count(leaver.Users, "user")))
+		refusals = append(refusals, fmt.Sprintf("%s is the last super node that is up: the ring would lose %s", leaver.Address, count(leaver.Users, "user")))
 		if len(plan.Reattach) > 0 {
 			refusals = append(refusals, "promote "+plan.Reattach[0]+" first")
 		}
@@ -86,9 +88,9 @@ func PlanLeave(r api.Ring, pn string) (Plan, error) {
 		plan.Users = leaver.Users
 	}
 	if leaver.CallRecords > 0 {
-		refusals = append(refusals, fmt.Sprintf("%s would lose %s that the cluster does not have yet", pn, count(leaver.CallRecords, "call record")))
+		refusals = append(refusals, fmt.Sprintf("%s would lose %s that the cluster does not have yet", leaver.Address, count(leaver.CallRecords, "call record")))
 	}
-	plan.Refusal = strings.Join(refusals, "; ")
+	plan.Refusal = plan.names.In(strings.Join(refusals, "; "))
 	return plan, nil
 }
 
@@ -127,18 +129,18 @@ func PlanPromote(r api.Ring, pn string) (Plan, error) {
 		return Plan{}, fmt.Errorf("%s is a super node already", pn)
 	}
 	supers := filter(r.PNs, isSuper)
-	plan := newPlan(r, Promote, pn, len(supers)+1)
+	plan := newPlan(r, Promote, promoted, len(supers)+1)
 	part := 1 / float64(plan.SuperNodes)
 	for _, p := range supers {
-		move := Move{From: p.Address, To: pn, Share: p.Share * part, Users: int(math.Round(float64(p.Users) * part))}
+		move := Move{From: p.Address, To: promoted.Address, Share: p.Share * part, Users: int(math.Round(float64(p.Users) * part))}
 		plan.Moves, plan.Users = append(plan.Moves, move), plan.Users+move.Users
 	}
 	sortMoves(plan.Moves)
 	return plan, nil
 }
 
-func newPlan(r api.Ring, action, pn string, superNodes int) Plan {
-	plan := Plan{Action: action, PN: pn, Moves: []Move{}, SuperNodes: superNodes, Copies: min(superNodes, fullCopies)}
+func newPlan(r api.Ring, action string, pn api.PN, superNodes int) Plan {
+	plan := Plan{Action: action, PN: pn.Address, Name: pn.Name, names: r.Names(), Moves: []Move{}, SuperNodes: superNodes, Copies: min(superNodes, fullCopies)}
 	switch plan.Copies {
 	case 1:
 		plan.Warnings = append(plan.Warnings, "With one super node, its failure stops the ring.")
@@ -161,7 +163,7 @@ const maxMoves = 5
 // cells are the lines of the plan's text.
 func (p Plan) cells() (lines []draw.Cell) {
 	add := func(style draw.Style, format string, args ...any) {
-		lines = append(lines, draw.Cell{Text: draw.Clean(fmt.Sprintf(format, args...)), Style: style})
+		lines = append(lines, draw.Cell{Text: draw.Clean(p.names.In(fmt.Sprintf(format, args...))), Style: style})
 	}
 	switch {
 	case p.Action == Promote:
@@ -199,6 +201,9 @@ func (p Plan) cells() (lines []draw.Cell) {
 	}
 	return lines
 }
+
+// Label is the PN's name, or else its address.
+func (p Plan) Label() string { return cmp.Or(p.Name, p.PN) }
 
 // String returns the plan as lines of text, without a newline at the end.
 func (p Plan) String() string {

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/tui/form"
 	"bellwether/tui/view"
 	"bellwether/tui/voicemail"
 )
 
-// Request is a message to a Screen: look a user up, or show the plan for a PN, by default
+// Request is a message to a Screen: look a user up, or show the plan or the form for a PN, by default
 // for the one that answers.
 type Request struct{ Action, Target string }
 
@@ -119,6 +120,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 			return s, []view.Ask{view.Open{Screen: newTables(s.ring.Value, pn.Address)}}
 		}},
 		{On: []string{"f"}, Help: "find user", Hint: true, Off: unread, Do: prompt(Lookup)},
+		{On: []string{"e"}, Help: "edit", Hint: true, Role: api.Administrator, Off: unselected, Do: func() (view.Screen, []view.Ask) { return s, s.edit(c, pn.Address) }},
 		plan("L", Leave), plan("P", Promote), messages, mailboxes,
 	}
 	if filter, _ := s.list.Filter(); s.user != "" && filter == "" {
@@ -204,14 +206,25 @@ func (s Screen) planOf(r Request) (Plan, error) {
 	if s.ring.Err != nil {
 		return Plan{}, s.ring.Err
 	}
-	return planOf(s.ring.Value.Ring, r.Action, cmp.Or(r.Target, s.ring.Value.Self))
+	return planOf(s.ring.Value.Ring, r.Action, r.Target)
 }
 
-// plan opens the dialog of a plan, or says why there is none.
+// plan opens the dialog of a request, or says why there is none.
 func (s Screen) plan(c *view.Context, r Request) []view.Ask {
+	if r.Action == Set {
+		return s.edit(c, r.Target)
+	}
 	plan, err := s.planOf(r)
 	if err != nil {
 		return []view.Ask{view.Say{Text: r.Action + ": " + err.Error(), Bad: true}}
 	}
 	return []view.Ask{view.Open{Screen: newDialog(c.Ring, plan), Modal: true}}
+}
+
+func (s Screen) edit(c *view.Context, pn string) []view.Ask {
+	p, err := Find(s.ring.Value.Ring, pn)
+	if err != nil {
+		return []view.Ask{view.Say{Text: Set + ": " + err.Error(), Bad: true}}
+	}
+	return []view.Ask{view.Open{Screen: form.New(settingsForm(c.Ring, p)), Modal: true}}
 }

@@ -170,3 +170,26 @@ func TestAClusterWithoutARingSaysHowToGetOne(t *testing.T) {
 		t.Errorf("it has %d keys and shows\n%s", len(s.Keys(&c)), got)
 	}
 }
+
+func TestAPNIsShownAndChangedByItsName(t *testing.T) {
+	s := open(t, viewtest.NewRing(3, 0).Named("berlin", "hamburg"))
+	shows := func(want ...string) {
+		t.Helper()
+		for _, text := range want {
+			if all := draw.Plain(strings.Join(s.Lines(), "\n")); !strings.Contains(all, text) {
+				t.Errorf("the screen lacks %q:\n%s", text, all)
+			}
+		}
+	}
+	shows("A berlin, 192.0.2.1:7500", "B hamburg", "C 192.0.2.3:7500", "Site    berlin")
+	r, _ := s.ring.Ring(t.Context())
+	plan, err := PlanLeave(r, "hamburg")
+	if text := plan.String(); err != nil || plan.PN != viewtest.PN(2) || !strings.HasPrefix(text, "hamburg hands over") || !strings.Contains(text, "to berlin") {
+		t.Errorf("the plan for %s is %s, %v", plan.PN, text, err)
+	}
+	spec := settingsForm(s.ring, r.PNs[1])
+	if _, err := spec.Send(t.Context(), nil, map[string]string{"name": "hamburg", "site": "", "area": " 040"}); err != nil {
+		t.Error(err)
+	}
+	s.changed(`set 192.0.2.2:7500 {"site":"","area_code":"040"}`)
+}

@@ -39,7 +39,7 @@ func position(id string) float64 {
 
 func shortID(id string) string { return id[:min(len(id), 8)] }
 
-func (s tables) Title() string { return s.pn }
+func (s tables) Title() string { return s.read.Value.names.Of(s.pn) }
 
 func (tables) Tiled() {}
 

@@ -50,7 +50,7 @@ func dialog(c *view.Context, change api.RingTrustChange) view.Ask {
 				return "", err
 			}
 			shown.Store(&r)
-			effects, err := Effects(r, api.RingTrustChange{Op: change.Op, PN: Named(r, change.PN)})
+			effects, err := Effects(r, api.RingTrustChange{Op: change.Op, PN: r.Names().Address(change.PN)})
 			return strings.Join(effects, " "), err
 		},
 	}
@@ -71,7 +71,7 @@ func dialog(c *view.Context, change api.RingTrustChange) view.Ask {
 			return api.RingTrustChange{Op: change.Op, Token: text}, ""
 		}
 	case api.RemovePNOp:
-		spec.Fields = []form.Field{{Name: field, Label: "Address", Hint: "type " + change.PN + " to confirm"}}
+		spec.Fields = []form.Field{{Name: field, Label: "PN", Hint: "type " + change.PN + " to confirm"}}
 		read = func(text string) (api.RingTrustChange, string) {
 			if text != change.PN {
 				return change, "type " + change.PN
@@ -87,14 +87,16 @@ func dialog(c *view.Context, change api.RingTrustChange) view.Ask {
 	}
 	spec.Send = func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
 		change, _ := read(strings.TrimSpace(v[field]))
+		var names api.PNNames
 		if r := shown.Load(); r != nil { // the dialog has named the PNs that a finish locks out
-			change.PN, change.Force = Named(*r, change.PN), change.Op == api.FinishCAOp && lacking(*r) != nil
+			names = r.Names()
+			change.PN, change.Force = names.Address(change.PN), change.Op == api.FinishCAOp && lacking(*r) != nil
 		}
 		r, err := source.ChangeTrust(ctx, change)
 		if r.Token != "" {
 			return view.Open{Screen: tokenScreen(r)}, err
 		}
-		return view.Say{Text: Done(r, change)}, err
+		return view.Say{Text: names.In(Done(r, change))}, err
 	}
 	spec.Done = func(result any) []view.Ask { return []view.Ask{view.Close{}, result} }
 	return view.Open{Screen: form.New(spec), Modal: true}

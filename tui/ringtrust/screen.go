@@ -1,6 +1,7 @@
 package ringtrust
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -74,13 +75,13 @@ func (s Screen) items(c *view.Context) (all []view.Item) {
 	}
 	if s.tokens {
 		for _, t := range slices.Backward(s.Value.Tokens) {
-			all = append(all, view.Item{ID: t.ID, Cells: []draw.Cell{draw.Text(t.ID), state(t.State), when(t.Created), when(t.Expires), draw.Text(strings.Join(t.Admitted, ", "))}})
+			all = append(all, view.Item{ID: t.ID, Cells: []draw.Cell{draw.Text(t.ID), state(t.State), when(t.Created), when(t.Expires), draw.Text(s.Value.Names().In(strings.Join(t.Admitted, ", ")))}})
 		}
 		return all
 	}
 	for _, m := range s.Value.PNs {
 		all = append(all, view.Item{ID: m.Address, Cells: []draw.Cell{
-			draw.Text(m.Address), state(m.State), state(m.Certificate), draw.Text(Holds(m)), draw.Text(m.Token), when(m.Admitted),
+			draw.Text(cmp.Or(m.Name, m.Address)), state(m.State), state(m.Certificate), draw.Text(Holds(m)), draw.Text(m.Token), when(m.Admitted),
 		}})
 	}
 	return all
@@ -103,7 +104,9 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 	chosen := s.list.Chosen(items)
 	key := func(on, help string, hint bool, change api.RingTrustChange) view.Key {
 		k := view.Key{On: []string{on}, Help: help, Hint: hint, Role: api.Administrator, Do: func() (view.Screen, []view.Ask) {
-			return s, []view.Ask{dialog(c, change)}
+			typed := change
+			typed.PN = s.Value.Names().Of(change.PN)
+			return s, []view.Ask{dialog(c, typed)}
 		}}
 		if _, err := Effects(s.Value, change); !s.Read {
 			k.Off = "the ring is not loaded yet"

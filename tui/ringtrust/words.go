@@ -6,8 +6,8 @@
 package ringtrust
 
 import (
+	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 
@@ -31,18 +31,6 @@ func lacking(r api.RingTrust) []string {
 	return addresses(r, func(m api.RingMember) bool { return m.Certificate == api.CertificateMissing })
 }
 
-// Named adds the port to an IP address that only one PN has.
-func Named(r api.RingTrust, name string) string {
-	matches := addresses(r, func(m api.RingMember) bool {
-		host, _, _ := net.SplitHostPort(m.Address)
-		return host == name
-	})
-	if len(matches) == 1 {
-		return matches[0]
-	}
-	return name
-}
-
 // CA describes the ring's CA.
 func CA(r api.RingTrust) string {
 	switch {
@@ -63,7 +51,17 @@ func Holds(m api.RingMember) string {
 }
 
 // Advice says what the operator has yet to do.
-func Advice(r api.RingTrust) (lines []string) {
+func Advice(r api.RingTrust) []string { return named(r, advice(r)) }
+
+func named(r api.RingTrust, lines []string) []string {
+	names := r.Names()
+	for i, line := range lines {
+		lines[i] = names.In(line)
+	}
+	return lines
+}
+
+func advice(r api.RingTrust) (lines []string) {
 	switch missing := strings.Join(lacking(r), ", "); {
 	case r.CA == "":
 		return []string{"No PN can be locked out until the ring has its own CA: upgrade all PNs, then run 'bellwether pn ca replace' at one."}
@@ -87,6 +85,14 @@ func Advice(r api.RingTrust) (lines []string) {
 
 // Effects says what a change will do, or why it cannot be made here.
 func Effects(r api.RingTrust, c api.RingTrustChange) ([]string, error) {
+	lines, err := effects(r, c)
+	if err != nil {
+		return nil, errors.New(r.Names().In(err.Error()))
+	}
+	return named(r, lines), nil
+}
+
+func effects(r api.RingTrust, c api.RingTrustChange) ([]string, error) {
 	at := slices.IndexFunc(r.PNs, func(m api.RingMember) bool { return m.Address == c.PN })
 	switch all := holders(r); {
 	case c.Op == api.ReplaceCAOp:
@@ -156,7 +162,8 @@ func formerRemoval(m api.RingMember) ([]string, error) {
 	return lines, nil
 }
 
-// Done says what a change has done, but for one that returns a token.
+// Done says what a change has done, but for one that returns a token. It has the address of the PN,
+// since a removal ends the name.
 func Done(r api.RingTrust, c api.RingTrustChange) string {
 	switch c.Op {
 	case api.RevokeTokenOp:

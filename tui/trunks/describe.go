@@ -61,7 +61,7 @@ func at(word string, at time.Time) string {
 func status(t api.Trunk) []view.Property {
 	return append([]view.Property{
 		{Label: "State", Value: draw.Cell{Text: t.State + at(" since ", t.Since), Style: stateStyle(t)}},
-		view.Prop("Cause", t.Cause), view.Prop("PN", t.PN), view.Prop("Shared", when(t.PN != "", Shared(t))),
+		view.Prop("Cause", t.Cause), view.Prop("PN", cmp.Or(t.PNName, t.PN)), view.Prop("Shared", when(t.PN != "", Shared(t))),
 		view.Prop("Our address", when(len(t.Addresses) > 0, strings.Join(t.Addresses, " or ")+when(!t.Register, " (give this to the provider)"))),
 		view.Prop("Media at", strings.Join(t.MediaAddresses, ", ")),
 		view.Prop("Calls", fmt.Sprintf("%s now; %d in, %d out, %d failed", calls(t), t.Incoming, t.Outgoing, t.Failed)),

@@ -194,3 +194,9 @@ func removeRouteForm(r api.Route) form.Spec {
 			return c.RemoveRoutes(ctx, api.RouteRemoval{Route: r})
 		})
 }
+
+// withPNName returns the settings of a trunk as an operator writes them.
+func withPNName(t api.Trunk) api.TrunkSettings {
+	t.PN = cmp.Or(t.PNName, t.PN)
+	return t.TrunkSettings
+}

@@ -41,7 +41,7 @@ func (s Screen) items() (items []view.Item) {
 	for _, t := range s.reader.Value {
 		items = append(items, view.Item{ID: t.Name, Order: []float64{3: float64(t.Calls), float64(t.Routes)}, Cells: []draw.Cell{
 			draw.Text(t.Name), view.StateCell(api.State(t.State)), draw.Text(t.Server), draw.Text(calls(t)), draw.Text(fmt.Sprint(t.Routes)),
-			draw.Text(t.PN), draw.Text(Shared(t)),
+			draw.Text(cmp.Or(t.PNName, t.PN)), draw.Text(Shared(t)),
 		}[:len(s.list.Columns)]})
 	}
 	return items
@@ -73,7 +73,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 		key(s, "o", "routes", "", "", view.Open{Screen: NewRoutes()}),
 		key(s, "x", "explain", "", "", Explain("")),
 		key(s, "T", "test", api.Operator, off, view.Say{Text: "testing trunk " + t.Name + " ..."}, Test(t.Name)),
-		key(s, "e", "edit", api.Administrator, off, dialog(trunkForm(t.TrunkSettings, t.PN != ""))),
+		key(s, "e", "edit", api.Administrator, off, dialog(trunkForm(withPNName(t), t.PN != ""))),
 		key(s, "d", "remove", api.Administrator, off, dialog(removeTrunkForm(t))),
 		key(s, "u", "callers", "", "", view.Open{Screen: NewCallers()}),
 		key(s, "c", "certificates", api.Administrator, cmp.Or(off, c.NoFiles), dialog(certificatesForm(t.TrunkSettings))),

@@ -5,6 +5,7 @@ import (
 	"crypto/sha1"
 	"encoding/binary"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -18,7 +19,7 @@ import (
 // Ring is an api.RingSource whose PNs have 64 virtual nodes each, and 1000 users together.
 // It is not safe for concurrent use.
 type Ring struct {
-	PNs     []api.PN // only Address, Up, Tier, AttachedTo and CallRecords are read
+	PNs     []api.PN // without their shares, users and SIP addresses
 	Cuts    []api.RingCut
 	Err     error    // of every call
 	Changes []string // that were asked for
@@ -36,6 +37,14 @@ func NewRing(supers, ordinary int) *Ring {
 			p.Tier, p.AttachedTo = api.OrdinaryNode, PN(min(2, supers))
 		}
 		r.PNs = append(r.PNs, p)
+	}
+	return r
+}
+
+// Named gives the first PNs of a ring names, and sites of the same names.
+func (r *Ring) Named(names ...string) *Ring {
+	for i, name := range names {
+		r.PNs[i].Name, r.PNs[i].Site = name, name
 	}
 	return r
 }
@@ -75,7 +84,7 @@ func (r *Ring) Ring(context.Context) (api.Ring, error) {
 	for i := range out.PNs {
 		p := &out.PNs[i]
 		if !p.Up {
-			*p = api.PN{Address: p.Address}
+			*p = api.PN{Address: p.Address, Name: p.Name}
 			continue
 		}
 		for _, v := range places {
@@ -135,5 +144,12 @@ func (r *Ring) LeaveRing(_ context.Context, pn string, force bool) error {
 // Promote notes the change.
 func (r *Ring) Promote(_ context.Context, pn string) error {
 	r.Changes = append(r.Changes, "promote "+pn)
+	return r.Err
+}
+
+// SetPN notes the change.
+func (r *Ring) SetPN(_ context.Context, pn string, s api.PNSettings) error {
+	fields, _ := json.Marshal(s) // its types always encode
+	r.Changes = append(r.Changes, "set "+pn+" "+string(fields))
 	return r.Err
 }

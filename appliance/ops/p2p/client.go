@@ -132,6 +132,12 @@ func (c Client) Promote(ctx context.Context, pn string) error {
 	return err
 }
 
+// SetPN is that of api.PNSetter.
+func (c Client) SetPN(ctx context.Context, pn string, s api.PNSettings) error {
+	_, err := post[none](ctx, c, api.PathRingPN, url.Values{"pn": {pn}}, s)
+	return err
+}
+
 // SetPassword is pn.PN.SetPassword.
 func (c Client) SetPassword(ctx context.Context, user, password string) (api.RingUser, error) {
 	return passwordRoute.call(ctx, c, passwordRequest{user, password})

@@ -66,6 +66,7 @@ var Calls = []struct {
 	{api.Viewer, "GET /v1/ring/user?user=x", ""},
 	{api.Administrator, "POST /v1/ring/leave?pn=x", ""},
 	{api.Administrator, "POST /v1/ring/promote?pn=x", ""},
+	{api.Administrator, "POST /v1/ring/pn?pn=x", `{"name":"munich"}`},
 	{api.Viewer, "GET /v1/voicemail/mailbox?user=x", ""},
 	{api.Administrator, "PUT /v1/voicemail/mailbox?user=x", `{}`},
 	{api.Administrator, "DELETE /v1/voicemail/mailbox?user=x", ""},

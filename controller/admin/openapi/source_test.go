@@ -157,6 +157,7 @@ func (source) VoiceMessage(context.Context, string, string) ([]byte, error) {
 }
 
 func (source) LeaveRing(context.Context, string, bool) error            { return nil }
+func (source) SetPN(context.Context, string, api.PNSettings) error      { return nil }
 func (source) Promote(context.Context, string) error                    { return nil }
 func (source) RemoveMailbox(context.Context, string) error              { return nil }
 func (source) DeleteVoiceMessage(context.Context, string, string) error { return nil }
