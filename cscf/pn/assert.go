@@ -3,6 +3,8 @@ package pn
 import (
 	"bytes"
 
+	"bellwether/cscf/pn/calls"
+	"bellwether/cscf/pn/directory"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/reach"
@@ -17,23 +19,23 @@ import (
 func (p *PN) assertCaller(j *job, m *sipmsg.Message) {
 	switch from, _ := m.From(); {
 	case j.caller == "":
-	case !anonymous(from.URI) && !m.WithholdsIdentity():
+	case !directory.Anonymous(from.URI) && !m.WithholdsIdentity():
 		m.Add(sipmsg.PAssertedIdentity, "<"+j.caller+">")
 	case p.peersHideLeg():
 		leg := private.LegOf(m)
 		leg.Withheld = dialplan.UserOf(j.caller)
 		private.SetLeg(m, leg)
 	}
-	reach.ShowCaller(p.state(), p.cfg.Home.Domain, j.caller, m)
+	reach.ShowCaller(p.Directory.State(), p.cfg.Home.Domain, j.caller, m)
 }
 
 // assertCallee names the user whose phone answers a call from a trunk.
 func (p *PN) assertCallee(j *job, t *transaction.Target, resp *sipmsg.Message) {
-	if resp.Status()/100 != 2 || t.Message == nil || trunkOf(j.r.Message) == "" {
+	if resp.Status()/100 != 2 || t.Message == nil || calls.TrunkOf(j.r.Message) == "" {
 		return
 	}
-	if user := p.identity(uriIn(t.Message, sipmsg.PCalledPartyID)); user != "" {
-		resp.Set(sipmsg.PAssertedIdentity, reach.Answerer(p.state(), user, resp))
+	if user := p.Directory.Identity(t.Message.URIIn(sipmsg.PCalledPartyID)); user != "" {
+		resp.Set(sipmsg.PAssertedIdentity, reach.Answerer(p.Directory.State(), user, resp))
 	}
 }
 

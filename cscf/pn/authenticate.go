@@ -1,13 +1,18 @@
 package pn
 
 import (
-	"bytes"
+	"crypto/rand"
 	"maps"
+	mathrand "math/rand/v2"
 	"net/netip"
 	"strings"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/sipmsg"
@@ -15,42 +20,55 @@ import (
 	"bellwether/cscf/transaction"
 )
 
+// authenticator is what a PN knows of its challenges. sipMu guards it.
+type authenticator struct {
+	domain   string
+	dir      *directory.Directory
+	digest   *digest.Server
+	uses     map[string]*digest.Uses
+	logGuess rate.Sometimes
+}
+
+// newAuthenticator keeps the counts of nonces in memory, so a nonce is good only in this run of this PN.
+func newAuthenticator(domain string, dir *directory.Directory) authenticator {
+	return authenticator{
+		domain: domain, dir: dir,
+		digest: digest.NewServer(digest.Config{Secret: []byte(rand.Text()), Server: mathrand.Uint32()}),
+		uses:   map[string]*digest.Uses{}, logGuess: rate.Sometimes{Interval: time.Second},
+	}
+}
+
 // credentials returns a request's digest credentials for the domain.
-func (p *PN) credentials(m *sipmsg.Message, h sipmsg.Header) (digest.Credentials, bool) {
+func (au *authenticator) credentials(m *sipmsg.Message, h sipmsg.Header) (digest.Credentials, bool) {
 	for v := range m.Values(h) {
-		if c, err := digest.Parse(v); err == nil && strings.EqualFold(c.Realm, p.cfg.Home.Domain) && c.Response != "" {
+		if c, err := digest.Parse(v); err == nil && strings.EqualFold(c.Realm, au.domain) && c.Response != "" {
 			return c, true
 		}
 	}
 	return digest.Credentials{}, false
 }
 
-func anonymous(from string) bool {
-	u, _ := sipmsg.ParseURI(from)
-	return strings.EqualFold(u.User, "anonymous")
-}
-
 // sender returns the user who must have sent a request: that of From, or for an
 // anonymous one that of the credentials.
-func (p *PN) sender(m *sipmsg.Message) string {
+func (au *authenticator) sender(m *sipmsg.Message) string {
 	from, _ := m.From()
-	if !anonymous(from.URI) {
-		return p.identity(from.URI)
+	if !directory.Anonymous(from.URI) {
+		return au.dir.Identity(from.URI)
 	}
-	if user, answers := p.digestUser(m); answers {
+	if user, answers := au.digestUser(m); answers {
 		return user
 	}
-	return p.identity("sip:anonymous@" + p.cfg.Home.Domain)
+	return au.dir.Identity("sip:anonymous@" + au.domain)
 }
 
 // digestUser returns the user of a request's credentials, and whether it has any.
-func (p *PN) digestUser(m *sipmsg.Message) (string, bool) {
-	c, ok := p.credentials(m, sipmsg.ProxyAuthorization)
+func (au *authenticator) digestUser(m *sipmsg.Message) (string, bool) {
+	c, ok := au.credentials(m, sipmsg.ProxyAuthorization)
 	if !ok {
 		return "", false
 	}
 	name, _, _ := strings.Cut(c.Username, "@")
-	return p.identity("sip:" + name + "@" + p.cfg.Home.Domain), true
+	return au.dir.Identity("sip:" + name + "@" + au.domain), true
 }
 
 // correctFrom makes a phone's INVITE that follows a REFER that of the user whose credentials it has,
@@ -59,11 +77,11 @@ func (p *PN) correctFrom(m *sipmsg.Message, from transaction.Peer) bool {
 	if m.ToTag() != "" {
 		home.CorrectFromByRoute(m)
 	}
-	if !isInitial(m) || !p.referrals.Expected(time.Now()) {
+	if !isInitial(m) || !p.Calls.Referrals.Expected(time.Now()) {
 		return false
 	}
-	user, _ := p.digestUser(m)
-	if user == "" || user == p.sender(m) || p.referrals.Leg(transferee(from.Flow), m, time.Now()).Reason != private.Transfer {
+	user, _ := p.auth.digestUser(m)
+	if user == "" || user == p.auth.sender(m) || p.Calls.Referrals.Leg(transferee(from.Flow), m, time.Now()).Reason != private.Transfer {
 		return false
 	}
 	home.CorrectFrom(m, user)
@@ -72,41 +90,41 @@ func (p *PN) correctFrom(m *sipmsg.Message, from transaction.Peer) bool {
 
 // source returns the address of the phone that has sent a request, to this PN or another one.
 func (p *PN) source(r *transaction.Request, m *sipmsg.Message) netip.AddrPort {
-	var flow flowToken
+	var flow flowtoken.Token
 	switch {
 	case r.From.Group == 0:
 		return r.From.Flow.Remote
 	case m.Method() == "REGISTER":
-		flow, _ = p.sealer.open(pathScope, top(m, sipmsg.Path))
+		flow, _ = p.sealer.Open(flowtoken.PathScope, m.Top(sipmsg.Path))
 	default:
-		flow, _ = p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute))
+		flow, _ = p.sealer.Open(flowtoken.ScopeOf(m), m.Top(sipmsg.RecordRoute))
 	}
 	return flow.Remote
 }
 
 // authenticate reports whether a request is the user's, and else answers it. Somebody
 // who is no subscriber gets the same answers as one with a wrong password.
-func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) bool {
+func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a directory.Account) bool {
 	status, challenge, answer := 407, sipmsg.ProxyAuthenticate, sipmsg.ProxyAuthorization
 	if m.Method() == "REGISTER" {
 		status, challenge, answer = 401, sipmsg.WWWAuthenticate, sipmsg.Authorization
 	}
 	source := p.source(r, m).String() // a nonce proves that the phone receives there
-	c, answered := p.credentials(m, answer)
+	c, answered := p.auth.credentials(m, answer)
 	now := time.Now()
 	if answered {
-		uses := p.uses[a.aor]
+		uses := p.auth.uses[a.AOR]
 		if uses == nil {
 			uses = new(digest.Uses)
 		}
-		ha1, _ := a.ha1(c.Algorithm, c.Username) // without one no answer is right
-		switch verdict := p.digest.CheckFrom(source, c, m.Method(), ha1, uses, now); {
+		ha1, _ := a.HA1(c.Algorithm, c.Username) // without one no answer is right
+		switch verdict := p.auth.digest.CheckFrom(source, c, m.Method(), ha1, uses, now); {
 		case verdict == digest.Right:
-			p.uses[a.aor] = uses
+			p.auth.uses[a.AOR] = uses
 			return true
 		case verdict == digest.Stale:
 			now = uses.NonceTime(now)
-		case !p.ring.Settled() || !p.authoritative(a): // it may have been changed at a PN that is cut off
+		case !p.Peers.Ring.Settled() || !p.Directory.Authoritative(a): // it may have been changed at a PN that is cut off
 			p.reply(r, 480, sipmsg.WrongCredentials, (*sipmsg.Message).RetryLater)
 			return false
 		default:
@@ -116,37 +134,27 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a account) 
 	}
 	agent, _ := m.Value(sipmsg.UserAgent)
 	offered := digest.Offered(agent, func(alg digest.Algorithm) bool {
-		_, ok := a.ha1(alg, "")
+		_, ok := a.HA1(alg, "")
 		return ok
 	})
 	r.ReplyStateless(status, "", func(resp *sipmsg.Message) {
-		for _, v := range p.digest.ChallengesFor(source, p.cfg.Home.Domain, offered, answered, now) {
+		for _, v := range p.auth.digest.ChallengesFor(source, p.cfg.Home.Domain, offered, answered, now) {
 			resp.Add(challenge, v)
 		}
 	})
 	return false
 }
 
-// authoritative reports whether an account's password, or its lack of one, is the ring's.
-// The records may have come since the account was read.
-func (p *PN) authoritative(a account) bool {
-	if !p.ring.Complete() {
-		return false
-	}
-	records, err := p.ring.Get(a.aor)
-	return err == nil && bytes.Equal(readAccount(a.aor, plain(visible(a.aor, records))).password, a.password)
-}
-
-func (p *PN) forgetNonces(now time.Time) {
-	maps.DeleteFunc(p.uses, func(_ string, u *digest.Uses) bool { return u.Until(p.digest.Lifetime()).Before(now) })
+func (au *authenticator) forgetNonces(now time.Time) {
+	maps.DeleteFunc(au.uses, func(_ string, u *digest.Uses) bool { return u.Until(au.digest.Lifetime()).Before(now) })
 }
 
 // originate authenticates a request at its sender's own PN, or else at the owner.
-func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
+func (p *PN) originate(j *job, m *sipmsg.Message, a directory.Account) {
 	if j.r == nil || !p.authenticate(j.r, m, a) {
 		return
 	}
-	j.caller = a.aor
+	j.caller = a.AOR
 	if p.subscribe(j, m, a) {
 		return
 	}
@@ -155,10 +163,10 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 		p.admitRefer(j, m, func() { p.routeOn(j, m) })
 		return
 	}
-	if p.replaces(j, m, a.aor, func() { p.routeOn(j, m) }) || p.dialled(j, m, a) || p.pickUp(j, m) {
+	if p.replaces(j, m, a.AOR, func() { p.routeOn(j, m) }) || p.dialled(j, m, a) || p.pickUp(j, m) {
 		return
 	}
-	if code := reach.DialledCode(p.state(), p.cfg.Home.Domain, m); code != "" && isInitial(m) && p.identity(m.RequestURI()) != "" && !reach.WithholdOnce(m, code) {
+	if code := reach.DialledCode(p.Directory.State(), p.cfg.Home.Domain, m); code != "" && isInitial(m) && p.Directory.Identity(m.RequestURI()) != "" && !reach.WithholdOnce(m, code) {
 		p.applyCode(j, m, code)
 		return
 	}
@@ -168,11 +176,21 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a account) {
 // routeOn sends an authenticated request to its target.
 func (p *PN) routeOn(j *job, m *sipmsg.Message) {
 	p.assertCaller(j, m)
-	if isInitial(m) && p.callOut(j, m, j.caller, p.callerOf(m)) {
+	if isInitial(m) && p.callOut(j, m, j.caller, p.sealer.CallerOf(m)) {
 		return
 	}
 	if p.setStage(m, terminating); m.ToTag() != "" {
 		p.setStage(m, inDialog)
 	}
 	p.route(j, m)
+}
+
+// contradicts reports whether a request has another password than a copy. Only the owner may refuse that.
+func (au *authenticator) contradicts(m *sipmsg.Message, h sipmsg.Header, a directory.Account) bool {
+	c, answered := au.credentials(m, h)
+	if !answered {
+		return false
+	}
+	ha1, _ := a.HA1(c.Algorithm, c.Username)
+	return au.digest.CheckFrom("", c, m.Method(), ha1, new(digest.Uses), time.Now()) == digest.Wrong
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
 )
 
@@ -15,22 +16,22 @@ const (
 	endCallbacksService = "end callbacks" // their numbers
 )
 
-func (p *PN) handleCallbacks() {
-	handleAll(p, putCallbackService, func(cb trunkstatus.Callback) (bool, error) {
-		p.trunks.PutCallback(cb)
+func (ts *Trunks) handleCallbacks() {
+	peers.HandleAll(ts.peers, putCallbackService, func(cb trunkstatus.Callback) (bool, error) {
+		ts.PutCallback(cb)
 		return true, nil
 	})
-	handleAll(p, endCallbacksService, func(numbers []string) (bool, error) {
-		p.trunks.Report(trunkstatus.Query{EndCallbacks: numbers})
+	peers.HandleAll(ts.peers, endCallbacksService, func(numbers []string) (bool, error) {
+		ts.Report(trunkstatus.Query{EndCallbacks: numbers})
 		return true, nil
 	})
 }
 
 // shareCallback is that of ibcf.Site.
-func (p *PN) shareCallback(cb trunkstatus.Callback) {
-	go askAll(p.ctx, p, putCallbackService, cb, func(chord.Peer, bool) {})
+func (ts *Trunks) shareCallback(cb trunkstatus.Callback) {
+	go peers.AskAll(ts.ctx, ts.peers, putCallbackService, cb, func(chord.Peer, bool) {})
 }
 
-func (p *PN) endCallbacks(ctx context.Context, numbers []string) {
-	askAll(ctx, p, endCallbacksService, numbers, func(chord.Peer, bool) {})
+func (ts *Trunks) endCallbacks(ctx context.Context, numbers []string) {
+	peers.AskAll(ctx, ts.peers, endCallbacksService, numbers, func(chord.Peer, bool) {})
 }

@@ -3,31 +3,17 @@ package pn
 import (
 	"slices"
 
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
 
-// recordedFlow returns the flow in a dialog's route set, which is the Route below the stage.
-func (p *PN) recordedFlow(m *sipmsg.Message) (flowToken, bool) {
-	routes := slices.Collect(m.Elements(sipmsg.Route))
-	if len(routes) != 2 {
-		return flowToken{}, false
-	}
-	return p.sealer.open(scopeOf(m), routes[1])
-}
-
-// followsDialog reports whether a request has the token of a flow in its dialog.
-func (p *PN) followsDialog(m *sipmsg.Message) bool {
-	_, toOwner := p.recordedFlow(m)
-	_, toFlow := p.flowOf(m)
-	return toOwner || toFlow
-}
-
 // toRecordedFlow sends a request to the flow in its route set, and reports whether it has one.
 func (p *PN) toRecordedFlow(j *job, m *sipmsg.Message) bool {
-	t, ok := p.recordedFlow(m)
+	t, ok := p.sealer.RecordedFlow(m)
 	if ok {
 		p.toFlow(j, m, t)
 	}
@@ -37,15 +23,15 @@ func (p *PN) toRecordedFlow(j *job, m *sipmsg.Message) bool {
 // bypassOwner sends a request of a dialog straight to the PN of its recorded flow, which has a
 // copy of To, and reports whether it could.
 func (p *PN) bypassOwner(j *job, m *sipmsg.Message, to string) bool {
-	t, ok := p.recordedFlow(m)
+	t, ok := p.sealer.RecordedFlow(m)
 	fromPhone := len(slices.Collect(m.Elements(sipmsg.ViaHeader))) == 1
 	switch {
-	case !ok || p.ring.IsDown(t.PN) && t.Remote.IsValid():
+	case !ok || p.Peers.Ring.IsDown(t.PN) && t.Remote.IsValid():
 		return false
-	case !t.Remote.IsValid() || t.PN == p.self && (p.ring.Copy("").CutOff || p.namesNoUser(to)): // no registration can replace it
+	case !t.Remote.IsValid() || t.PN == p.self && (p.Peers.Ring.Copy("").CutOff || p.namesNoUser(to)): // no registration can replace it
 		p.toFlow(j, m, t)
 	case t.PN != p.self && fromPhone:
-		p.forward(j, m, [][]transaction.Target{{{Message: m.Clone(), To: p.peerOf(t.PN)}}})
+		p.forward(j, m, [][]transaction.Target{{{Message: m.Clone(), To: p.hops.of(t.PN)}}})
 	default:
 		return false
 	}
@@ -54,22 +40,22 @@ func (p *PN) bypassOwner(j *job, m *sipmsg.Message, to string) bool {
 
 // namesNoUser reports whether the identity of a dialog's party is anonymous, or a number of the dial plan.
 func (p *PN) namesNoUser(aor string) bool {
-	st := p.state()
-	return anonymous(aor) || (st.RouteCount() > 0 || st.HasExtensions()) && !dialplan.HasUser(st, aor)
+	st := p.Directory.State()
+	return directory.Anonymous(aor) || (st.RouteCount() > 0 || st.HasExtensions()) && !dialplan.HasUser(st, aor)
 }
 
 // continueDialog passes a request of a dialog on, at a PN that has the records of To. A phone that has
 // registered the Request-URI since the dialog began gets it over that registration's flow.
 // Without a route set only a phone that has registered its own private source is reached.
-func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {
-	if recorded, routed := p.recordedFlow(m); routed {
+func (p *PN) continueDialog(j *job, m *sipmsg.Message, a directory.Account) {
+	if recorded, routed := p.sealer.RecordedFlow(m); routed {
 		p.toFlow(j, m, p.latestFlow(m, a, recorded))
 		return
 	}
 	requestURI, _ := sipmsg.ParseURI(m.RequestURI())
 	target, _ := requestURI.HostPort()
-	for _, c := range a.contacts {
-		if flow, _ := p.sealer.open(pathScope, c.Path[0]); flow.Remote == target && flow.isNamedBy(c.Target()) {
+	for _, c := range a.Contacts {
+		if flow, _ := p.sealer.Open(flowtoken.PathScope, c.Path[0]); flow.Remote == target && flow.IsNamedBy(c.Target()) {
 			p.toFlow(j, m, flow)
 			return
 		}
@@ -78,9 +64,9 @@ func (p *PN) continueDialog(j *job, m *sipmsg.Message, a account) {
 }
 
 // latestFlow returns the flow over which the Request-URI has been registered since a flow was recorded, or else that one.
-func (p *PN) latestFlow(m *sipmsg.Message, a account, recorded flowToken) flowToken {
-	for _, c := range a.contacts {
-		flow, _ := p.sealer.open(pathScope, c.Path[0])
+func (p *PN) latestFlow(m *sipmsg.Message, a directory.Account, recorded flowtoken.Token) flowtoken.Token {
+	for _, c := range a.Contacts {
+		flow, _ := p.sealer.Open(flowtoken.PathScope, c.Path[0])
 		asSecure := flow.Transport.Secure() || !recorded.Transport.Secure()
 		if registration.SameURI(c.Target(), m.RequestURI()) && flow.Expires >= recorded.Expires && asSecure {
 			return flow

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/pn/calls"
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
@@ -15,12 +18,6 @@ import (
 	"bellwether/cscf/transaction"
 )
 
-// A user's reach.Hunt runs at the PN that would ring the phones, and a room's at the owner of its
-// number, where all callers meet. A group needs no owner, and so works in a branch that is cut off.
-
-// divertedLeg follows the ID of a dialog for the record of the user who diverts it.
-const divertedLeg = " diverted"
-
 // Spiral implements reach.Proxy.
 func (s serviceProxy) Spiral(m *sipmsg.Message, identity string, phones bool) (transaction.Target, bool) {
 	if m.Remove(sipmsg.Route); phones {
@@ -29,25 +26,25 @@ func (s serviceProxy) Spiral(m *sipmsg.Message, identity string, phones bool) (t
 		s.pn.setStage(m, diverted)
 		m.Set(sipmsg.PServedUser, "<"+identity+">")
 	}
-	t := transaction.Target{Message: m, To: s.pn.peerOf(s.pn.self)}
+	t := transaction.Target{Message: m, To: s.pn.hops.of(s.pn.self)}
 	return t, s.pn.mediaTarget(s.job, t) == 0
 }
 
 func (p *PN) callOf(m *sipmsg.Message) reach.Call {
-	call := reach.CallOf(p.state(), p.cfg.Home.Domain, m, time.Now())
+	call := reach.CallOf(p.Directory.State(), p.cfg.Home.Domain, m, time.Now())
 	call.EmergencyNumbers = usualEmergencyNumbers[:2]
 	return call
 }
 
 func (p *PN) startHunt(j *job, m *sipmsg.Message, plan reach.Plan) {
 	p.track(j, nil)
-	h := &reach.Hunt{Proxy: serviceProxy{p, j}, Request: j.r, Invite: m, Network: p.cfg.Home, Call: p.callOf(m), Plan: plan, State: p.state}
+	h := &reach.Hunt{Proxy: serviceProxy{p, j}, Request: j.r, Invite: m, Network: p.cfg.Home, Call: p.callOf(m), Plan: plan, State: p.Directory.State}
 	h.Start()
 }
 
 // followPlan carries the plan of a request's callee out, and reports whether there is one.
-func (p *PN) followPlan(j *job, m *sipmsg.Message, callee account, s stage) bool {
-	if !j.opensCall() || !reach.Applies(p.state(), callee.aor) {
+func (p *PN) followPlan(j *job, m *sipmsg.Message, callee directory.Account, s stage) bool {
+	if !j.opensCall() || !reach.Applies(p.Directory.State(), callee.AOR) {
 		return false
 	}
 	plan, cluster, ok := p.planFor(m, callee, s)
@@ -61,8 +58,8 @@ func (p *PN) followPlan(j *job, m *sipmsg.Message, callee account, s stage) bool
 
 // needsNoOwner reports whether any PN can serve the calls for an identity.
 func (p *PN) needsNoOwner(identity string) bool {
-	e, _ := p.state().Extension(dialplan.UserOf(identity))
-	return e.Room == nil && reach.WithoutUser(p.state(), identity, time.Now())
+	e, _ := p.Directory.State().Extension(dialplan.UserOf(identity))
+	return e.Room == nil && reach.WithoutUser(p.Directory.State(), identity, time.Now())
 }
 
 // redirected follows a redirection by the callee's phones, and reports whether resp is one.
@@ -84,9 +81,9 @@ func (p *PN) redirected(j *job, t *transaction.Target, m, resp *sipmsg.Message) 
 	if j.call != nil {
 		j.call.Stop()
 	}
-	if h := j.halves[calleeSide]; h != nil {
-		p.removeHalf(h)
-		j.halves[calleeSide] = nil
+	if h := j.pending.Halves[calls.CalleeSide]; h != nil {
+		p.Calls.RemoveHalf(h)
+		j.pending.Halves[calls.CalleeSide] = nil
 	}
 	p.startHunt(j, m, plan)
 	return true
@@ -98,17 +95,17 @@ func (p *PN) deflects(m *sipmsg.Message, groups [][]transaction.Target) func(*tr
 		return nil
 	}
 	return func(_ *transaction.Target, refusal *sipmsg.Message) bool {
-		return p.callOf(m).Deflects(p.cfg.Home, p.identity(m.RequestURI()), refusal)
+		return p.callOf(m).Deflects(p.cfg.Home, p.Directory.Identity(m.RequestURI()), refusal)
 	}
 }
 
 // transferOut serves an outside party whom a user transfers to a trunk, and reports whether m is one.
 func (p *PN) transferOut(j *job, m *sipmsg.Message) bool {
-	user := uriIn(m, sipmsg.PServedUser)
+	user := m.URIIn(sipmsg.PServedUser)
 	if m.Remove(sipmsg.PServedUser); user == "" {
 		return false
 	}
-	plan, outside := p.callOf(m).Transfer(user, p.inDomain(m.RequestURI()))
+	plan, outside := p.callOf(m).Transfer(user, p.Directory.InDomain(m.RequestURI()))
 	if outside {
 		p.startHunt(j, m, plan)
 	} else {
@@ -128,7 +125,7 @@ func (p *PN) huntRoutes(j *job, m *sipmsg.Message) bool {
 
 // routeDiverted takes a branch of a hunt.
 func (p *PN) routeDiverted(j *job, m *sipmsg.Message) {
-	user := uriIn(m, sipmsg.PServedUser)
+	user := m.URIIn(sipmsg.PServedUser)
 	m.Remove(sipmsg.PServedUser)
 	j.diversion = private.Diverted{By: user, Target: m.RequestURI()}
 	switch u, _ := sipmsg.ParseURI(m.RequestURI()); {
@@ -138,9 +135,9 @@ func (p *PN) routeDiverted(j *job, m *sipmsg.Message) {
 	case strings.HasPrefix(u.User, service.ConferencePrefix):
 		p.toRoom(j, m, u.User[len(service.ConferencePrefix):])
 	default:
-		site := p.callerOf(m)
-		if contacts := p.knownAccount(user).contacts; len(contacts) > 0 {
-			site = readToken(contacts[0].Path[0]).PN
+		site := p.sealer.CallerOf(m)
+		if contacts := p.Directory.KnownAccount(user).Contacts; len(contacts) > 0 {
+			site = flowtoken.Read(contacts[0].Path[0]).PN
 		}
 		if !p.callOut(j, m, user, site) {
 			p.setStage(m, terminating)
@@ -166,35 +163,35 @@ func (j *job) lastDiversion(resp *sipmsg.Message) (by, target string) {
 // recordDiversion corrects the caller's record of a diverted call, and adds that of an outside leg.
 func (p *PN) recordDiversion(dialog string, r *cdr.Record, resp *sipmsg.Message, by, target string) {
 	if !r.Answer.IsZero() {
-		r.Callee = clip(p.callee(sipmsg.NewRequest("INVITE", target), resp))
+		r.Callee = cdr.Clip(p.callee(sipmsg.NewRequest("INVITE", target), resp))
 	}
-	if trunkOf(resp) == "" {
+	if calls.TrunkOf(resp) == "" {
 		return
 	}
 	leg := *r
-	leg.ID, leg.Half, leg.Caller, leg.To, leg.TrunkIn, leg.TrunkOut = cdr.NewID(), "term", clip(by), clip(target), "", trunkOf(resp)
+	leg.ID, leg.Half, leg.Caller, leg.To, leg.TrunkIn, leg.TrunkOut = cdr.NewID(), "term", cdr.Clip(by), cdr.Clip(target), "", calls.TrunkOf(resp)
 	leg.Dialled, leg.TrunkInFrom, leg.TrunkInTo, leg.Transfer = "", "", "", false
 	leg.SetLeg(private.Leg{ICID: r.ICID, Parent: r.ID, Reason: private.Diversion})
 	r.TrunkOut, r.TrunkOutFrom, r.TrunkOutTo = "", "", ""
-	p.cdrs.add(dialog+divertedLeg, leg)
+	p.Calls.Records.Queue.Add(dialog+calls.DivertedLeg, leg)
 }
 
 // recordMember adds the leg to a ring group's member or a diversion's target, whose phones at this PN
 // have not answered.
 func (p *PN) recordMember(j *job, resp *sipmsg.Message) {
-	h := j.halves[calleeSide]
+	h := j.pending.Halves[calls.CalleeSide]
 	if h == nil || !j.opensCall() {
 		return
 	}
 	leg := h.Leg
-	if leg.Reason != "" && h.invite != nil && answeredByMediaServer(resp) {
+	if leg.Reason != "" && h.Invite != nil && answeredByMediaServer(resp) {
 		resp = j.r.Message.Response(487, "", "")
 	} else if !cdr.MemberMissed(resp.Status(), j.r.CancelReason()) {
 		return
 	}
-	if by, reason := reach.RungBy(p.state(), p.cfg.Home.Domain, j.r.Message, leg); by != "" {
-		r := recordOf(j.r.Message, resp, h, "", string(p.self), time.Now())
-		r.To, leg.Reason = clip(h.User), reason
-		p.cdrs.add("", r.RungBy(clip(by), leg))
+	if by, reason := reach.RungBy(p.Directory.State(), p.cfg.Home.Domain, j.r.Message, leg); by != "" {
+		r := calls.RecordOf(j.r.Message, resp, h, "", string(p.self), time.Now())
+		r.To, leg.Reason = cdr.Clip(h.User), reason
+		p.Calls.Records.Queue.Add("", r.RungBy(cdr.Clip(by), leg))
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/controller/state"
+	"bellwether/cscf/pn/flowtoken"
+	"bellwether/cscf/pn/transport"
 	"bellwether/cscf/report/charging"
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/notifier"
@@ -15,41 +16,6 @@ import (
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
 )
-
-// noCluster stands for the cluster that package home would ask for addresses and subscribers.
-var noCluster = state.New()
-
-// identity returns the canonical URI of the user of the domain whom a URI means, or "".
-// No PN knows the addresses of all the others, so any IP address means the domain.
-func (p *PN) identity(uri string) string {
-	u, err := sipmsg.ParseURI(uri)
-	if err != nil {
-		return ""
-	}
-	if u.Host != p.cfg.Home.Domain {
-		if _, literal := u.HostPort(); literal {
-			u.Host = p.cfg.Home.Domain
-		}
-	}
-	if u.Scheme == "sip" && u.Host == p.cfg.Home.Domain && canonical(u.User) {
-		return "sip:" + u.User + "@" + u.Host
-	}
-	if digits, local := p.cfg.Home.LocalNumber(noCluster, u); local {
-		u = sipmsg.URI{Scheme: "sip", User: digits, Host: p.cfg.Home.Domain}
-	}
-	aor, ok := p.cfg.Home.Identity(noCluster, u.String())
-	if !ok || !strings.HasPrefix(aor, "sip:") || !strings.HasSuffix(aor, "@"+p.cfg.Home.Domain) {
-		return ""
-	}
-	return aor
-}
-
-// canonical reports whether a user part is one of those that need no rewriting: short, and
-// only letters and digits.
-func canonical(user string) bool {
-	other := func(c rune) bool { return (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') }
-	return user != "" && len(user) <= 64 && !strings.ContainsFunc(user, other)
-}
 
 // user is the transaction.User.
 type user struct{ *PN }
@@ -79,11 +45,11 @@ func (u user) Request(r *transaction.Request) {
 	if !u.mediaFrom(j, m, r.From) {
 		return
 	}
-	if m.ToTag() != "" && u.followsDialog(m) {
-		u.inCall(m, r.From)
+	if m.ToTag() != "" && u.sealer.FollowsDialog(m) {
+		u.Calls.InCall(m, r.From)
 		if m.Method() == "REFER" {
 			author, _ := u.transferor(j, m)
-			charging.CompleteRefer(m, author, u.transferorsDialog)
+			charging.CompleteRefer(m, author, u.Calls.TransferorsDialog)
 		}
 		if m.Method() == "REFER" && r.From.Group == 0 {
 			u.admitRefer(j, m, func() { u.route(j, m) })
@@ -118,7 +84,7 @@ func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message))
 	case m.ToTag() != "":
 	case reach.MisusesJoin(m):
 		return 403, nil
-	case m.Method() == "INVITE" && p.halves.leaving:
+	case m.Method() == "INVITE" && p.Calls.Leaving():
 		return 503, nil
 	case m.Method() == "OPTIONS" && target.User == "":
 		return 200, nil
@@ -132,9 +98,9 @@ func (p *PN) refusal(m *sipmsg.Message) (status int, edit func(*sipmsg.Message))
 // ring. It reports false for a request that may not enter.
 func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	var entries []string
-	scope := scopeOf(m)
+	scope := flowtoken.ScopeOf(m)
 	for entry := range m.Elements(sipmsg.Route) {
-		if _, ok := p.presented(scope, entry); ok {
+		if _, ok := p.sealer.Presented(scope, entry); ok {
 			entries = append(entries, entry)
 		}
 	}
@@ -144,17 +110,19 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 	m.Remove(sipmsg.Path)
 	p.sdpFrom(m, f)
 	switch {
-	case m.ToTag() != "" && len(tokens) == 2 && (tokens[0] != tokens[1] || isMedia(f)): // the sender's own, and the other party's: only the IBCF can be both
+	case m.ToTag() != "" && len(tokens) == 2 && (tokens[0] != tokens[1] || transport.IsMedia(f)): // the sender's own, and the other party's: only the IBCF can be both
 		p.setStage(m, inDialog)
 		m.Add(sipmsg.Route, tokens[1])
-		p.sealer.followHubs(scope, m, entries)
+		if hubs := p.sealer.HubsIn(scope, entries); hubs != nil {
+			hubPath{toHub, 0, hubs}.set(m)
+		}
 		if m.Method() == "NOTIFY" { // which may form the dialog (RFC 6665 §4.3)
 			m.Set(sipmsg.RecordRoute, p.recordRoute(scope, p.tokenOf(m, f), secure))
 		}
 	case secure && !f.Transport.Secure():
 		return false
 	case m.Method() == "REGISTER":
-		m.Add(sipmsg.Path, p.entry(pathScope, p.tokenOf(m, f), false))
+		m.Add(sipmsg.Path, p.entry(flowtoken.PathScope, p.tokenOf(m, f), false))
 		p.setStage(m, registrar)
 	case m.Method() == "ACK": // which cannot be challenged
 		p.setStage(m, inDialog)
@@ -169,16 +137,16 @@ func (p *PN) admit(m *sipmsg.Message, f sipmsg.Flow) bool {
 
 // deliver returns the next hop towards a flow, and makes m what that is to get. The
 // result is false if the flow is gone.
-func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
-	if t.PN != p.self && !p.ring.IsDown(t.PN) {
-		m.Set(sipmsg.Route, p.entry(scopeOf(m), t, false))
-		return p.peerOf(t.PN), true
+func (p *PN) deliver(m *sipmsg.Message, t flowtoken.Token) (transaction.Peer, bool) {
+	if t.PN != p.self && !p.Peers.Ring.IsDown(t.PN) {
+		m.Set(sipmsg.Route, p.entry(flowtoken.ScopeOf(m), t, false))
+		return p.hops.of(t.PN), true
 	}
 	// A phone without a NAT takes the datagrams of another PN, and some NATs let them in.
 	flow := sipmsg.Flow{Transport: t.Transport, Remote: t.Remote, Conn: t.Conn}
 	if !t.Remote.IsValid() {
-		flow = inner(t.Conn)
-	} else if !p.sockets.has(flow) {
+		flow = transport.Inner(t.Conn)
+	} else if !p.sockets.Has(flow) {
 		return transaction.Peer{}, false
 	}
 	if hub, ok := p.detour(m, t); ok {
@@ -193,7 +161,7 @@ func (p *PN) deliver(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
 		m.Remove(sipmsg.RecordRoute) // the dialog has its route set
 	} else {
 		t.PN = p.self
-		m.Push(sipmsg.RecordRoute, p.sealer.withHubs(scopeOf(m), p.recordRoute(scopeOf(m), t, m.Secure()), hubs))
+		m.Push(sipmsg.RecordRoute, p.sealer.WithHubs(flowtoken.ScopeOf(m), p.recordRoute(flowtoken.ScopeOf(m), t, m.Secure()), hubs))
 	}
 	return transaction.Peer{Flow: flow}, true
 }

@@ -20,7 +20,7 @@ func (p *PN) applyCode(j *job, m *sipmsg.Message, code string) {
 	call.Caller = j.caller
 	go func() {
 		for _, name := range []string{call.Caller, code, reach.NumberAfter(code)} {
-			_, call.State, _ = p.ListUser(call.State, name, false) // what is no name changes nothing
+			_, call.State, _ = p.Directory.ListUser(call.State, name, false) // what is no name changes nothing
 		}
 		if reach.DialledCode(call.State, call.Domain, invite) == "" {
 			p.post(func() { p.routeOn(j, m) })
@@ -34,7 +34,7 @@ func (p *PN) applyCode(j *job, m *sipmsg.Message, code string) {
 		if o.Command != nil {
 			ctx, cancel := context.WithTimeout(p.ctx, codeTimeout)
 			defer cancel()
-			if err := p.ChangeDialPlan(ctx, []state.Command{*o.Command}, dialplan.Sites{}); err != nil {
+			if err := p.Directory.ChangeDialPlan(ctx, []state.Command{*o.Command}, dialplan.Sites{}); err != nil {
 				p.cfg.Log.Warn("store the setting of a feature code", "user", call.Caller, "err", err)
 				o = reach.Outcome{Says: service.Unavailable}
 			}

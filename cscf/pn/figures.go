@@ -1,43 +1,29 @@
 package pn
 
 import (
-	"errors"
-	"io"
+	"crypto/x509"
 
-	"bellwether/controller/api"
+	"bellwether/cscf/eventrouter/admission/backlog"
+	"bellwether/cscf/pn/flowtoken"
 	"bellwether/media/relay"
 )
-
-// AudioUsage describes the audio on this PN's disk.
-func (p *PN) AudioUsage() api.VoicemailStorage { return p.mailer.Report(p.audio.store.Usage()) }
 
 // Relay returns the PN's media gateway, or nil.
 func (p *PN) Relay() *relay.Gateway { return p.relay }
 
 // HasPhones reports whether a phone has registered through this PN, for a time that has not ended.
-func (p *PN) HasPhones() bool {
-	p.sockets.mu.Lock()
-	defer p.sockets.mu.Unlock()
-	return len(p.sockets.flows) > 0
-}
+func (p *PN) HasPhones() bool { return p.sockets.HasPhones() }
 
-// CallsBegun counts the calls in progress whose caller is at this PN, so the PNs count each call once.
-func (p *PN) CallsBegun() int {
-	p.sipMu.Lock()
-	defer p.sipMu.Unlock()
-	calls := map[string]bool{}
-	for h := range p.halves.all() {
-		if h.Side == callerSide && !h.gone() {
-			calls[h.CallID] = true
-		}
-	}
-	return len(calls)
-}
+// Backlog returns the figures of the registrations and subscriptions that wait or are in progress.
+func (p *PN) Backlog() backlog.Stats { return p.sockets.Backlog() }
 
-// RestoreCallRecords is replica.Store.Restore at this PN.
-func (p *PN) RestoreCallRecords(name string, content io.Reader) error {
-	if p.replicator == nil {
-		return errors.New("restore call records: those of this ring are kept by its cluster")
+// Trust returns Config.Trust.
+func (p *PN) Trust() flowtoken.Trust { return p.cfg.Trust }
+
+// Certificate returns the one that phones are shown, or nil.
+func (p *PN) Certificate() *x509.Certificate {
+	if p.cfg.TLS == nil || len(p.cfg.TLS.Certificates) == 0 {
+		return nil
 	}
-	return p.replicator.Store.Restore(name, content)
+	return p.cfg.TLS.Certificates[0].Leaf
 }

@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/machine/cadence"
+	"bellwether/cscf/pn/peers"
 	"bellwether/cscf/service/release"
 	"bellwether/ha/chord"
 )
 
 // LeaveRing is that of api.RingSource. The PN goes on leaving if ctx ends.
 func (p *PN) LeaveRing(ctx context.Context, pn string, force bool) error {
-	if _, err := p.askMember(ctx, pn, query{Op: leaveOp, Force: force}); err != nil {
+	if _, err := p.Directory.AskMember(ctx, pn, peers.Query{Op: peers.LeaveOp, Force: force}); err != nil {
 		return err
 	}
 	if chord.Peer(pn) == p.self {
@@ -26,8 +28,8 @@ func (p *PN) LeaveRing(ctx context.Context, pn string, force bool) error {
 		}
 	}
 	// A PN that has left has no links over which it could say so.
-	for sleep(ctx, retryDelay) {
-		if r, _ := p.ask(ctx, chord.Peer(pn), query{Op: describeOp}); r.Retry {
+	for cadence.Sleep(ctx, peers.RetryDelay) {
+		if r, _ := p.Peers.Query(ctx, chord.Peer(pn), peers.Query{Op: peers.DescribeOp}); r.Retry {
 			return nil
 		}
 	}
@@ -36,9 +38,9 @@ func (p *PN) LeaveRing(ctx context.Context, pn string, force bool) error {
 
 // beginLeaving refuses a leave that would lose something, unless it is forced.
 func (p *PN) beginLeaving(ctx context.Context, force bool) error {
-	ring, err := p.Ring(ctx)
+	ring, err := p.Directory.Ring(ctx)
 	self, _ := p.describe()
-	inProgress := p.recordedCalls()
+	inProgress := p.Calls.RecordedCalls()
 	others := slices.ContainsFunc(ring.PNs, func(m api.PN) bool { return m.Tier == api.SuperNode && m.Address != self.Address })
 	switch {
 	case err != nil:
@@ -49,9 +51,9 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 		return errors.New("no other super node is up, so the subscribers would be lost; give --force to leave anyway")
 	case !force && self.CallRecords > 0:
 		return fmt.Errorf("call records are queued there for the cluster (%d); give --force to leave anyway", self.CallRecords)
-	case !force && inProgress > 0 && p.calls != nil:
+	case !force && inProgress > 0 && p.cfg.besideCluster():
 		return fmt.Errorf("calls are in progress there, whose records would end early (%d); wait, or give --force", inProgress)
-	case !force && len(p.releaseCarried(ctx, release.Order{DryRun: true}).Emergency) > 0:
+	case !force && len(p.Calls.ReleaseCarried(ctx, release.Order{DryRun: true}).Emergency) > 0:
 		return errors.New("an emergency call would be cut off; wait, or give --force")
 	}
 	if p.cfg.Trust != nil {
@@ -59,28 +61,27 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 			return err
 		}
 	}
-	if err := p.handOverRecords(p.ctx); err != nil && (!force || p.ctx.Err() != nil) {
+	if err := p.Calls.Records.HandOverRecords(p.ctx); err != nil && (!force || p.ctx.Err() != nil) {
 		return fmt.Errorf("%w; give --force to leave anyway", err)
 	}
 	began := time.Now()
-	if err := p.audio.node.HandOver(p.ctx, 0); err != nil && (!force || p.ctx.Err() != nil) {
+	if err := p.Audio.Node.HandOver(p.ctx, 0); err != nil && (!force || p.ctx.Err() != nil) {
 		return fmt.Errorf("%w; give --force to leave anyway", err)
 	}
 	p.wg.Go(func() {
-		p.refuseCalls()
+		p.Calls.RefuseCalls()
 		p.media.Close() // which stores its recordings in the ring
-		if err := p.audio.node.HandOver(p.ctx, time.Since(began)); err != nil {
+		if err := p.Audio.Node.HandOver(p.ctx, time.Since(began)); err != nil {
 			p.cfg.Log.Warn("the last recordings may have fewer copies", "err", err)
 		}
-		if err := p.closeCalls(); err != nil {
+		if err := p.Calls.CloseCalls(); err != nil {
 			p.cfg.Log.Warn("the last call records are only in this PN's directory", "err", err)
 		}
-		p.copies.leaving.Store(true)
-		if err := p.listSelf(p.ctx); err != nil {
+		if err := p.Directory.Leave(p.ctx); err != nil {
 			p.cfg.Log.Warn("the other PNs will list this one as down; run bellwether pn forget there", "err", err)
 		}
-		if p.ring.Leave(p.ctx) == nil {
-			p.hasLeft()
+		if p.Peers.Ring.Leave(p.ctx) == nil {
+			p.post(p.noteLeft)
 		}
 	})
 	return nil
@@ -88,3 +89,12 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 
 // Left is closed when the PN has left the ring. Close must follow.
 func (p *PN) Left() <-chan struct{} { return p.left }
+
+// noteLeft closes left, once. sipMu is held.
+func (p *PN) noteLeft() {
+	select {
+	case <-p.left:
+	default:
+		close(p.left)
+	}
+}

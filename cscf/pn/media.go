@@ -9,12 +9,14 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
+	"bellwether/cscf/pn/flowtoken"
+	"bellwether/cscf/pn/transport"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/transaction"
-	"bellwether/ha/chord"
 )
 
 // Every PN has a media server for voicemail and attendants, whose store is the ring. A
@@ -35,8 +37,6 @@ type jobMedia struct {
 	invited []crossing // by an initial INVITE
 	offer   alg.Offer  // of that INVITE, for the phones of this PN
 }
-
-func isPhone(at transaction.Peer) bool { return at.Group == 0 && !isMedia(at.Flow) }
 
 func isInitial(m *sipmsg.Message) bool { return m.Method() == "INVITE" && m.ToTag() == "" }
 
@@ -65,9 +65,9 @@ func namesOther(uri string, f sipmsg.Flow) bool {
 
 // sdpFrom notes, for a relay or the media server, from where a request enters the ring.
 func (p *PN) sdpFrom(m *sipmsg.Message, f sipmsg.Flow) {
-	if !isMedia(f) {
+	if !transport.IsMedia(f) {
 		sdp.SetSource(m, f.Remote.Addr())
-		p.lan.noteRequest(m, f.Remote.Addr())
+		p.sockets.LAN.NoteRequest(m, f.Remote.Addr())
 		if via, _ := m.TopVia(); m.Method() == "REGISTER" && via.BehindNAT(f.Remote.Addr()) {
 			p.alg.NoteNAT(f.Remote)
 		}
@@ -76,7 +76,7 @@ func (p *PN) sdpFrom(m *sipmsg.Message, f sipmsg.Flow) {
 
 // mediaFrom passes an admitted request of a phone's dialog. It reports false if it has refused that.
 func (p *PN) mediaFrom(j *job, m *sipmsg.Message, from transaction.Peer) bool {
-	if !isPhone(from) || m.ToTag() == "" || !p.followsDialog(m) {
+	if !transport.IsPhone(from) || m.ToTag() == "" || !p.sealer.FollowsDialog(m) {
 		return true
 	}
 	e := p.dialogEdge(m, alg.FromAccess, from.Flow)
@@ -107,18 +107,18 @@ func (p *PN) mediaTargets(j *job, groups [][]transaction.Target) [][]transaction
 // mediaTarget passes one request that is to leave. The result is 0, or the status of a refusal.
 func (p *PN) mediaTarget(j *job, t transaction.Target) (refusal int) {
 	m := t.Message
-	if isInitial(m) && j.r != nil && isPhone(j.r.From) {
+	if isInitial(m) && j.r != nil && transport.IsPhone(j.r.From) {
 		refusal = p.mediaOfCaller(j, m)
 	}
-	if refusal != 0 || !isPhone(t.To) {
+	if refusal != 0 || !transport.IsPhone(t.To) {
 		return refusal
 	}
 	defer private.Strip(m, private.Nothing)
 	if m.Method() == "REFER" {
-		p.referrals.Note(transferee(t.To.Flow), m, time.Now())
+		p.Calls.Referrals.Note(transferee(t.To.Flow), m, time.Now())
 	}
 	f := t.To.Flow
-	token, _ := t.Any.(flowToken)
+	token, _ := t.Any.(flowtoken.Token)
 	if j.r == nil || !isInitial(m) {
 		e := p.dialogEdge(m, alg.FromCore, f)
 		if token.PN != p.self { // no music: the end of the hold passes the phone's own PN, once that is back
@@ -130,7 +130,7 @@ func (p *PN) mediaTarget(j *job, t transaction.Target) (refusal int) {
 	nat := namesOther(m.RequestURI(), f) || !state.IsPrivate(f.Remote.Addr()) || f.Transport == sipmsg.UDP && !token.Direct || p.alg.IsNAT(f.Remote)
 	e := alg.Edge{ID: edgeID(f), Flow: f, User: f.Remote.String(), NAT: nat, Emergency: isEmergency(m)}
 	if token.PN != p.self { // its own PN is down, so it is not known who else reaches it
-		p.lan.note(f.Remote.Addr(), p.cfg.Public)
+		p.sockets.LAN.Note(f.Remote.Addr(), p.cfg.Public)
 		e.Policy = state.RelayAlways
 	}
 	j.media.offer = alg.OfferOf(m)
@@ -144,7 +144,7 @@ func (p *PN) withMoreCodecs(j *job) func(*transaction.Target, *sipmsg.Message) *
 	}
 	return func(t *transaction.Target, refusal *sipmsg.Message) *sipmsg.Message {
 		for _, c := range j.media.invited {
-			if isPhone(t.To) && c.from == alg.FromCore && c.Flow == t.To.Flow {
+			if transport.IsPhone(t.To) && c.from == alg.FromCore && c.Flow == t.To.Flow {
 				return p.alg.Retry(j.r, t.Message, refusal, j.media.offer, c.Edge)
 			}
 		}
@@ -155,11 +155,11 @@ func (p *PN) withMoreCodecs(j *job) func(*transaction.Target, *sipmsg.Message) *
 // mediaOfCaller passes the initial INVITE of a phone. Those that another PN has yet to authenticate
 // share one user's quota of ports.
 func (p *PN) mediaOfCaller(j *job, m *sipmsg.Message) (refusal int) {
-	if _, answers := p.credentials(j.r.Message, sipmsg.ProxyAuthorization); !answers && j.caller == "" {
+	if _, answers := p.auth.credentials(j.r.Message, sipmsg.ProxyAuthorization); !answers && j.caller == "" {
 		return 0 // it will be challenged
 	}
 	f := j.r.From.Flow
-	contact, _ := sipmsg.ParseNameAddr(top(m, sipmsg.Contact))
+	contact, _ := sipmsg.ParseNameAddr(m.Top(sipmsg.Contact))
 	j.media.sender = &alg.Edge{
 		ID: edgeID(f), Flow: f, User: j.caller, NAT: namesOther(contact.URI, f) || p.alg.IsNAT(f.Remote),
 		Emergency: j.emergency || j.caller != "" && isEmergency(m), Unauthenticated: j.caller == "",
@@ -185,7 +185,7 @@ func (p *PN) refuseMedia(j *job, status int) {
 	switch {
 	case status == 0 || j.r == nil:
 	case status == 503:
-		p.cfg.Log.Warn("refuse a call, for which the media relay has no free port", "call", clip(j.r.Message.CallID()))
+		p.cfg.Log.Warn("refuse a call, for which the media relay has no free port", "call", cdr.Clip(j.r.Message.CallID()))
 		if j.r.From.Group != 0 {
 			status = 500
 		}
@@ -197,7 +197,7 @@ func (p *PN) refuseMedia(j *job, status int) {
 
 // mediaOfResponse passes a response as it comes from a target, which may be nil.
 func (p *PN) mediaOfResponse(j *job, t *transaction.Target, resp *sipmsg.Message) {
-	if t == nil || !isPhone(t.To) {
+	if t == nil || !transport.IsPhone(t.To) {
 		return
 	}
 	e := alg.Edge{ID: edgeID(t.To.Flow), Flow: t.To.Flow}
@@ -215,17 +215,7 @@ func (p *PN) mediaUpstream(j *job, resp *sipmsg.Message) {
 	if e := j.media.sender; e != nil {
 		p.alg.Pass(p.layer, resp, alg.FromCore, *e)
 	}
-	if isPhone(j.r.From) {
+	if transport.IsPhone(j.r.From) {
 		private.Strip(resp, private.Nothing)
-	}
-}
-
-// endMusic takes a PN that is down. It may take this one for down too, and send a resume straight to
-// the held phone, which would then hear the music in the conversation.
-func (p *PN) endMusic(far chord.Peer) {
-	for _, h := range p.halves.answered {
-		if d := h.Dialogs[h.Side]; len(d.Routes) >= 2 && readToken(d.Routes[1]).PN == far {
-			p.alg.EndMusic(d.CallID)
-		}
 	}
 }

@@ -2,8 +2,8 @@ package pn
 
 import (
 	"crypto/rand"
-	"net/netip"
 
+	"bellwether/cscf/pn/transport"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -14,21 +14,17 @@ import (
 // mediaGroup has the media server's calls in the PN's journal, beside the ring's records.
 const mediaGroup = 1
 
-// mediaFlow joins the transaction layers of the PN and of its media server, in memory. The flow
-// of a socket has no Node, so no phone can pass for the server.
-var mediaFlow = sipmsg.Flow{Node: "media", Transport: sipmsg.UDP, Remote: netip.AddrPortFrom(netip.IPv4Unspecified(), 5060)}
-
-func isMedia(f sipmsg.Flow) bool { return f.Node == mediaFlow.Node }
-
 // startMedia starts a server that takes SIP from this PN alone. After a crash it continues its calls.
 func (p *PN) startMedia() (*mediaserver.Server, error) {
 	server, err := mediaserver.Start(mediaserver.Config{
 		Domain: p.cfg.Home.Domain, RTP: p.cfg.SIP.Addr(), Public: p.cfg.Public,
-		RTPLow: uint16(stream.RingMediaPorts.Low), RTPHigh: uint16(stream.RingMediaPorts.High), State: p.state, Options: p.mediaOptions,
-		NextHop: func(*sipmsg.Message) (transaction.Peer, bool) { return transaction.Peer{Flow: mediaFlow}, true },
-		Store:   p, Log: p.cfg.Log, Machine: p.cfg.Machine, Records: mediaserver.StoreRecords{Store: p.cfg.Ring.Store, Group: mediaGroup},
+		RTPLow: uint16(stream.RingMediaPorts.Low), RTPHigh: uint16(stream.RingMediaPorts.High), State: p.Directory.State, Options: p.Audio.MediaOptions,
+		NextHop: func(*sipmsg.Message) (transaction.Peer, bool) {
+			return transaction.Peer{Flow: transport.MediaFlow}, true
+		},
+		Store: p.Directory, Log: p.cfg.Log, Machine: p.cfg.Machine, Records: mediaserver.StoreRecords{Store: p.cfg.Ring.Store, Group: mediaGroup},
 		Do: func(_ string, fn func(*transaction.Layer, error)) {
-			if !p.serving.Load() {
+			if !p.Peers.Serving.Load() {
 				fn(nil, role.ErrNotServing)
 				return
 			}
@@ -52,5 +48,5 @@ func (e mediaEnv) Send(_ transaction.Peer, raw []byte) {
 }
 
 func (p *PN) overMediaFlow(to *transaction.Layer, raw []byte) {
-	p.inMemory(to, transaction.Peer{Flow: mediaFlow}, raw)
+	p.inMemory(to, transaction.Peer{Flow: transport.MediaFlow}, raw)
 }

@@ -5,8 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/ibcf"
+	"bellwether/cscf/pn/flowtoken"
+	"bellwether/cscf/pn/transport"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
@@ -20,51 +21,16 @@ import (
 // handOverTimeout is how long another PN has to take a call for its trunks.
 const handOverTimeout = 3 * time.Second
 
-// hasToken reports whether a request follows the route set of a dialog between phones.
-func (p *PN) hasToken(m *sipmsg.Message) bool {
-	_, ok := p.flowOf(m)
-	return ok
-}
-
-// Network returns the ring as its dial plan sees it, with the trunks of DialPlan and without PNs.
-func (p *PN) Network(sites dialplan.Sites) dialplan.Network {
-	return dialplan.Network{
-		Domain: p.cfg.Home.Domain, Sites: sites, Cluster: sharedRecord[clusterPlan](p, clusterPlanKey).Emergency,
-		Decide: func(st *state.State, at dialplan.Sites, caller, requestURI string) (dialplan.Decision, []dialplan.Step) {
-			return p.decideAt(st, at, caller, requestURI, "")
-		},
-	}
-}
-
-func (p *PN) decideAt(st *state.State, sites dialplan.Sites, caller, requestURI, callID string) (dialplan.Decision, []dialplan.Step) {
-	uri := p.cfg.Home.Target(st, p.inDomain(requestURI))
-	d, withheld := sites.Outgoing(st, p.cfg.Home.Domain, caller, uri, callID)
-	if d.Local == uri {
-		d.Local = requestURI
-	}
-	return p.withCluster(st, d, uri), withheld
-}
-
-// inDomain puts the domain in place of an IP address; see identity.
-func (p *PN) inDomain(uri string) string {
-	u, _ := sipmsg.ParseURI(uri)
-	if _, literal := u.HostPort(); !literal {
-		return uri
-	}
-	u.Host, u.Port = p.cfg.Home.Domain, 0
-	return u.String()
-}
-
 // callOut applies the dial plan to the INVITE of a user at a PN, and reports whether that has taken it.
 func (p *PN) callOut(j *job, m *sipmsg.Message, user string, at chord.Peer) bool {
-	st, sites := p.DialPlan()
+	st, sites := p.Directory.DialPlan()
 	sites.Self = string(at)
-	d, _ := p.decideAt(st, sites, user, m.RequestURI(), m.CallID())
+	d, _ := p.Directory.DecideAt(st, sites, user, m.RequestURI(), m.CallID())
 	switch j.emergency = j.emergency || d.Emergency; {
 	case d.Emergency && j.diversion != (private.Diverted{}):
 		p.refuse(j, 403)
 	case len(d.Steps) > 0 || d.Cluster:
-		reach.Withhold(st, uriIn(m, sipmsg.PAssertedIdentity), m)
+		reach.Withhold(st, m.URIIn(sipmsg.PAssertedIdentity), m)
 		m.Set(sipmsg.PServedUser, "<"+user+">")
 		p.hunt(j, m, d, sites)
 	case d.Emergency:
@@ -84,14 +50,16 @@ func (p *PN) callIn(j *job, m *sipmsg.Message) bool {
 	if j.r == nil || !isInitial(m) || !j.fromOwnAgent() {
 		return false
 	}
-	if !p.replaces(j, m, uriIn(m, sipmsg.PServedUser), func() { p.toChosen(j, m) }) {
+	if !p.replaces(j, m, m.URIIn(sipmsg.PServedUser), func() { p.toChosen(j, m) }) {
 		p.toChosen(j, m)
 	}
 	return true
 }
 
 // fromOwnAgent reports whether this PN's IBCF or media server has sent a request.
-func (j *job) fromOwnAgent() bool { return isMedia(j.r.From.Flow) && !isCluster(j.r.From.Flow) }
+func (j *job) fromOwnAgent() bool {
+	return transport.IsMedia(j.r.From.Flow) && !transport.IsCluster(j.r.From.Flow)
+}
 
 func (p *PN) toChosen(j *job, m *sipmsg.Message) {
 	var last sipmsg.NameAddr
@@ -102,10 +70,10 @@ func (p *PN) toChosen(j *job, m *sipmsg.Message) {
 	switch d, _ := ibcf.Transit(last.URI); {
 	case len(d.Steps) > 0:
 		d.Number, j.emergency = target.User, d.Emergency
-		p.hunt(j, m, d, *p.plan.sites.Load())
+		p.hunt(j, m, d, p.Directory.Sites())
 	case p.huntRoutes(j, m):
 	case service.IsDeposit(target):
-		p.toFlow(j, m, flowToken{PN: p.self, Transport: sipmsg.UDP})
+		p.toFlow(j, m, flowtoken.Token{PN: p.self, Transport: sipmsg.UDP})
 	case p.transferOut(j, m):
 	default:
 		p.setStage(m, terminating)
@@ -116,7 +84,7 @@ func (p *PN) toChosen(j *job, m *sipmsg.Message) {
 // toTrunks sends a request of a dialog straight to the IBCF in its route set, and reports
 // whether it has one. An outside party has no owner who knows a later flow.
 func (p *PN) toTrunks(j *job, m *sipmsg.Message) bool {
-	t, ok := p.recordedFlow(m)
+	t, ok := p.sealer.RecordedFlow(m)
 	if ok = ok && !t.Remote.IsValid() && t.Conn != 0; ok {
 		p.toFlow(j, m, t)
 	}
@@ -130,8 +98,8 @@ type hunt struct {
 	invite   *sipmsg.Message
 	decision dialplan.Decision // with the steps that are left
 	sites    dialplan.Sites
-	gateways []flowToken     // to the cluster, that are left
-	refusal  *sipmsg.Message // of the last IBCF
+	gateways []flowtoken.Token // to the cluster, that are left
+	refusal  *sipmsg.Message   // of the last IBCF
 }
 
 func (p *PN) hunt(j *job, m *sipmsg.Message, d dialplan.Decision, sites dialplan.Sites) {
@@ -139,8 +107,8 @@ func (p *PN) hunt(j *job, m *sipmsg.Message, d dialplan.Decision, sites dialplan
 		emergency.Mark(m)
 	} else {
 		down := func(s dialplan.Step) bool {
-			t, ok := p.state().Trunk(s.Trunk)
-			return ok && p.trunks.Down(t)
+			t, ok := p.Directory.State().Trunk(s.Trunk)
+			return ok && p.Trunks.Down(t)
 		}
 		d.Steps = slices.Concat(slices.DeleteFunc(slices.Clone(d.Steps), down), slices.DeleteFunc(d.Steps, func(s dialplan.Step) bool { return !down(s) }))
 	}
@@ -156,14 +124,14 @@ func (p *PN) hunt(j *job, m *sipmsg.Message, d dialplan.Decision, sites dialplan
 func (h *hunt) next() {
 	d, m := h.decision, h.invite.Clone()
 	pnOf := func(s dialplan.Step) chord.Peer { return chord.Peer(h.sites.Trunks[s.Trunk].PN) }
-	left := slices.DeleteFunc(d.Steps, func(s dialplan.Step) bool { return pnOf(s) != h.self && h.ring.IsDown(pnOf(s)) })
+	left := slices.DeleteFunc(d.Steps, func(s dialplan.Step) bool { return pnOf(s) != h.self && h.Peers.Ring.IsDown(pnOf(s)) })
 	switch {
 	case h.job.r.Cancelled() || len(left)+len(h.gateways) == 0:
 		h.giveUp()
 	case len(left) == 0:
 		gateway := h.gateways[0]
 		h.decision.Steps, h.gateways = nil, h.gateways[1:]
-		m.SetRequestURI(h.inDomain(m.RequestURI()))
+		m.SetRequestURI(h.Directory.InDomain(m.RequestURI()))
 		h.send(m, gateway, func(refusal *sipmsg.Message) bool {
 			if refusal.Reason() == ReasonNoGateway {
 				return true
@@ -185,7 +153,7 @@ func (h *hunt) next() {
 			uri = strings.Replace(uri, "sip:", "sips:", 1)
 		}
 		m.SetRequestURI(uri)
-		h.send(m, flowToken{PN: pnOf(left[0]), Transport: sipmsg.UDP, Conn: trunksConn}, func(refusal *sipmsg.Message) bool {
+		h.send(m, flowtoken.Token{PN: pnOf(left[0]), Transport: sipmsg.UDP, Conn: transport.TrunksConn}, func(refusal *sipmsg.Message) bool {
 			h.refusal = refusal
 			return ibcf.Exhausted(refusal, left[n-1], d.Emergency)
 		})
@@ -193,7 +161,7 @@ func (h *hunt) next() {
 }
 
 // send forwards the call to a flow in memory. refused reports whether it goes on after a refusal.
-func (h *hunt) send(m *sipmsg.Message, flow flowToken, refused func(*sipmsg.Message) bool) {
+func (h *hunt) send(m *sipmsg.Message, flow flowtoken.Token, refused func(*sipmsg.Message) bool) {
 	r := h.job.r
 	to, _ := h.deliver(m, flow) // such a flow is never gone
 	targets := h.mediaTargets(h.job, [][]transaction.Target{{{Message: m, To: to}}})

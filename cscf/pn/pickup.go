@@ -4,6 +4,9 @@ import (
 	"strings"
 
 	"bellwether/controller/link/rpc"
+	"bellwether/cscf/pn/calls"
+	"bellwether/cscf/pn/flowtoken"
+	"bellwether/cscf/pn/peers"
 	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
@@ -23,7 +26,7 @@ type pickersPhone struct {
 
 // pickUp serves the pickup code of an authenticated request, and reports whether it has one.
 func (p *PN) pickUp(j *job, m *sipmsg.Message) bool {
-	o, ok := pickup.Dialled(p.state(), p.cfg.Home.Domain, j.caller, m)
+	o, ok := pickup.Dialled(p.Directory.State(), p.cfg.Home.Domain, j.caller, m)
 	if ok = ok && isInitial(m) && dialog.Contact(m) != ""; ok {
 		p.servePickup(j, m, o)
 	}
@@ -31,7 +34,7 @@ func (p *PN) pickUp(j *job, m *sipmsg.Message) bool {
 }
 
 func (p *PN) servePickup(j *job, m *sipmsg.Message, o pickup.Order) {
-	o.Phone = rpc.Encode(pickersPhone{dialog.Contact(m), top(m, sipmsg.RecordRoute), []byte(scopeOf(m))})
+	o.Phone = rpc.Encode(pickersPhone{dialog.Contact(m), m.Top(sipmsg.RecordRoute), []byte(flowtoken.ScopeOf(m))})
 	pickup.Serve(j.r, o, p.askRinging)
 }
 
@@ -39,7 +42,7 @@ func (p *PN) servePickup(j *job, m *sipmsg.Message, o pickup.Order) {
 func (p *PN) askRinging(o pickup.Order) []pickup.Ringing {
 	all, _ := p.answerPickup(o) // it has encoded the phone itself
 	if len(all) == 0 {
-		askAll(p.ctx, p, pickupService, o, func(_ chord.Peer, found []pickup.Ringing) { all = append(all, found...) })
+		peers.AskAll(p.ctx, p.Peers, pickupService, o, func(_ chord.Peer, found []pickup.Ringing) { all = append(all, found...) })
 	}
 	return all
 }
@@ -51,10 +54,11 @@ func (p *PN) answerPickup(o pickup.Order) (found []pickup.Ringing, _ error) {
 	}
 	p.sipMu.Lock()
 	defer p.sipMu.Unlock()
-	flow, genuine := p.sealer.open(string(phone.Scope), phone.Entry)
-	for _, j := range p.halves.pending {
-		h := j.halves[calleeSide]
-		if !genuine || h == nil || h.invite == nil || flow.PN != p.self && hubPathOf(j.invite).step != "" { // its hubs are those of this PN
+	flow, genuine := p.sealer.Open(string(phone.Scope), phone.Entry)
+	for in := range p.Calls.Pending() {
+		j := in.Any.(*job)
+		h := j.pending.Halves[calls.CalleeSide]
+		if !genuine || h == nil || h.Invite == nil || flow.PN != p.self && hubPathOf(j.invite).step != "" { // its hubs are those of this PN
 			continue
 		}
 		if j.r.Message.Secure() && !flow.Transport.Secure() {
@@ -68,11 +72,11 @@ func (p *PN) answerPickup(o pickup.Order) (found []pickup.Ringing, _ error) {
 	return found, nil
 }
 
-func (p *PN) forkToPicker(j *job, o pickup.Order, uri string, flow flowToken) bool {
+func (p *PN) forkToPicker(j *job, o pickup.Order, uri string, flow flowtoken.Token) bool {
 	m := o.Invite(j.invite, uri)
 	m.Set(sipmsg.PCalledPartyID, "<"+o.Picker+">")
 	p.spiral(m, flow)
-	t := transaction.Target{Message: m, To: p.peerOf(flow.PN), Any: o}
+	t := transaction.Target{Message: m, To: p.hops.of(flow.PN), Any: o}
 	return p.mediaTarget(j, t) == 0 && j.r.ForkLeg(t)
 }
 

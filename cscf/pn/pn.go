@@ -24,36 +24,27 @@ package pn
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
-	"fmt"
 	"log/slog"
-	mathrand "math/rand/v2"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
-
-	"bellwether/controller/front/guard"
 	"bellwether/controller/machine"
-	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/eventrouter/timers"
-	"bellwether/cscf/hss/digest"
-	"bellwether/cscf/report/cdr"
-	"bellwether/cscf/report/cdr/replica"
-	"bellwether/cscf/report/charging"
+	"bellwether/cscf/pn/audio"
+	"bellwether/cscf/pn/calls"
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/flowtoken"
+	"bellwether/cscf/pn/peers"
+	"bellwether/cscf/pn/transport"
 	"bellwether/cscf/routing/home"
-	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"
 	"bellwether/media/mediaserver"
-	"bellwether/media/mediaserver/kv"
-	"bellwether/media/mediaserver/voicemail"
 	"bellwether/media/relay"
 )
 
@@ -68,18 +59,13 @@ type Config struct {
 	TLS    *tls.Config    // nil: phones cannot use TLS
 	Ring   overlay.Config // without its callbacks
 	// Trust, if nil, has a flow token count without a signature.
-	Trust    Trust
+	Trust    flowtoken.Trust
 	AudioDir string
 	// WSPort and WSSPort are for SIP over WebSocket; 0: none. WSSPort needs TLS.
 	WSPort, WSSPort uint16
-	// Calls, if not nil, says that the ring is beside a cluster. It has been opened.
-	Calls *Calls
-	// Records is for a standalone ring.
-	Records Records
-	// Charge, if not nil, makes the PN one of the cluster. It returns when the cluster has
-	// call records on disk.
-	Charge func(context.Context, []cdr.Record) error
-	Log    *slog.Logger
+	// Records needs only its Queue, Dir, KeepDays and Charge.
+	Records calls.RecordsConfig
+	Log     *slog.Logger
 	// Serving, if not nil, is called once when phones are served. After a restart that is before
 	// the PN has rejoined the ring, and before Start returns. It must not block.
 	Serving func(*PN)
@@ -87,158 +73,106 @@ type Config struct {
 	Machine machine.Machine
 }
 
-// PN is a running node. Its exported methods are safe for concurrent use.
+func (c Config) besideCluster() bool { return c.Records.Dir == "" && c.Records.Queue != nil }
+
+// reached is where phones reach the PN.
+func (c Config) reached() netip.AddrPort {
+	return netip.AddrPortFrom(cmp.Or(c.Public, c.SIP.Addr()), c.SIP.Port())
+}
+
+// PN is a running node: its parts, and the proxy between them. Its exported methods are safe for concurrent use.
 type PN struct {
-	kv.Audio
-	audio *ringAudio
+	Peers     *peers.Peers
+	Directory *directory.Directory
+	Calls     *calls.Calls
+	Audio     *audio.Audio
+	Trunks    Trunks
+	Reports   Reports
 
-	cfg     Config
-	self    chord.Peer
-	public  netip.AddrPort
-	ring    *overlay.Overlay
-	sockets *sockets
-	guard   *guard.Guard
-	sealer  *sealer
-	timers  *timers.Wheel
-	digest  *digest.Server
-	ctx     context.Context
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup
+	cfg    Config
+	self   chord.Peer
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+	left   chan struct{}
+
+	sockets *transport.Sockets
+	sealer  *flowtoken.Sealer
+	events  *userEvents
 	media   *mediaserver.Server
-	mailer  *voicemail.Mailer
-	teams   sync.Map // the members of each mailbox that has had any; see teamChanged
-	calls   *Calls
-	entered chan struct{} // closed when ring and media are set
-	serving atomic.Bool   // phones are served
-	queries queries
-	left    chan struct{}
-	hasLeft func() // closes left
+	alg     *alg.ALG
+	relay   *relay.Gateway
+	queue   eventQueue
 
-	handlers sync.Map // of Handle, by service
-	copies   copies
+	sipMu      sync.Mutex // held for an event, or for a message of a phone; it guards the rest
+	layer      *transaction.Layer
+	mediaLayer *transaction.Layer // below media
+	gateway    *transaction.Layer // see Attach
+	hops       hops
+	auth       authenticator
+}
 
-	st    atomic.Pointer[state.State] // see state
-	alg   *alg.ALG
-	relay *relay.Gateway
-	lan   *lan
-
-	halves     halves
-	referrals  charging.Referrals
-	cdrs       *Calls              // nil: it keeps no call records
-	replicator *replica.Replicator // nil beside a cluster
-	reports    reports
-	lamps      *notifier.Notifier
-	attachedTo sync.Map // the ordinary nodes of each super node; see askOne
-
-	plan      plan
-	directory directory
-	trunks    trunks
-	gateway   *transaction.Layer // see Attach; under sipMu
-
-	notifier *notifier.Notifier
-	rescan   chan struct{} // capacity 1; see scanUsers
+// eventQueue has what waits for the PN's goroutine.
+type eventQueue struct {
+	timers *timers.Wheel
+	wake   chan struct{} // capacity 1
 
 	mu     sync.Mutex
 	events []func()
-	wake   chan struct{} // capacity 1
-
-	sipMu    sync.Mutex // held for an event, or for a message of a phone
-	layer    *transaction.Layer
-	groups   map[chord.Peer]uint32 // a transaction.Peer names a PN by a number
-	peers    []chord.Peer          // by that number less one
-	logGuess rate.Sometimes
-	uses     map[string]*digest.Uses
-
-	mediaLayer *transaction.Layer // below media; also under sipMu
 }
 
 // Start opens the SIP ports and enters the ring. It returns when the PN is in the ring, or
 // has found that it is cut off, or when ctx ends.
-func Start(ctx context.Context, cfg Config) (_ *PN, err error) {
+func Start(ctx context.Context, cfg Config) (*PN, error) {
 	p := &PN{
-		cfg: cfg, self: cfg.Ring.Self, public: netip.AddrPortFrom(cmp.Or(cfg.Public, cfg.SIP.Addr()), cfg.SIP.Port()),
-		guard: guard.New(guard.Default()), sealer: newSealer(cfg.Secret), timers: timers.New(), wake: make(chan struct{}, 1),
-		// The counts of nonces are in memory, so a nonce is good only in this run of this PN.
-		digest: digest.NewServer(digest.Config{Secret: []byte(rand.Text()), Server: mathrand.Uint32()}),
-		groups: map[chord.Peer]uint32{}, uses: map[string]*digest.Uses{}, logGuess: rate.Sometimes{Interval: time.Second},
-		calls: cfg.Calls, entered: make(chan struct{}), queries: queries{waiting: map[uint64]waitingQuery{}}, left: make(chan struct{}),
+		cfg: cfg, self: cfg.Ring.Self, left: make(chan struct{}), sealer: flowtoken.NewSealer(cfg.Secret, cfg.Trust),
+		queue: eventQueue{timers: timers.New(), wake: make(chan struct{}, 1)}, hops: hops{groups: map[chord.Peer]uint32{}},
 	}
-	p.plan.domain = cfg.Home.Domain
-	p.copies.init()
-	p.initTrunks()
-	p.audio = newRingAudio(p)
-	p.mailer = p.newMailer()
-	p.Audio = p.audio.store
-	p.hasLeft = sync.OnceFunc(func() { close(p.left) })
-	if err = p.loadRelay(); err != nil {
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	if err := p.load(); err != nil {
+		p.cancel()
 		_ = cfg.Ring.Listener.Close()
 		return nil, err
 	}
-	if p.sockets, err = listen(p); err != nil {
-		_ = cfg.Ring.Listener.Close()
-		return nil, err
-	}
-	if p.media, err = p.startMedia(); err != nil {
-		p.sockets.close()
-		_ = cfg.Ring.Listener.Close()
-		return nil, fmt.Errorf("start the media server: %w", err)
-	}
-	p.startNotifier()
-	p.loadCalls()
-	p.Handle(usersService, p.answerUsers)
-	p.answerForHolders()
-	cfg.Ring.IsUser = func(_, name string) bool { return isPassword(name) }
-	cfg.Ring.RefusesEarlier = p.plan.holders.Load
+	p.Directory.Configure(&cfg.Ring)
 	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
-	cfg.Ring.Changed = p.copies.add
 	cfg.Ring.Down = func(peer chord.Peer) {
 		p.post(func() { // behind what the peer has sent
-			p.queries.down(peer)
-			p.endMusic(peer)
-			p.ringChanged()
-			p.layer.Unreachable(p.peerOf(peer))
+			p.Peers.Down(peer)
+			p.Calls.EndMusic(peer)
+			p.events.ringChanged()
+			p.layer.Unreachable(p.hops.of(peer))
 		})
 	}
-	p.layer = transaction.New(transaction.Config{
-		SentBy: func(to transaction.Peer) string {
-			return p.addressFor(to.Flow.Transport, to.Flow.Remote.Addr()).String()
-		},
-		Token: rand.Text()[:8], Secret: []byte(rand.Text()), Max: maxTransactions, Answered: p.answered,
-		Registering: transaction.NewBudget(8192), Refusals: transaction.NewBudget(16384), Waiting: transaction.NewShares(64 << 20),
-	}, env{p}, user{p})
-	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.wg.Go(p.runRelay)
 	// A joining PN owns its first users long before its last, and serves them meanwhile.
 	cfg.Ring.Entering = func(o *overlay.Overlay) {
-		p.ring = o
-		close(p.entered)
+		p.Peers.Enter(o)
+		p.Directory.Load(&p.wg)
 		p.startTrunks()
 		p.wg.Go(p.run)
-		p.audio.enter()
-		p.wg.Go(p.watchCopies)
-		p.startCalls()
+		p.Audio.Enter()
+		p.Calls.Start()
 		if kept := o.Kept(); len(kept) > 0 { // after a restart its own phones do not wait for the ring
 			p.resumeFlows(kept)
 			p.serve()
 		}
 	}
-	if _, err = overlay.Start(ctx, cfg.Ring); err != nil {
+	if _, err := overlay.Start(ctx, cfg.Ring); err != nil {
 		p.Close()
 		return nil, err
 	}
-	p.wg.Go(p.scanUsers)
-	p.wg.Go(p.keepShared)
-	p.audio.start()
-	p.wg.Go(p.auditServices)
-	p.wg.Go(func() { p.mailer.Run(p.ctx) })
+	p.wg.Go(p.events.scanUsers)
+	p.Directory.Run(&p.wg)
+	p.Audio.Start()
 	p.serve()
 	return p, nil
 }
 
 // serve begins to read the phones' sockets, once.
 func (p *PN) serve() {
-	if !p.serving.Swap(true) {
-		if p.sockets.serve(); p.cfg.Serving != nil {
+	if !p.Peers.Serving.Swap(true) {
+		if p.sockets.Serve(); p.cfg.Serving != nil {
 			p.cfg.Serving(p)
 		}
 	}
@@ -246,33 +180,33 @@ func (p *PN) serve() {
 
 // Close stops the PN, which is then down for the others.
 func (p *PN) Close() {
-	if !p.serving.Load() {
+	if !p.Peers.Serving.Load() {
 		p.media.Stop() // its stored calls wait for the next start
 	} else {
 		p.media.Close()
 	}
-	p.notifier.Stop() // needs the sockets
+	p.events.notifier.Stop() // needs the sockets
 	p.cancel()
-	p.sockets.close()
-	if p.ring != nil { // else Start has failed early
-		p.ring.Close()
+	p.sockets.Close()
+	if p.Peers.Ring != nil { // else Start has failed early
+		p.Peers.Ring.Close()
 	}
 	p.wg.Wait()
 }
 
 // post has fn run on the PN's goroutine. It does not block.
 func (p *PN) post(fn func()) {
-	p.mu.Lock()
-	p.events = append(p.events, fn)
-	p.mu.Unlock()
+	p.queue.mu.Lock()
+	p.queue.events = append(p.queue.events, fn)
+	p.queue.mu.Unlock()
 	select {
-	case p.wake <- struct{}{}:
+	case p.queue.wake <- struct{}{}:
 	default:
 	}
 }
 
 func (p *PN) after(d time.Duration, fn func()) (stop func()) {
-	return p.timers.AfterIn(env{p}, d, fn)
+	return p.queue.timers.AfterIn(env{p}, d, fn)
 }
 
 func (p *PN) run() {
@@ -285,14 +219,14 @@ func (p *PN) run() {
 			return
 		case now := <-tick.C:
 			if seconds++; seconds%60 == 0 {
-				p.post(func() { p.forgetNonces(now) })
+				p.post(func() { p.auth.forgetNonces(now) })
 			}
-			p.sockets.keepAlive(now)
-		case <-p.wake:
+			p.sockets.KeepAlive(now)
+		case <-p.queue.wake:
 		}
-		p.mu.Lock()
-		events, p.events = p.events, events[:0]
-		p.mu.Unlock()
+		p.queue.mu.Lock()
+		events, p.queue.events = p.queue.events, events[:0]
+		p.queue.mu.Unlock()
 		p.sipMu.Lock()
 		for _, fn := range events {
 			fn()
@@ -302,35 +236,37 @@ func (p *PN) run() {
 	}
 }
 
-// peerOf returns another PN as a next hop.
-func (p *PN) peerOf(pn chord.Peer) transaction.Peer {
-	if p.groups[pn] == 0 {
-		p.peers = append(p.peers, pn)
-		p.groups[pn] = uint32(len(p.peers))
-	}
-	return transaction.Peer{Group: p.groups[pn]}
+// hops numbers the PNs, since a transaction.Peer names one by a number. sipMu guards it.
+type hops struct {
+	groups map[chord.Peer]uint32
+	pns    []chord.Peer // by that number less one
 }
 
-// The first byte of a payload between PNs.
-const (
-	sipPayload byte = 1 + iota
-	queryPayload
-	replyPayload
-)
+// of returns a PN as a next hop.
+func (h *hops) of(pn chord.Peer) transaction.Peer {
+	if h.groups[pn] == 0 {
+		h.pns = append(h.pns, pn)
+		h.groups[pn] = uint32(len(h.pns))
+	}
+	return transaction.Peer{Group: h.groups[pn]}
+}
+
+// pn is the inverse of of.
+func (h *hops) pn(hop transaction.Peer) chord.Peer { return h.pns[hop.Group-1] }
 
 func (p *PN) fromRing(from chord.Peer, payload []byte) {
 	if len(payload) == 0 {
 		return
 	}
 	switch kind, body := payload[0], payload[1:]; kind {
-	case sipPayload:
+	case peers.SipPayload:
 		if m, err := sipmsg.Parse(body); err == nil {
-			p.layer.Receive(m, p.peerOf(from))
+			p.layer.Receive(m, p.hops.of(from))
 		}
-	case queryPayload:
-		p.receiveQuery(from, body)
-	case replyPayload:
-		p.receiveReply(from, body)
+	case peers.QueryPayload:
+		p.Peers.ReceiveQuery(from, body)
+	case peers.ReplyPayload:
+		p.Peers.ReceiveReply(from, body)
 	}
 }
 
@@ -342,19 +278,19 @@ func (e env) After(d time.Duration, fn func()) (stop func()) { return e.after(d,
 func (e env) Post(fn func())                                 { e.post(fn) }
 
 func (e env) Send(to transaction.Peer, raw []byte) {
-	e.traceSent(to, raw)
+	e.Reports.traceSent(to, raw)
 	switch {
-	case to.Group != 0 && e.peers[to.Group-1] == e.self: // as its own hub
-		e.post(func() { e.fromRing(e.self, append([]byte{sipPayload}, raw...)) })
+	case to.Group != 0 && e.hops.pn(to) == e.self: // as its own hub
+		e.post(func() { e.fromRing(e.self, append([]byte{peers.SipPayload}, raw...)) })
 	case to.Group != 0:
-		e.ring.Send(e.peers[to.Group-1], append([]byte{sipPayload}, raw...))
-	case isTrunks(to.Flow):
-		e.inMemory(e.trunks.layer, corePeer, raw)
-	case isCluster(to.Flow):
+		e.Peers.Ring.Send(e.hops.pn(to), append([]byte{peers.SipPayload}, raw...))
+	case transport.IsTrunks(to.Flow):
+		e.inMemory(e.Trunks.layer, corePeer, raw)
+	case transport.IsCluster(to.Flow):
 		e.toGateway(to, raw)
-	case isMedia(to.Flow):
+	case transport.IsMedia(to.Flow):
 		e.overMediaFlow(e.mediaLayer, raw)
-	case !e.sockets.send(to.Flow, raw):
+	case !e.sockets.Send(to.Flow, raw):
 		e.post(func() { e.layer.Unreachable(to) })
 	}
 }

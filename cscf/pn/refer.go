@@ -1,10 +1,11 @@
 package pn
 
 import (
-	"cmp"
 	"crypto/rand"
 	"strings"
 
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/transport"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/reach"
 	"bellwether/cscf/service/replace"
@@ -16,8 +17,8 @@ import (
 func (p *PN) admitRefer(j *job, m *sipmsg.Message, next func()) {
 	author, known := p.transferor(j, m)
 	m.Remove(sipmsg.PServedUser)
-	recipient, routed := p.recordedFlow(m)
-	if routed && recipient.kind() == replace.Media && known && author != "" { // which calls with the author's class
+	recipient, routed := p.sealer.RecordedFlow(m)
+	if routed && recipient.Kind() == replace.Media && known && author != "" { // which calls with the author's class
 		m.Set(sipmsg.PServedUser, "<"+author+">")
 	}
 	o, attended := replace.OfRefer(m, p.senderOf(j, author))
@@ -28,7 +29,7 @@ func (p *PN) admitRefer(j *job, m *sipmsg.Message, next func()) {
 	o.Transferee = p.recipientOf(m)
 	p.order(j, o, func(f replace.Finding) {
 		switch {
-		case isCluster(j.r.From.Flow): // its S-CSCF has done the rest
+		case transport.IsCluster(j.r.From.Flow): // its S-CSCF has done the rest
 			p.judgeRefer(j, m, author, known, f.Joined(), next)
 		case f.Verdict == replace.Forbidden:
 			p.refuse(j, 403)
@@ -47,25 +48,25 @@ func (p *PN) admitRefer(j *job, m *sipmsg.Message, next func()) {
 
 // senderOf returns the names of the sender of a REFER: its author, and the flow that it has in the dialog.
 func (p *PN) senderOf(j *job, author string) replace.Names {
-	if isCluster(j.r.From.Flow) {
+	if transport.IsCluster(j.r.From.Flow) {
 		return replace.Names{replace.Gateway}
 	}
-	own, ok := p.flowOf(j.r.Message)
+	own, ok := p.sealer.FlowOf(j.r.Message)
 	if ok && j.r.From.Group == 0 && own.Remote.Addr() == j.r.From.Flow.Remote.Addr() {
-		return replace.Names{author, own.name()}
+		return replace.Names{author, own.Name()}
 	}
 	return replace.Names{author}
 }
 
 // recipientOf returns the names of whom a REFER is for.
 func (p *PN) recipientOf(m *sipmsg.Message) replace.Names {
-	flow, routed := p.recordedFlow(m)
+	flow, routed := p.sealer.RecordedFlow(m)
 	if !routed {
 		return replace.Names{replace.Anybody}
 	}
-	names := replace.Names{flow.name()}
-	if h := p.ownHalf(m.CallID(), m.FromTag(), m.ToTag()); h != nil && flow.kind() == replace.Phone {
-		names = append(names, h.farParty())
+	names := replace.Names{flow.Name()}
+	if h := p.Calls.OwnHalf(m.CallID(), m.FromTag(), m.ToTag()); h != nil && flow.Kind() == replace.Phone {
+		names = append(names, h.FarParty())
 	}
 	return names
 }
@@ -76,12 +77,12 @@ func (p *PN) shownTarget(refer *sipmsg.Message, f replace.Finding) string {
 	if shown == "" {
 		return replace.Written(refer)
 	}
-	if anonymous(shown) {
+	if directory.Anonymous(shown) {
 		shown = "sip:anonymous@" + domain
 	}
 	return replace.AtHostOf(replace.ServerURI(refer, func(u sipmsg.URI) bool {
 		at, _ := u.HostPort()
-		return at.Addr() == p.cfg.SIP.Addr() || at.Addr() == p.public.Addr()
+		return at.Addr() == p.cfg.SIP.Addr() || at.Addr() == p.cfg.reached().Addr()
 	}), shown, domain)
 }
 
@@ -100,7 +101,7 @@ func (p *PN) judgeRefer(j *job, m *sipmsg.Message, author string, known bool, jo
 		}
 	}
 	gateways := p.gatewaysUp()
-	if verdict != reach.NoRoute || len(gateways) == 0 || isMedia(j.r.From.Flow) {
+	if verdict != reach.NoRoute || len(gateways) == 0 || transport.IsMedia(j.r.From.Flow) {
 		conclude(verdict == reach.Forbidden || verdict == reach.Allowed && !known)
 		return
 	}
@@ -115,26 +116,15 @@ func (p *PN) transferor(j *job, m *sipmsg.Message) (author string, known bool) {
 	switch from := j.r.From; {
 	case j.caller != "":
 		return j.caller, true
-	case isCluster(from.Flow):
-		return uriIn(m, sipmsg.PServedUser), true
-	case !isPhone(from):
+	case transport.IsCluster(from.Flow):
+		return m.URIIn(sipmsg.PServedUser), true
+	case !transport.IsPhone(from):
 		return "", true
 	}
-	if h := p.ownHalf(m.CallID(), m.FromTag(), m.ToTag()); h != nil && h.User != "" {
+	if h := p.Calls.OwnHalf(m.CallID(), m.FromTag(), m.ToTag()); h != nil && h.User != "" {
 		return h.User, true
 	}
 	return "sip:anonymous@" + p.cfg.Home.Domain, false
-}
-
-// ownHalf returns the half of the party with the local tag in an answered call, or nil.
-func (p *PN) ownHalf(callID, localTag, remoteTag string) *half {
-	if localTag == remoteTag { // the callee has copied the caller's
-		return nil
-	}
-	return cmp.Or(
-		p.halves.answered[halfKey{dialogID(callID, remoteTag, localTag), calleeSide}],
-		p.halves.answered[halfKey{dialogID(callID, localTag, remoteTag), callerSide}],
-	)
 }
 
 // targetQuery asks a gateway about the target of a REFER, which the ring's dial plan lacks. The
@@ -146,7 +136,7 @@ func (p *PN) targetQuery(author string, refer *sipmsg.Message) *sipmsg.Message {
 	m.Add(sipmsg.To, "<"+domain+">")
 	m.Add(sipmsg.CallID, rand.Text())
 	m.Add(sipmsg.CSeq, "1 OPTIONS")
-	m.Add(sipmsg.ReferTo, top(refer, sipmsg.ReferTo))
+	m.Add(sipmsg.ReferTo, refer.Top(sipmsg.ReferTo))
 	m.SetBody("", nil)
 	return m
 }

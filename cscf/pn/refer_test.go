@@ -1,6 +1,7 @@
 package pn
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -37,4 +38,12 @@ func TestANotifyOvertakesOnlyItsOwnUnansweredRefer(t *testing.T) {
 	if idle.last.Reply(202, "", nil); waits("1") {
 		t.Error("the NOTIFY waits after the 202")
 	}
+}
+
+func request(method, callID, fromTag, toTag string) *sipmsg.Message {
+	m := sipmsg.NewRequest(method, "sip:bob@example.org")
+	m.Add(sipmsg.From, "<sip:alice@example.org>;tag="+fromTag)
+	m.Add(sipmsg.To, strings.TrimSuffix("<sip:bob@example.org>;tag="+toTag, ";tag="))
+	m.Add(sipmsg.CallID, callID)
+	return m
 }

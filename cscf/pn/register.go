@@ -4,6 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/transport"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -14,22 +17,22 @@ import (
 func (p *PN) rules() registration.Rules {
 	return registration.Rules{Default: 10 * time.Minute, Min: time.Minute, Max: 10 * time.Minute, MaxContacts: 10, Ours: func(u sipmsg.URI) bool {
 		addr, ok := u.HostPort()
-		return ok && (addr == p.public || addr == p.cfg.SIP)
+		return ok && (addr == p.cfg.reached() || addr == p.cfg.SIP)
 	}}
 }
 
 // register changes a user's contacts (RFC 3261 §10.3), at the user's owner or in its place.
-func (p *PN) register(j *job, m *sipmsg.Message, a account) {
+func (p *PN) register(j *job, m *sipmsg.Message, a directory.Account) {
 	r := j.r
 	if r == nil || !p.authenticate(r, m, a) {
 		return
 	}
 	now := time.Now()
 	cseq, _ := m.CSeq()
-	from := registration.Contact{CallID: m.CallID(), CSeq: cseq, Path: []string{top(m, sipmsg.Path)}}
-	next, outbound, no := p.apply(m, a.contacts, from, now)
+	from := registration.Contact{CallID: m.CallID(), CSeq: cseq, Path: []string{m.Top(sipmsg.Path)}}
+	next, outbound, no := p.apply(m, a.Contacts, from, now)
 	if no != nil {
-		p.cfg.Log.Debug("a REGISTER is refused", "user", a.aor, "cause", no.Cause)
+		p.cfg.Log.Debug("a REGISTER is refused", "user", a.AOR, "cause", no.Cause)
 		r.Reply(no.Status, no.Reason, no.Edit)
 		return
 	}
@@ -41,12 +44,12 @@ func (p *PN) register(j *job, m *sipmsg.Message, a account) {
 			resp.Add(sipmsg.Require, "outbound")
 		}
 	}
-	changes := a.changes(next, from.CallID, cseq, now)
+	changes := a.Changes(next, from.CallID, cseq, now)
 	changed := len(changes) > 0
 	if slices.ContainsFunc(changes, func(r chord.Record) bool { return r.Value != nil }) {
 		changes = append(changes, keeperOf(from))
 	}
-	p.write(a.aor, changes, func(err error) {
+	p.Directory.Write(a.AOR, changes, func(err error) {
 		p.post(func() {
 			if err != nil {
 				r.Reply(500, "Registration Could Not Be Stored", (*sipmsg.Message).RetryLater)
@@ -54,7 +57,7 @@ func (p *PN) register(j *job, m *sipmsg.Message, a account) {
 				p.reply(r, 200, "", granted)
 			}
 			if changed {
-				p.notifyRegistered(a, from.CallID)
+				p.events.notifyRegistered(a, from.CallID)
 			}
 		})
 	})
@@ -99,13 +102,13 @@ func (p *PN) observe(r *transaction.Request, resp *sipmsg.Message) {
 	switch _, method := resp.CSeq(); {
 	case r.From.Group != 0:
 	case resp.Reason() == sipmsg.WrongCredentials:
-		p.sockets.guessed(r.From.Flow)
-		p.logGuess.Do(func() {
+		p.sockets.Guessed(r.From.Flow)
+		p.auth.logGuess.Do(func() {
 			from, _ := resp.From()
-			p.cfg.Log.Info("wrong user or password refused", "from", clip(from.URI), "source", r.From.Flow.Remote)
+			p.cfg.Log.Info("wrong user or password refused", "from", cdr.Clip(from.URI), "source", r.From.Flow.Remote)
 		})
-	case resp.Status() == 200 && method == "REGISTER" && top(r.Message, sipmsg.Contact) != "":
-		p.sockets.registered(r.From.Flow, !p.tokenOf(r.Message, r.From.Flow).Direct, keepAliveInterval, time.Now().Add(longestLifetime(resp)))
+	case resp.Status() == 200 && method == "REGISTER" && r.Message.Top(sipmsg.Contact) != "":
+		p.sockets.NoteRegistration(r.From.Flow, !p.tokenOf(r.Message, r.From.Flow).Direct, transport.KeepAliveInterval, time.Now().Add(longestLifetime(resp)))
 	}
 }
 

@@ -22,9 +22,6 @@ const (
 	nodeName = "pn"
 )
 
-// state returns the PN as a cluster of one node with one P-CSCF group, for the parts that it shares with a cluster.
-func (p *PN) state() *state.State { return p.st.Load() }
-
 func initialState(cfg Config) (*state.State, error) {
 	commands := []state.Command{
 		{RaiseSchema: &state.RaiseSchema{To: state.Version}},
@@ -44,29 +41,22 @@ func initialState(cfg Config) (*state.State, error) {
 	return st, nil
 }
 
-// loadRelay makes the state, and the ALG with the sessions of the journal.
-func (p *PN) loadRelay() error {
-	st, err := initialState(p.cfg)
-	if err != nil {
-		return err
-	}
-	p.st.Store(st)
-	p.lan = newLAN(p.cfg)
-	p.alg = alg.New(alg.Config{Group: relayGroup, State: p.state, Store: p.cfg.Ring.Store, Log: p.cfg.Log, Site: relaySite{p}})
+// loadRelay makes the ALG with the sessions of the journal.
+func (p *PN) loadRelay() {
+	p.alg = alg.New(alg.Config{Group: relayGroup, State: p.Directory.State, Store: p.cfg.Ring.Store, Log: p.cfg.Log, Site: relaySite{p}})
 	p.cfg.Ring.Store.Range(relayGroup, func(r ha.Record) bool {
 		p.alg.Load(r)
 		return true
 	})
 	p.alg.Restarted()
-	d := stream.NewDestinations(p.cfg.SIP.Addr(), p.cfg.Public, p.state, p.cfg.Log)
+	d := stream.NewDestinations(p.cfg.SIP.Addr(), p.cfg.Public, p.Directory.State, p.cfg.Log)
 	d.IsRTP = func(port uint16) bool { // other PNs, or a node of the ring's cluster, may share the machine
-		return stream.IsRingRTP(port) || p.cfg.Calls != nil && stream.NodePorts.Contains(port)
+		return stream.IsRingRTP(port) || p.cfg.besideCluster() && stream.NodePorts.Contains(port)
 	}
 	p.relay = relay.New(relay.Config{
 		Log: p.cfg.Log, Machine: p.cfg.Machine, Allow: d.Allow, AllowSource: d.AllowSource, Sounds: sound.New(sound.MusicDir, p.cfg.Log).Frames,
-		DSCP: func() int { return p.state().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
+		DSCP: func() int { return p.Directory.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) },
 	})
-	return nil
 }
 
 // runRelay relays the sessions until the PN stops. They stay in the journal for its next start.
@@ -75,7 +65,7 @@ func (p *PN) runRelay() {
 	defer p.alg.Stop()
 	defer time.AfterFunc(relay.CodecCheckDelay, p.relay.CheckCodecs).Stop()
 	control.Run(p.ctx, control.Config{
-		Node: nodeName, Gateway: p.relay, State: p.state, Query: p.pollALG, Log: p.cfg.Log,
+		Node: nodeName, Gateway: p.relay, State: p.Directory.State, Query: p.pollALG, Log: p.cfg.Log,
 		Bound: func() []netip.AddrPort { return nil }, // see relaySite.Free
 		Wait: func(ctx context.Context, _ func(*state.State) bool) (*state.State, error) {
 			<-ctx.Done() // the sessions never move
@@ -110,10 +100,10 @@ func (s relaySite) Local(netip.Addr) netip.Addr { return s.cfg.SIP.Addr().Unmap(
 
 // Isolates holds behind a NAT, and for a private network of a PN that other PNs reach at a public address.
 func (s relaySite) Isolates(peer netip.Addr) bool {
-	return s.public != s.cfg.SIP || s.masqueraded() || state.IsPrivate(peer) && !state.IsPrivate(s.public.Addr())
+	return s.cfg.reached() != s.cfg.SIP || s.Peers.Masqueraded() || state.IsPrivate(peer) && !state.IsPrivate(s.cfg.reached().Addr())
 }
 
-func (s relaySite) Masqueraded(peer netip.Addr) bool { return s.lan.mappedFor(peer).IsValid() }
+func (s relaySite) Masqueraded(peer netip.Addr) bool { return s.sockets.LAN.MappedFor(peer).IsValid() }
 
 // Free tries the port, since all PNs at one address have the same range.
 func (s relaySite) Free(port uint16) bool {
@@ -122,8 +112,8 @@ func (s relaySite) Free(port uint16) bool {
 }
 
 func (s relaySite) Public(side alg.Direction, _, peer netip.Addr) netip.Addr {
-	if side == alg.FromAccess && s.lan.has(peer) {
-		return s.lan.mappedFor(peer)
+	if side == alg.FromAccess && s.sockets.LAN.Has(peer) {
+		return s.sockets.LAN.MappedFor(peer)
 	}
 	return s.cfg.Public
 }

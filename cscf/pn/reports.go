@@ -7,6 +7,10 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/backend/callreport"
 	"bellwether/controller/state"
+	"bellwether/cscf/pn/calls"
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/peers"
+	"bellwether/cscf/pn/transport"
 	"bellwether/cscf/report/failure"
 	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
@@ -22,8 +26,13 @@ const (
 	maxTraceBytes = 512 << 10 // of the messages in a reply, which may have 1 MB
 )
 
-// reports are the last messages of a PN, and its error responses. sipMu guards the counters.
-type reports struct {
+// Reports are the last messages of a PN, and its error responses. sipMu guards the counters.
+type Reports struct {
+	cfg   *Config
+	peers *peers.Peers
+	dir   *directory.Directory
+	hops  *hops
+
 	trace    *trace.Log
 	retained *trace.Retained
 	failures failure.Log
@@ -33,79 +42,76 @@ type reports struct {
 }
 
 func (p *PN) loadReports() {
-	p.reports.trace = trace.New(traceMB)
-	p.reports.retained = trace.NewRetained(p.reports.trace)
-	handleAll(p, traceService, p.answerTrace)
-	handleAll(p, failuresService, func(q failure.Query) (failure.Page, error) { return p.reports.failures.Find(q), nil })
+	p.Reports = Reports{cfg: &p.cfg, peers: p.Peers, dir: p.Directory, hops: &p.hops, trace: trace.New(traceMB)}
+	p.Reports.retained = trace.NewRetained(p.Reports.trace)
+	peers.HandleAll(p.Peers, traceService, p.Reports.answerTrace)
+	peers.HandleAll(p.Peers, failuresService, func(q failure.Query) (failure.Page, error) { return p.Reports.failures.Find(q), nil })
 }
 
 // Each hop is traced once: by the PN that takes it from a socket, or that sends it. The media
 // server is a part of its PN.
 
-func (p *PN) traceReceived(f sipmsg.Flow, m *sipmsg.Message, raw []byte) {
+func (rp *Reports) traceReceived(f sipmsg.Flow, m *sipmsg.Message, raw []byte) {
 	if !m.IsRequest() && m.CallID() == m.FromTag() {
 		return // it answers a keep-alive
 	}
-	p.reports.trace.Add(&trace.Message{
-		At: time.Now(), To: string(p.self), Transport: f.Transport, Local: f.Transport.At(p.cfg.SIP), Remote: f.Remote, Raw: raw,
+	rp.trace.Add(&trace.Message{
+		At: time.Now(), To: string(rp.cfg.Ring.Self), Transport: f.Transport, Local: f.Transport.At(rp.cfg.SIP), Remote: f.Remote, Raw: raw,
 	})
 }
 
-func (p *PN) traceSent(to transaction.Peer, raw []byte) {
-	m := trace.Message{At: time.Now(), From: string(p.self), Raw: raw}
+func (rp *Reports) traceSent(to transaction.Peer, raw []byte) {
+	m := trace.Message{At: time.Now(), From: string(rp.cfg.Ring.Self), Raw: raw}
 	switch f := to.Flow; {
 	case to.Group != 0:
-		m.To = string(p.peers[to.Group-1])
-	case isMedia(f):
+		m.To = string(rp.hops.pn(to))
+	case transport.IsMedia(f):
 		return
 	default:
-		m.Transport, m.Local, m.Remote = f.Transport, f.Transport.At(p.cfg.SIP), f.Remote
+		m.Transport, m.Local, m.Remote = f.Transport, f.Transport.At(rp.cfg.SIP), f.Remote
 	}
-	p.reports.trace.Add(&m)
+	rp.trace.Add(&m)
 }
 
 // answered sees the final response to each request.
 func (p *PN) answered(a transaction.Answer) {
 	m, failed := a.Request, failure.Failed(a.Status)
-	if j := p.halves.pending[m]; j != nil && failed && j.halves[callerSide] != nil {
-		p.halves.failed++
-	}
-	p.inviteEnded(m)
-	if isPhone(a.From) && a.Status < 700 {
-		if p.reports.responses[a.Status/100-2]++; failed {
-			p.reports.failed++
+	p.Calls.Answered(a)
+	if transport.IsPhone(a.From) && a.Status < 700 {
+		if p.Reports.responses[a.Status/100-2]++; failed {
+			p.Reports.failed++
 		}
-		if m.Method() == "REGISTER" && a.Status == 200 && p.lamps.Watched() {
-			p.lamps.Changed(p.userOf(registrar, m))
+		if m.Method() == "REGISTER" && a.Status == 200 && p.Calls.Lamps.Watched() {
+			p.Calls.Lamps.Changed(p.userOf(registrar, m))
 		}
 	}
-	if !failed && !failure.Refused(m.Method(), a.Status) || isMedia(a.From.Flow) && m.ToTag() != "" { // such as a probe
+	if !failed && !failure.Refused(m.Method(), a.Status) || transport.IsMedia(a.From.Flow) && m.ToTag() != "" { // such as a probe
 		return
 	}
-	p.reports.failures.Add(failure.Of(a, partyOf(p.self), p.party))
+	p.Reports.failures.Add(failure.Of(a, partyOf(p.self), p.Reports.party))
 	if failed && a.Origin != transaction.Overload {
-		p.reports.retained.Add(m.CallID())
+		p.Reports.retained.Add(m.CallID())
 	}
 }
 
 func partyOf(pn chord.Peer) failure.Party {
-	return failure.Party{Group: groupOf(pn), Kind: state.PN, Name: string(pn)}
+	return failure.Party{Group: peers.GroupOf(pn), Kind: state.PN, Name: string(pn)}
 }
 
-func (p *PN) party(peer transaction.Peer) failure.Party {
+func (rp *Reports) party(peer transaction.Peer) failure.Party {
 	switch {
 	case peer.Group != 0:
-		return partyOf(p.peers[peer.Group-1])
-	case isPhone(peer) && peer.Flow.Remote.IsValid():
+		return partyOf(rp.hops.pn(peer))
+	case transport.IsPhone(peer) && peer.Flow.Remote.IsValid():
 		return failure.Party{Name: peer.Flow.Remote.String()}
 	}
 	return failure.Party{}
 }
 
 // Failures is that of admin.Source.
-func (p *PN) Failures(ctx context.Context, q api.FailureQuery) (api.FailurePage, error) {
+func (rp *Reports) Failures(ctx context.Context, q api.FailureQuery) (api.FailurePage, error) {
 	page, _, err := callreport.Failures(q, func(q failure.Query) (pages []failure.Page, silent int) {
-		silent = len(askAll(ctx, p, failuresService, q, func(_ chord.Peer, page failure.Page) { pages = append(pages, page) }))
+		silent = len(peers.AskAll(ctx, rp.peers, failuresService, q, func(_ chord.Peer, page failure.Page) { pages = append(pages, page) }))
 		return pages, silent
 	})
 	return page, err
@@ -116,24 +122,24 @@ type traceReply struct {
 	More     bool            `cbor:"2,keyasint,omitzero"`
 }
 
-func (p *PN) answerTrace(q trace.Query) (r traceReply, _ error) {
-	q.Bytes, q.Users = min(q.Bytes, maxTraceBytes), p.cfg.Home.Spellings(p.state(), q.Users)
-	r.Messages, r.More = p.reports.retained.Find(q)
+func (rp *Reports) answerTrace(q trace.Query) (r traceReply, _ error) {
+	q.Bytes, q.Users = min(q.Bytes, maxTraceBytes), rp.cfg.Home.Spellings(rp.dir.State(), q.Users)
+	r.Messages, r.More = rp.retained.Find(q)
 	return r, nil
 }
 
 // Trace is that of admin.Source.
-func (p *PN) Trace(ctx context.Context, q api.TraceQuery) (out api.Trace, _ error) {
+func (rp *Reports) Trace(ctx context.Context, q api.TraceQuery) (out api.Trace, _ error) {
 	ask := trace.Query{CallID: q.CallID, Limit: q.Limit, Bytes: maxTraceBytes}
 	if q.CallID == "" {
-		aor, err := p.namedUser(q.User)
+		aor, err := rp.dir.NamedUser(q.User)
 		if err != nil {
 			return out, err
 		}
 		ask.Users = []string{aor}
 	}
 	var lists [][]trace.Message
-	silent := askAll(ctx, p, traceService, ask, func(pn chord.Peer, r traceReply) {
+	silent := peers.AskAll(ctx, rp.peers, traceService, ask, func(pn chord.Peer, r traceReply) {
 		for i := range r.Messages {
 			r.Messages[i].Node = string(pn)
 		}
@@ -142,4 +148,21 @@ func (p *PN) Trace(ctx context.Context, q api.TraceQuery) (out api.Trace, _ erro
 	out.Silent = len(silent)
 	callreport.Trace(&out, q.Limit, lists, func(pn string) api.Party { return api.Party{Worker: pn, Kind: string(state.PN), Address: pn} })
 	return out, nil
+}
+
+// CallStats are the figures of one PN. The counters begin at its start.
+type CallStats struct {
+	calls.Stats
+	Responses      [5]uint64 // final ones to its phones, from 2xx to 6xx
+	FailedRequests uint64    // those of them that are 408 or 5xx
+}
+
+// CallStats waits for no other PN.
+func (p *PN) CallStats() CallStats {
+	s := CallStats{Stats: p.Calls.Stats()}
+	s.Subscriptions += p.events.notifier.Subscriptions()
+	p.sipMu.Lock()
+	defer p.sipMu.Unlock()
+	s.Responses, s.FailedRequests = p.Reports.responses, p.Reports.failed
+	return s
 }

@@ -3,6 +3,8 @@ package pn
 import (
 	"context"
 
+	"bellwether/cscf/pn/flowtoken"
+	"bellwether/cscf/pn/peers"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
 )
@@ -14,7 +16,7 @@ func (p *PN) answerRoom(number string) (bool, error) { return p.media.Mixes(numb
 // toRoom sends a call to the PN that mixes a room: its number may have got another owner since the
 // conference began. This PN mixes an empty one.
 func (p *PN) toRoom(j *job, m *sipmsg.Message, number string) {
-	mixer := flowToken{PN: p.self, Transport: sipmsg.UDP}
+	mixer := flowtoken.Token{PN: p.self, Transport: sipmsg.UDP}
 	if p.media.Mixes(number) {
 		p.toFlow(j, m, mixer)
 		return
@@ -22,7 +24,7 @@ func (p *PN) toRoom(j *job, m *sipmsg.Message, number string) {
 	go func() {
 		ctx, found := context.WithCancel(p.ctx)
 		defer found()
-		askAll(ctx, p, roomService, number, func(pn chord.Peer, mixes bool) {
+		peers.AskAll(ctx, p.Peers, roomService, number, func(pn chord.Peer, mixes bool) {
 			if mixes {
 				mixer.PN = pn
 				found()

@@ -6,6 +6,11 @@ import (
 	"strconv"
 	"time"
 
+	"bellwether/cscf/pn/calls"
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/flowtoken"
+	"bellwether/cscf/pn/peers"
+	"bellwether/cscf/pn/transport"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/registration"
@@ -31,10 +36,7 @@ const (
 )
 
 const (
-	// While the ring changes, the owner of a user is sought again after retryDelay, and
-	// maxTries times in all.
-	retryDelay = 50 * time.Millisecond
-	maxTries   = 60
+	maxTries = 60
 	// directTimeout is how long a phone whose PN is down has for its first response.
 	directTimeout = 4 * time.Second
 )
@@ -48,7 +50,7 @@ type job struct {
 	caller string        // whom this PN has authenticated, or a response has named
 	media  jobMedia
 
-	halves    [2]*half // of its call that are here, by side
+	pending   calls.Invite
 	emergency bool
 	callee    string          // whose redirection this PN follows
 	invite    *sipmsg.Message // as it was routed last, for a pickup
@@ -78,12 +80,12 @@ func (p *PN) setStage(m *sipmsg.Message, s stage) {
 // it looks the owner up.
 func (p *PN) findResponsiblePN(j *job, user string, done func(chord.Result)) {
 	if j.tries == 0 && j.r != nil && j.r.From.Group == 0 {
-		if likely := p.ring.LikelyOwner(user); likely != "" {
+		if likely := p.Peers.Ring.LikelyOwner(user); likely != "" {
 			done(chord.Result{Owner: chord.VNode{Peer: likely}})
 			return
 		}
 	}
-	p.ring.Lookup(user, func(r chord.Result) { p.post(func() { done(r) }) })
+	p.Peers.Ring.Lookup(user, func(r chord.Result) { p.post(func() { done(r) }) })
 }
 
 // route takes a request one step further by its top Route.
@@ -112,19 +114,19 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 		return
 	}
 	name := p.userOf(s, m)
-	if (s == terminating || s == afterCluster) && p.needsNoOwner(name) && p.followPlan(j, m, account{aor: name}, s) {
+	if (s == terminating || s == afterCluster) && p.needsNoOwner(name) && p.followPlan(j, m, directory.Account{AOR: name}, s) {
 		return
 	}
 	if name == "" {
-		if t, ok := p.flowOf(m); ok {
+		if t, ok := p.sealer.FlowOf(m); ok {
 			p.toFlow(j, m, t)
 		} else if !p.toRecordedFlow(j, m) {
 			p.refuseStranger(j, s)
 		}
 		return
 	}
-	records, err := p.get(name)
-	a, served := readAccount(name, records), err == nil
+	records, err := p.Directory.Owned(name)
+	a, served := directory.ReadAccount(name, records), err == nil
 	if !served {
 		a, served = p.localAccount(j, m, s, name)
 	}
@@ -148,20 +150,15 @@ func (p *PN) route(j *job, m *sipmsg.Message) {
 	}
 }
 
-// flowOf reads the flow that the top Route names.
-func (p *PN) flowOf(m *sipmsg.Message) (flowToken, bool) {
-	return p.sealer.open(scopeOf(m), top(m, sipmsg.Route))
-}
-
 // userOf returns the user whose owner handles a stage, or "".
 func (p *PN) userOf(s stage, m *sipmsg.Message) string {
 	switch to, _ := m.To(); s {
 	case registrar, inDialog:
-		return p.identity(to.URI)
+		return p.Directory.Identity(to.URI)
 	case originating:
-		return p.sender(m)
+		return p.auth.sender(m)
 	case terminating, afterCluster, toPhones:
-		return p.identity(m.RequestURI())
+		return p.Directory.Identity(m.RequestURI())
 	}
 	return ""
 }
@@ -185,7 +182,7 @@ func (p *PN) retry(j *job, m *sipmsg.Message) {
 		p.withoutOwner(j, m)
 		return
 	}
-	p.after(retryDelay, func() { p.route(j, m) })
+	p.after(peers.RetryDelay, func() { p.route(j, m) })
 }
 
 // withoutOwner ends the search for an owner. A dialog goes on without one, and an emergency call
@@ -205,7 +202,7 @@ func (p *PN) withoutOwner(j *job, m *sipmsg.Message) {
 func (p *PN) toOwner(j *job, m *sipmsg.Message, s stage, name string) {
 	p.findResponsiblePN(j, name, func(found chord.Result) {
 		switch {
-		case found.Err != nil && p.servesAlone(name): // since the lookup began
+		case found.Err != nil && p.Peers.ServesAlone(name): // since the lookup began
 			p.retry(j, m)
 		case found.Err != nil:
 			p.withoutOwner(j, m)
@@ -214,7 +211,7 @@ func (p *PN) toOwner(j *job, m *sipmsg.Message, s stage, name string) {
 		default:
 			next := m.Clone()
 			p.setStage(next, s)
-			p.forward(j, m, [][]transaction.Target{{{Message: next, To: p.peerOf(found.Owner.Peer)}}})
+			p.forward(j, m, [][]transaction.Target{{{Message: next, To: p.hops.of(found.Owner.Peer)}}})
 		}
 	})
 }
@@ -222,20 +219,20 @@ func (p *PN) toOwner(j *job, m *sipmsg.Message, s stage, name string) {
 // hop is a phone that a request goes to.
 type hop struct {
 	uri  string
-	flow flowToken
+	flow flowtoken.Token
 }
 
 // locate sends a request to the contacts of its user, those of the highest q first.
-func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
-	slices.SortStableFunc(a.contacts, func(x, y registration.Contact) int { return y.Q - x.Q })
+func (p *PN) locate(j *job, m *sipmsg.Message, a directory.Account, s stage) {
+	slices.SortStableFunc(a.Contacts, func(x, y registration.Contact) int { return y.Q - x.Q })
 	var groups [][]hop
 	q := -1
-	contacts := registration.Normal(a.contacts)
+	contacts := registration.Normal(a.Contacts)
 	if phone, ok := emergency.CallbackOf(m); ok {
-		contacts = registration.CalledBack(a.contacts, phone.Contact, time.UnixMilli(phone.Called))
+		contacts = registration.CalledBack(a.Contacts, phone.Contact, time.UnixMilli(phone.Called))
 	}
 	for _, c := range contacts {
-		flow, _ := p.sealer.open(pathScope, c.Path[0])
+		flow, _ := p.sealer.Open(flowtoken.PathScope, c.Path[0])
 		uri, _ := sipmsg.ParseURI(c.Target())
 		switch {
 		case m.Secure() && !flow.Transport.Secure():
@@ -250,7 +247,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], hop{uri.String(), flow})
 	}
-	if p.refusesSecondCall(j, m, a.aor) {
+	if p.refusesSecondCall(j, m, a.AOR) {
 		p.offerUnlessBusy(j, m, a, groups, s)
 	} else {
 		p.offered(j, m, a, groups, s)
@@ -258,7 +255,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a account, s stage) {
 }
 
 // toFlow sends a request to one phone, and leaves its Request-URI as it is.
-func (p *PN) toFlow(j *job, m *sipmsg.Message, t flowToken) {
+func (p *PN) toFlow(j *job, m *sipmsg.Message, t flowtoken.Token) {
 	switch {
 	case m.Method() != "SUBSCRIBE" || t.PN != p.self || t.Remote.IsValid():
 		p.nameCallee(m)
@@ -293,7 +290,7 @@ func (p *PN) targets(m *sipmsg.Message, groups [][]hop) (all [][]transaction.Tar
 				service.MarkFallback(next)
 			}
 			t := transaction.Target{Message: next, To: to, Any: h.flow}
-			if isPhone(to) {
+			if transport.IsPhone(to) {
 				t.Phone, t.Fit, t.ResponseTimeout = true, p.shortenRoute, service.TakeResponseTimeout(next)
 			}
 			if targets = append(targets, t); h.flow.PN != p.self && to.Group == 0 && m.Method() != "ACK" {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/routing/home"
 )
 
@@ -16,7 +17,7 @@ const farParam = "far"
 
 // shortenRoute is transaction.Target.Fit.
 func (p *PN) shortenRoute(entries []string) []string {
-	if len(entries) < 2 || readToken(entries[1]).PN == "" || !p.peersTakeOneToken() {
+	if len(entries) < 2 || flowtoken.Read(entries[1]).PN == "" || !p.peersTakeOneToken() {
 		return entries
 	}
 	return append([]string{mergeEntries(entries[0], entries[1])}, entries[2:]...)
@@ -26,7 +27,7 @@ func mergeEntries(own, caller string) string {
 	scheme, _, _ := strings.Cut(own, ":")
 	_, near := splitEntry(own)
 	token, far := splitEntry(caller)
-	near = slices.DeleteFunc(near, func(param string) bool { return strings.HasPrefix(param, signatureParam[1:]) })
+	near = slices.DeleteFunc(near, func(param string) bool { return strings.HasPrefix(param, flowtoken.SignatureParam[1:]) })
 	far = slices.DeleteFunc(far[1:], func(param string) bool {
 		return slices.Contains(near, param) || strings.HasPrefix(param, "transport=") || strings.HasPrefix(param, home.FromParam[1:])
 	})

@@ -5,17 +5,12 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/peers"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 	"bellwether/ha/chord"
-	"bellwether/media/mediaserver/kv"
-)
-
-// The names of a user's records.
-const (
-	notifierPrefix     = "notifier/"     // and the key of a record of package notifier
-	subscriptionPrefix = "subscription/" // a subscription
 )
 
 // subscription is one to the event reg as the first release with a ring stored it.
@@ -39,23 +34,19 @@ func (s subscription) convert(aor string, ttl time.Duration) ha.Record {
 	return notifier.Import(m, offerTo(aor, notifier.RegEvent, s.Route), s.Version, time.Now().Add(ttl))
 }
 
-func isNotifierRecord(r kv.Record) bool {
-	return strings.HasPrefix(r.Name, notifierPrefix) || strings.HasPrefix(r.Name, subscriptionPrefix)
-}
-
 // notifierRecords implements notifier.Shared.
-type notifierRecords struct{ pn *PN }
+type notifierRecords struct{ dir *directory.Directory }
 
 // Get converts the subscriptions of the earlier form.
 func (n notifierRecords) Get(aor string) (all []ha.Record) {
-	records, _ := n.pn.get(aor)
+	records, _ := n.dir.Owned(aor)
 	for _, r := range records {
 		var s subscription
-		if key, ok := strings.CutPrefix(r.Name, notifierPrefix); ok {
+		if key, ok := strings.CutPrefix(r.Name, directory.NotifierPrefix); ok {
 			all = append(all, ha.Record{Key: key, Value: r.Value})
-		} else if strings.HasPrefix(r.Name, subscriptionPrefix) && decoding.Unmarshal(r.Value, &s) == nil {
+		} else if strings.HasPrefix(r.Name, directory.SubscriptionPrefix) && peers.Decoding.Unmarshal(r.Value, &s) == nil {
 			converted := s.convert(aor, r.TTL)
-			n.pn.write(aor, []chord.Record{ringRecord(converted), {Name: r.Name}}, func(error) {})
+			n.dir.Write(aor, []chord.Record{ringRecord(converted), {Name: r.Name}}, func(error) {})
 			all = append(all, converted)
 		}
 	}
@@ -63,7 +54,7 @@ func (n notifierRecords) Get(aor string) (all []ha.Record) {
 }
 
 func (n notifierRecords) Put(aor string, r ha.Record, durable func(error)) {
-	n.pn.write(aor, []chord.Record{ringRecord(r)}, func(err error) {
+	n.dir.Write(aor, []chord.Record{ringRecord(r)}, func(err error) {
 		if errors.Is(err, chord.ErrNotOwner) {
 			err = notifier.ErrMoved
 		}
@@ -75,7 +66,7 @@ func (n notifierRecords) Put(aor string, r ha.Record, durable func(error)) {
 
 func ringRecord(r ha.Record) chord.Record {
 	if r.Value == nil {
-		return chord.Record{Name: notifierPrefix + r.Key}
+		return chord.Record{Name: directory.NotifierPrefix + r.Key}
 	}
-	return chord.Record{Name: notifierPrefix + r.Key, Value: r.Value, TTL: max(time.Until(r.Expires), time.Second)}
+	return chord.Record{Name: directory.NotifierPrefix + r.Key, Value: r.Value, TTL: max(time.Until(r.Expires), time.Second)}
 }

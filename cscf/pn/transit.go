@@ -1,7 +1,6 @@
 package pn
 
 import (
-	"crypto/hmac"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -11,26 +10,13 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/alg"
+	"bellwether/cscf/pn/flowtoken"
+	"bellwether/cscf/pn/peers"
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 	"bellwether/ha/chord"
-)
-
-// If the PNs of caller and callee cannot send each other media, a hub relays it: a PN that takes
-// packets from both, and may be one of the two. The callee's PN sends the INVITE to the hub and gets it
-// back, and names the hub in its Record-Route. Later requests go there from their sender's PN.
-//
-// A hub that only connects outwards has to send first, to relays that learn its router's ports. So
-// it makes hubs of the other two PNs as well.
-
-const (
-	// hubParameter has a MAC and the hubs, the caller's side first.
-	hubParameter = ";hub="
-	hubSeparator = "+"
-
-	// linkTimeout is how long a call waits for a link. A forwarded one takes 4 s over a satellite.
-	linkTimeout = 6 * time.Second
 )
 
 // The steps of a hubPath.
@@ -47,20 +33,9 @@ type hubPath struct {
 	hubs   []chord.Peer
 }
 
-func splitHubs(list string) (hubs []chord.Peer) {
-	for name := range strings.SplitSeq(list, hubSeparator) {
-		if name != "" {
-			hubs = append(hubs, chord.Peer(name))
-		}
-	}
-	return hubs
-}
-
-func joinHubs(hubs []chord.Peer) string { return strings.Join(names(hubs), hubSeparator) }
-
 func hubPathOf(m *sipmsg.Message) hubPath {
 	t := private.TransitOf(m)
-	if h := (hubPath{t.Step, t.Passed, splitHubs(t.Hubs)}); h.passed < len(h.hubs) || h.step != toHub && h.step != atHub {
+	if h := (hubPath{t.Step, t.Passed, flowtoken.SplitHubs(t.Hubs)}); h.passed < len(h.hubs) || h.step != toHub && h.step != atHub {
 		return h
 	}
 	return hubPath{}
@@ -68,7 +43,7 @@ func hubPathOf(m *sipmsg.Message) hubPath {
 
 // set with the zero value removes the path.
 func (h hubPath) set(m *sipmsg.Message) {
-	private.SetTransit(m, private.Transit{Step: h.step, Passed: h.passed, Hubs: joinHubs(h.hubs)})
+	private.SetTransit(m, private.Transit{Step: h.step, Passed: h.passed, Hubs: flowtoken.JoinHubs(h.hubs)})
 }
 
 // next returns the path behind the present hub.
@@ -79,35 +54,29 @@ func (h hubPath) next() hubPath {
 	return h
 }
 
-// callerOf returns the PN at which an initial request has entered the ring.
-func (p *PN) callerOf(m *sipmsg.Message) chord.Peer {
-	t, _ := p.sealer.open(scopeOf(m), top(m, sipmsg.RecordRoute))
-	return t.PN
-}
-
 // detour makes an initial INVITE for a flow of this PN go to a hub first, if it needs one. If only a
 // new link can tell, it goes to this PN, where it waits without holding up the other targets.
-func (p *PN) detour(m *sipmsg.Message, t flowToken) (transaction.Peer, bool) {
+func (p *PN) detour(m *sipmsg.Message, t flowtoken.Token) (transaction.Peer, bool) {
 	if !isInitial(m) || hubPathOf(m).step != "" {
 		return transaction.Peer{}, false
 	}
-	caller, to := p.callerOf(m), p.self
-	if r, linked := p.ring.Route(caller); !linked && caller != p.self && caller != "" {
+	caller, to := p.sealer.CallerOf(m), p.self
+	if r, linked := p.Peers.Ring.Route(caller); !linked && caller != p.self && caller != "" {
 		hubPath{step: awaitsLink}.set(m)
-	} else if to = p.hubFor(caller, r); to != "" {
+	} else if to = p.Peers.HubFor(caller, r); to != "" {
 		t.PN = p.self
 		hubPath{atHub, 0, []chord.Peer{to}}.set(m)
 	} else {
 		return transaction.Peer{}, false
 	}
 	p.spiral(m, t)
-	return p.peerOf(to), true
+	return p.hops.of(to), true
 }
 
 // spiral routes an INVITE to a flow, with the count of hops as in setStage.
-func (p *PN) spiral(m *sipmsg.Message, t flowToken) {
+func (p *PN) spiral(m *sipmsg.Message, t flowtoken.Token) {
 	hops, _ := m.MaxForwards()
-	m.Set(sipmsg.Route, strings.TrimSuffix(p.entry(scopeOf(m), t, false), ">")+";hops="+strconv.Itoa(hops)+">")
+	m.Set(sipmsg.Route, strings.TrimSuffix(p.entry(flowtoken.ScopeOf(m), t, false), ">")+";hops="+strconv.Itoa(hops)+">")
 }
 
 // passedHubs takes from a request the hubs that it has passed. Only those of an initial INVITE count.
@@ -120,42 +89,11 @@ func passedHubs(m *sipmsg.Message) []chord.Peer {
 	return h.hubs
 }
 
-// hubsMAC keeps a phone from naming an address that its PN would then connect to.
-func (s *sealer) hubsMAC(scope, list string) string {
-	mac := s.mac(scope, []byte(hubParameter+list))
-	return tokenEncoding.EncodeToString(mac[:])
-}
-
-// withHubs adds the hubs, if there are any, to an entry of Record-Route.
-func (s *sealer) withHubs(scope, entry string, hubs []chord.Peer) string {
-	if len(hubs) == 0 {
-		return entry
-	}
-	list := joinHubs(hubs)
-	return strings.TrimSuffix(entry, ">") + hubParameter + s.hubsMAC(scope, list) + hubSeparator + list + ">"
-}
-
-// followHubs sends a request of a dialog to the hubs in its route set, which begins with the sender's entry.
-func (s *sealer) followHubs(scope string, m *sipmsg.Message, entries []string) {
-	for i, entry := range entries {
-		a, _ := sipmsg.ParseNameAddr(entry)
-		_, value, _ := strings.Cut(a.URI, hubParameter)
-		value, _, _ = strings.Cut(strings.ToLower(value), ";")
-		if mac, list, ok := strings.Cut(value, hubSeparator); ok && hmac.Equal([]byte(mac), []byte(s.hubsMAC(scope, list))) {
-			hubs := splitHubs(list)
-			if i == 0 { // the callee sends
-				slices.Reverse(hubs)
-			}
-			hubPath{toHub, 0, hubs}.set(m)
-		}
-	}
-}
-
 // transit takes a request to its next hub, or through the ALG there. It reports false if the request is to be routed on.
 func (p *PN) transit(j *job, m *sipmsg.Message) bool {
 	switch h := hubPathOf(m); {
 	case h.step == awaitsLink:
-		if caller := p.callerOf(m); !p.ring.Connect(caller) {
+		if caller := p.sealer.CallerOf(m); !p.Peers.Ring.Connect(caller) {
 			return p.awaitLink(j, m, caller)
 		}
 		hubPath{}.set(m)
@@ -174,7 +112,7 @@ func (p *PN) awaitLink(j *job, m *sipmsg.Message, to chord.Peer) bool {
 	if time.Since(j.start) >= linkTimeout {
 		return p.withoutMediaPath(j, m, to)
 	}
-	p.after(retryDelay, func() { p.route(j, m) })
+	p.after(peers.RetryDelay, func() { p.route(j, m) })
 	return true
 }
 
@@ -182,7 +120,7 @@ func (p *PN) awaitLink(j *job, m *sipmsg.Message, to chord.Peer) bool {
 func (p *PN) withoutMediaPath(j *job, m *sipmsg.Message, to chord.Peer) bool {
 	const remedy = "let them reach each other, or run a PN that both reach"
 	refused := j.r != nil && !isEmergency(m)
-	p.cfg.Log.Warn("a call has no media path between this PN and a peer; "+remedy, "peer", to, "call", clip(m.CallID()), "refused", refused)
+	p.cfg.Log.Warn("a call has no media path between this PN and a peer; "+remedy, "peer", to, "call", cdr.Clip(m.CallID()), "refused", refused)
 	if !refused {
 		h := hubPathOf(m)
 		hubPath{step: pastHubs, hubs: h.hubs[:min(h.passed, len(h.hubs))]}.set(m)
@@ -197,18 +135,18 @@ func (p *PN) withoutMediaPath(j *job, m *sipmsg.Message, to chord.Peer) bool {
 
 func (p *PN) sendToHub(j *job, m *sipmsg.Message, h hubPath) bool {
 	hub := h.hubs[h.passed]
-	if _, linked := p.ring.Route(hub); !linked && p.ring.IsDown(hub) {
+	if _, linked := p.Peers.Ring.Route(hub); !linked && p.Peers.Ring.IsDown(hub) {
 		if isInitial(m) {
 			return p.withoutMediaPath(j, m, hub)
 		}
 		return p.leaveHub(j, m, h, 0) // a BYE must still arrive
 	}
 	next := m.Clone()
-	if callee, ok := p.flowOf(m); ok && isInitial(m) {
+	if callee, ok := p.sealer.FlowOf(m); ok && isInitial(m) {
 		p.spiral(next, callee)
 	}
 	hubPath{atHub, h.passed, h.hubs}.set(next)
-	p.forward(j, m, [][]transaction.Target{{{Message: next, To: p.peerOf(hub)}}})
+	p.forward(j, m, [][]transaction.Target{{{Message: next, To: p.hops.of(hub)}}})
 	return true
 }
 
@@ -220,26 +158,26 @@ func (p *PN) leaveHub(j *job, m *sipmsg.Message, h hubPath, refusal int) bool {
 
 // inviteAtHub begins a session between the PNs before and after this one.
 func (p *PN) inviteAtHub(j *job, m *sipmsg.Message, h hubPath) bool {
-	callee, ok := p.flowOf(m)
-	caller := p.callerOf(m)
+	callee, ok := p.sealer.FlowOf(m)
+	caller := p.sealer.CallerOf(m)
 	if !ok || caller == "" || j.r == nil {
 		return false
 	}
 	all := slices.Concat([]chord.Peer{caller}, h.hubs, []chord.Peer{callee.PN})
 	before, after := all[h.passed], all[h.passed+2]
 	for _, pn := range []chord.Peer{before, after} {
-		if pn != p.self && (!p.ring.Connect(pn) || !p.ring.Direct(pn)) {
+		if pn != p.self && (!p.Peers.Ring.Connect(pn) || !p.Peers.Ring.Direct(pn)) {
 			return p.awaitLink(j, m, pn)
 		}
 	}
 	between := before != p.self && after != p.self
-	if between && len(h.hubs) == 1 && (p.masqueradedFor(before) || p.masqueradedFor(after)) {
+	if between && len(h.hubs) == 1 && (p.Peers.MasqueradedFor(before) || p.Peers.MasqueradedFor(after)) {
 		hubPath{toHub, 0, all}.set(m)
 		return p.transit(j, m)
 	}
 	source, nat := p.sourceOf(before)
 	if !nat {
-		p.lan.note(source, p.cfg.Public)
+		p.sockets.LAN.Note(source, p.cfg.Public)
 	}
 	e := alg.Edge{
 		ID: edgeID(callee.PN, callee.Remote, callee.Conn), Transit: true, Policy: state.RelayAlways, KeepAlive: between && len(h.hubs) > 1,
@@ -261,4 +199,18 @@ func (p *PN) passAtHub(j *job, m *sipmsg.Message) (refusal int) {
 		}
 	}
 	return 0
+}
+
+// linkTimeout is how long a call waits for a link. A forwarded one takes 4 s over a satellite.
+const linkTimeout = 6 * time.Second
+
+// sourceOf returns the address from which a PN's packets come, and whether that is such a NAT's.
+func (p *PN) sourceOf(pn chord.Peer) (source netip.Addr, nat bool) {
+	if pn == p.self {
+		return p.cfg.SIP.Addr(), false
+	}
+	if r, _ := p.Peers.Ring.Route(pn); peers.Translated(pn, r.Remote) {
+		return r.Remote, true
+	}
+	return peers.HostOf(pn), false
 }

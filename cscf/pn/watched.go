@@ -1,23 +1,58 @@
 package pn
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"bellwether/controller/machine/cadence"
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/pn/flowtoken"
+	"bellwether/cscf/pn/peers"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/registration"
+	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemail"
 )
 
+// A user's owner is the notifier of the user's registration state and message summary. The
+// subscriptions are records of the user, so the next owner goes on with them.
+
+const (
+	// A scan finds what no request shows: users that have come from another owner, and expiries.
+	scanInterval = time.Minute
+	// scanDelay is how long the ring has to settle before the scan that follows a change.
+	scanDelay = 3 * time.Second
+)
+
+// userEvents is the notifier of the users that a PN owns.
+type userEvents struct {
+	ctx      context.Context
+	dir      *directory.Directory
+	peers    *peers.Peers
+	notifier *notifier.Notifier
+	rescan   chan struct{} // capacity 1; see scanUsers
+	teams    sync.Map      // the members of each mailbox that has had any; see teamChanged
+}
+
+func newUserEvents(ctx context.Context, dir *directory.Directory, ring *peers.Peers, cfg notifier.Config) *userEvents {
+	ev := &userEvents{ctx: ctx, dir: dir, peers: ring, rescan: make(chan struct{}, 1)}
+	cfg.Mailboxes, cfg.Users, cfg.Shared = owned{ev}, owned{ev}, notifierRecords{dir}
+	ev.notifier = notifier.New(cfg)
+	dir.WatchShared(ev.teamChanged)
+	return ev
+}
+
 // owned implements notifier.Users and notifier.Mailboxes for the users that a PN owns. A user's
 // address stands for the IMPI.
-type owned struct{ pn *PN }
+type owned struct{ *userEvents }
 
-func (o owned) account(aor string) account {
-	records, _ := o.pn.get(aor)
-	return readAccount(aor, records)
+func (o owned) account(aor string) directory.Account {
+	records, _ := o.dir.Owned(aor)
+	return directory.ReadAccount(aor, records)
 }
 
 func (owned) IMPI(aor string) string { return aor }
@@ -25,18 +60,18 @@ func (owned) IMPI(aor string) string { return aor }
 func (owned) Dialogs(_, _ string) []notifier.Dialog { return nil }
 
 func (o owned) MayWatch(w notifier.Watcher, t notifier.Topic) bool {
-	return o.account(w.IMPI).password != nil && (t.Identity == w.IMPI || slices.Contains(o.pn.membersOf(t.Identity), w.IMPI))
+	return o.account(w.IMPI).Password != nil && (t.Identity == w.IMPI || slices.Contains(o.membersOf(t.Identity), w.IMPI))
 }
 
 // Registration dates a contact by the version of its record, which unlike the TTL stays the same.
 func (o owned) Registration(aor string) notifier.Registration {
 	reg := notifier.Registration{Identities: []string{aor}}
-	records, _ := o.pn.stored(aor)
+	records, _ := o.dir.Stored(aor)
 	for _, r := range records {
-		if !strings.HasPrefix(r.Name, contactPrefix) {
+		if !strings.HasPrefix(r.Name, directory.ContactPrefix) {
 			continue
 		}
-		if c, ok := decodeContact(r.Value); ok && len(registration.Normal([]registration.Contact{{URI: c.URI, Params: c.Params}})) > 0 {
+		if c, ok := directory.DecodeContact(r.Value); ok && len(registration.Normal([]registration.Contact{{URI: c.URI, Params: c.Params}})) > 0 {
 			since := time.UnixMicro(int64(r.Version)).UTC()
 			reg.Contacts = append(reg.Contacts, notifier.Contact{Key: r.Name, URI: c.URI, Since: since, Expires: since.Add(c.Lifetime)})
 		}
@@ -45,28 +80,28 @@ func (o owned) Registration(aor string) notifier.Registration {
 }
 
 func (o owned) Mailbox(aor string) notifier.Mailbox {
-	records, err := o.pn.get(aor)
+	records, err := o.dir.Owned(aor)
 	if err != nil {
-		return o.pn.teamMailbox(aor)
+		return o.teamMailbox(aor)
 	}
 	return mailboxIn(records)
 }
 
 func mailboxIn(records []kv.Record) (box notifier.Mailbox) {
-	if box.Exists = servicesIn(records).Mailbox(); box.Exists {
+	if box.Exists = directory.ServicesIn(records).Mailbox(); box.Exists {
 		box.Summary, _ = voicemail.Summary(records)
 	}
 	return box
 }
 
-func (o owned) Phones(aor string) []notifier.Phone { return o.pn.phonesOf(o.account(aor)) }
+func (o owned) Phones(aor string) []notifier.Phone { return o.phonesOf(o.account(aor)) }
 
-func (p *PN) phonesOf(a account) (phones []notifier.Phone) {
-	for _, c := range registration.Normal(a.contacts) {
-		phones = append(phones, notifier.Phone{Contact: c, Identity: a.aor, Sent: func(recordRoute []string) bool {
-			flow := readToken(c.Path[0])
+func (ev *userEvents) phonesOf(a directory.Account) (phones []notifier.Phone) {
+	for _, c := range registration.Normal(a.Contacts) {
+		phones = append(phones, notifier.Phone{Contact: c, Identity: a.AOR, Sent: func(recordRoute []string) bool {
+			flow := flowtoken.Read(c.Path[0])
 			return slices.ContainsFunc(recordRoute, func(entry string) bool {
-				t := readToken(entry)
+				t := flowtoken.Read(entry)
 				return t.Remote == flow.Remote && t.Conn == flow.Conn
 			})
 		}})
@@ -74,9 +109,55 @@ func (p *PN) phonesOf(a account) (phones []notifier.Phone) {
 	return phones
 }
 
-// readToken reads an entry that a PN has written and stored, without checking its scope.
-func readToken(entry string) flowToken {
-	b := tokenBytes(entry)
-	t, _ := decodeToken(b[min(len(b), macSize):])
-	return t
+// notifyRegistered follows a REGISTER that has changed the contacts of a, which is as before it.
+func (ev *userEvents) notifyRegistered(a directory.Account, callID string) {
+	if slices.ContainsFunc(a.Records, directory.IsNotifierRecord) {
+		ev.notifier.Update(a.AOR)
+	}
+	ev.notifier.Registered(a.AOR, callID, slices.ContainsFunc(a.Records, isMailboxRecord))
+}
+
+func isMailboxRecord(r kv.Record) bool { return strings.HasPrefix(r.Name, mediaserver.VoicemailPrefix) }
+
+// mailboxChanged follows each write of records of a key that this PN owns.
+func (ev *userEvents) mailboxChanged(key string, changed []kv.Record) {
+	if slices.ContainsFunc(changed, isMailboxRecord) {
+		ev.scanUser(key)
+	}
+}
+
+// ringChanged asks for a scan. It does not block.
+func (ev *userEvents) ringChanged() {
+	select {
+	case ev.rescan <- struct{}{}:
+	default:
+	}
+}
+
+func (ev *userEvents) scanUsers() {
+	for cadence.Sleep(ev.ctx, scanDelay) {
+		ev.notifier.UpdateAll() // which forgets the users of other owners
+		for _, r := range ev.peers.Ring.Select(func(_, name string) bool { return directory.IsPassword(name) }) {
+			ev.scanUser(r.Key)
+		}
+		select {
+		case <-ev.rescan:
+		case <-time.After(scanInterval - scanDelay):
+		case <-ev.ctx.Done():
+		}
+	}
+}
+
+// scanUser updates a user's watchers and lamps now, and when a record expires before the next scan.
+func (ev *userEvents) scanUser(aor string) {
+	records, _ := ev.dir.Owned(aor)
+	if mailboxIn(records).Empty() && !slices.ContainsFunc(records, directory.IsNotifierRecord) {
+		return
+	}
+	ev.notifier.Update(aor)
+	for _, r := range records {
+		if r.TTL > 0 && r.TTL < scanInterval {
+			time.AfterFunc(r.TTL+peers.RetryDelay, func() { ev.notifier.Update(aor) })
+		}
+	}
 }

@@ -223,6 +223,20 @@ func (m *Message) TopVia() (Via, bool) {
 	return v, err == nil
 }
 
+// Top returns the first element of a header, or "".
+func (m *Message) Top(h Header) string {
+	for element := range m.Elements(h) {
+		return element
+	}
+	return ""
+}
+
+// URIIn returns the URI of a header's first element, or "".
+func (m *Message) URIIn(h Header) string {
+	a, _ := ParseNameAddr(m.Top(h))
+	return a.URI
+}
+
 // TopRoute reads the first Route; false if there is none or it is malformed.
 func (m *Message) TopRoute() (NameAddr, bool) {
 	i, element, _ := m.top(Route)

@@ -19,7 +19,7 @@ import (
 	"bellwether/appliance/sys/durable"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -33,7 +33,7 @@ var pnFiles = []string{"trust.json", "pn.json"}
 type Ring struct {
 	Domain string
 	PNs    int
-	Users  []pn.User              // with AOR, Password, Since and Name
+	Users  []directory.User       // with AOR, Password, Since and Name
 	Shared map[string][]kv.Record // records that every PN keeps, by key
 	Lacks  []string
 }
@@ -81,7 +81,7 @@ func (b *Backup) readRing() error {
 	b.Ring = r
 	return eachLine(&b.contents, ringName, func(l ringLine) error {
 		if l.IMPI != "" {
-			r.Users = append(r.Users, pn.User{AOR: "sip:" + l.IMPI, Since: l.Since, Name: l.Name, Password: pn.PasswordOf(api.NewSubscriber{
+			r.Users = append(r.Users, directory.User{AOR: "sip:" + l.IMPI, Since: l.Since, Name: l.Name, Password: directory.PasswordOf(api.NewSubscriber{
 				IMPI: l.IMPI, HA1: api.Credentials{MD5: l.HA1[0], SHA256: l.HA1[1]}, ShortHA1: api.Credentials{MD5: l.HA1[2], SHA256: l.HA1[3]},
 			})})
 		}

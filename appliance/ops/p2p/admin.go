@@ -10,6 +10,7 @@ import (
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -41,7 +42,7 @@ func withCode(err error) error {
 	code := api.Conflict
 	if e, ok := errors.AsType[*api.Error](err); ok {
 		code = e.Code
-	} else if errors.Is(err, pn.ErrNoUser) {
+	} else if errors.Is(err, directory.ErrNoUser) {
 		code = api.Invalid
 	}
 	return api.Errorf(code, "%v", err)
@@ -73,13 +74,13 @@ const (
 func routes(p *pn.PN, domain string, source *pnadmin.Source) []admin.Route {
 	return slices.Concat([]admin.Route{
 		domainRoute.serve(func(context.Context, none) (string, error) { return domain, nil }),
-		forgetRoute.serve(func(ctx context.Context, q forgetRequest) (none, error) { return none{}, p.Forget(ctx, q.PN) }),
-		listRoute.serve(func(ctx context.Context, _ none) ([]string, error) { return p.Subscribers(ctx) }),
+		forgetRoute.serve(func(ctx context.Context, q forgetRequest) (none, error) { return none{}, p.Directory.Forget(ctx, q.PN) }),
+		listRoute.serve(func(ctx context.Context, _ none) ([]string, error) { return p.Directory.Subscribers(ctx) }),
 		passwordRoute.serve(func(ctx context.Context, q passwordRequest) (api.RingUser, error) {
-			return p.SetPassword(ctx, q.User, q.Password)
+			return p.Directory.SetPassword(ctx, q.User, q.Password)
 		}),
 		removeRoute.serve(func(ctx context.Context, q removeRequest) (api.RingUser, error) {
-			return p.Remove(ctx, q.User, q.Force)
+			return p.Directory.Remove(ctx, q.User, q.Force)
 		}),
-	}, storeRoutes(p), trustRoutes(p.Trust().(*trust)), restoreRoutes(source, domain))
+	}, storeRoutes(p.Directory), trustRoutes(p.Trust().(*trust)), restoreRoutes(source, domain))
 }

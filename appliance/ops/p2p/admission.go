@@ -74,7 +74,7 @@ func (t *trust) answerAdmission(ctx context.Context, _ chord.Peer, request []byt
 	default:
 		request, _ = cbor.Marshal(application{a.Request, true})
 		for _, holder := range t.otherHolders() {
-			if answer, err := t.pn.Load().Ask(ctx, holder, admitService, request); err == nil {
+			if answer, err := t.pn.Load().Peers.Ask(ctx, holder, admitService, request); err == nil {
 				return answer, nil
 			}
 		}
@@ -197,7 +197,7 @@ func (t *trust) install(ctx context.Context, text string) error {
 		return errors.New("the token is of the CA that is being replaced; use one of the new CA")
 	}
 	inRing := func(ctx context.Context, address string, application []byte) ([]byte, error) {
-		return t.pn.Load().Ask(ctx, chord.Peer(address), admitService, application)
+		return t.pn.Load().Peers.Ask(ctx, chord.Peer(address), admitService, application)
 	}
 	for _, keepKey := range []bool{true, false} {
 		a := t.keyring.Load().Install(ring.admission.Token, keepKey)

@@ -15,7 +15,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
-	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 )
 
 // Client reaches the running PN of a directory. It is an api.RingSource and a kv.Store.
@@ -115,7 +115,7 @@ func (c Client) VirtualNodes(ctx context.Context, pn string) ([]api.VirtualNode,
 // LookupUser is that of api.RingSource.
 func (c Client) LookupUser(ctx context.Context, user string) (api.RingUser, error) {
 	if user == "" { // the route would ask for its parameter
-		return api.RingUser{}, fmt.Errorf("%q %w of the ring", user, pn.ErrNoUser)
+		return api.RingUser{}, fmt.Errorf("%q %w of the ring", user, directory.ErrNoUser)
 	}
 	return send[api.RingUser](ctx, c, http.MethodGet, api.PathRingUser, url.Values{"user": {user}}, nil)
 }

@@ -25,6 +25,7 @@ import (
 	"bellwether/appliance/sys/smallfile"
 	"bellwether/controller/machine"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/calls"
 	"bellwether/cscf/report/cdr/replica"
 	"bellwether/cscf/role"
 	"bellwether/cscf/routing/home"
@@ -265,9 +266,9 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) error 
 		}
 		return err
 	})
-	for calls := pn.NewCalls(n.Log); ; {
+	for queue := calls.NewQueue(n.Log); ; {
 		run, restart := context.WithCancelCause(ctx)
-		err := n.runOnce(run, restart, s, calls, started)
+		err := n.runOnce(run, restart, s, queue, started)
 		if restart(nil); !errors.Is(context.Cause(run), errDiskIsBack) || ctx.Err() != nil {
 			return err
 		}
@@ -275,7 +276,7 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) error 
 	}
 }
 
-func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Settings, calls *pn.Calls, started func() error) (err error) {
+func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Settings, queue *calls.Queue, started func() error) (err error) {
 	clock := ha.OpenSteadyClock(n.Machine.RealDir(n.Dir), n.Log)
 	store, err := n.openJournal(ctx, restart, s, journalDir, clock)
 	if err != nil {
@@ -291,13 +292,14 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	}()
 	cfg := n.config(s, store)
 	cfg.Ring.Clock = clock
-	if n.withCalls(&cfg, s, calls); cfg.Calls != nil || cfg.Records.Queue != nil {
+	n.withCalls(&cfg, s, queue)
+	if cfg.Records.Queue != nil {
 		records, errOpen := n.openJournal(ctx, restart, s, callsDir, clock)
 		if errOpen != nil {
 			return errOpen
 		}
 		defer func() { err = errors.Join(err, records.Close()) }()
-		calls.Open(records)
+		queue.Open(records)
 	}
 	socket, err := n.listenAdmin()
 	if err != nil {
@@ -345,7 +347,7 @@ func (n Node) config(s Settings, store *ha.Journal) pn.Config {
 		},
 	}
 	if n.worker != nil {
-		cfg.Charge = n.worker.charge
+		cfg.Records.Charge = n.worker.charge
 	}
 	return cfg
 }

@@ -1,6 +1,9 @@
 package p2p
 
-import "bellwether/cscf/pn"
+import (
+	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/calls"
+)
 
 // The retention of call records in a standalone ring, in days, as in a cluster.
 const defaultKeepDays, maxKeepDays = 30, 3650
@@ -12,13 +15,12 @@ func (s Settings) keepDays() int {
 	return *s.CDRKeepDays
 }
 
-// withCalls has a PN queue its call records in calls, for the cluster or for its own files.
-func (n Node) withCalls(cfg *pn.Config, s Settings, calls *pn.Calls) {
-	if s.Ring.Cluster {
-		cfg.Calls = calls
-		return
+// withCalls has a PN queue its call records, for the cluster or for its own files.
+func (n Node) withCalls(cfg *pn.Config, s Settings, queue *calls.Queue) {
+	if !s.Ring.Cluster {
+		cfg.Records.Dir, cfg.Records.KeepDays = n.Dir, s.keepDays()
 	}
-	if cfg.Records = (pn.Records{Dir: n.Dir, KeepDays: s.keepDays()}); cfg.Records.KeepDays > 0 {
-		cfg.Records.Queue = calls
+	if s.Ring.Cluster || s.keepDays() > 0 {
+		cfg.Records.Queue = queue
 	}
 }

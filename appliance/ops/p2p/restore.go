@@ -12,7 +12,7 @@ import (
 	"bellwether/appliance/ops/p2p/pnadmin"
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
-	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -27,9 +27,9 @@ const (
 const maxRingRestore = 512 << 20
 
 type ringRestore struct {
-	Domain string   `json:"domain"`
-	Saved  pn.Saved `json:"saved"`
-	DryRun bool     `json:"dry_run,omitempty"`
+	Domain string          `json:"domain"`
+	Saved  directory.Saved `json:"saved"`
+	DryRun bool            `json:"dry_run,omitempty"`
 }
 
 func restoreRoutes(source *pnadmin.Source, domain string) []admin.Route {
@@ -45,15 +45,15 @@ func restoreRoutes(source *pnadmin.Source, domain string) []admin.Route {
 			return none{}, withCode(source.RestoreCallRecords(r.URL.Query().Get("name"), r.Body))
 		}),
 		admin.NewRoute(http.MethodPost, restoreSharedPath, admin.Receive(4*kv.MaxKeySize, func(r *http.Request, records []kv.Record) (any, error) {
-			_, err := source.Restore(r.Context(), pn.Saved{Shared: map[string][]kv.Record{r.URL.Query().Get("name"): records}}, false)
+			_, err := source.Restore(r.Context(), directory.Saved{Shared: map[string][]kv.Record{r.URL.Query().Get("name"): records}}, false)
 			return none{}, err
 		})),
 	}
 }
 
-func (c Client) restoreRing(ctx context.Context, b backup.Backup, user string, dryRun bool) (pn.Restoration, error) {
-	q := ringRestore{b.Ring.Domain, pn.Saved{Users: b.Ring.Users, Shared: b.Ring.Shared, Only: user}, dryRun}
-	r, err := post[pn.Restoration](ctx, c, restoreRingPath, nil, q)
+func (c Client) restoreRing(ctx context.Context, b backup.Backup, user string, dryRun bool) (directory.Restoration, error) {
+	q := ringRestore{b.Ring.Domain, directory.Saved{Users: b.Ring.Users, Shared: b.Ring.Shared, Only: user}, dryRun}
+	r, err := post[directory.Restoration](ctx, c, restoreRingPath, nil, q)
 	if lacksRoute(err) {
 		return r, errors.New("the PN still runs an earlier version; restart it first")
 	} else if refused, ok := errors.AsType[refusal](err); ok {

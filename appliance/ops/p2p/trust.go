@@ -160,7 +160,7 @@ func (t *trust) apply(fn keyringChange, mustSave bool) error {
 	}
 	t.report(k, next)
 	if p := t.pn.Load(); p != nil {
-		p.Recheck() // which has the others compared with
+		p.Peers.Ring.Recheck() // which has the others compared with
 	}
 	t.compareSoon()
 	return nil
@@ -218,11 +218,11 @@ func (t *trust) attach(cfg *pn.Config) (stop func()) {
 	cfg.Trust, cfg.Ring.Trust = t, t
 	cfg.Serving = func(p *pn.PN) {
 		t.pn.Store(p)
-		p.Handle(compareService, t.answerComparison)
-		p.Handle(keyService, func(_ context.Context, _ chord.Peer, request []byte) ([]byte, error) {
+		p.Peers.Handle(compareService, t.answerComparison)
+		p.Peers.Handle(keyService, func(_ context.Context, _ chord.Peer, request []byte) ([]byte, error) {
 			return t.keyring.Load().GiveKey(request)
 		})
-		p.Handle(admitService, t.answerAdmission)
+		p.Peers.Handle(admitService, t.answerAdmission)
 		wg.Go(func() { t.compareLinked(ctx) })
 		wg.Go(func() { t.tend(ctx, p) })
 		if serving != nil {
@@ -290,7 +290,7 @@ func (t *trust) tend(ctx context.Context, p *pn.PN) {
 		}
 		t.forgetGone()
 		if seconds%compareSeconds == 0 {
-			if up, _ := p.Peers(); len(up) > 0 {
+			if up, _ := p.Peers.SuperNodes(); len(up) > 0 {
 				t.compareSoon(up[rand.N(len(up))])
 			}
 		}
@@ -303,7 +303,7 @@ func (t *trust) tend(ctx context.Context, p *pn.PN) {
 // forgetGone is repeated, since a PN that has not heard of a removal names that PN to the others.
 func (t *trust) forgetGone() {
 	for _, peer := range t.keyring.Load().Gone() {
-		t.pn.Load().ForgetHere(peer)
+		t.pn.Load().Directory.ForgetHere(peer)
 	}
 }
 
@@ -319,7 +319,7 @@ func (t *trust) fetchKey(ctx context.Context, from chord.Peer) (err error) {
 			continue
 		}
 		var answer []byte
-		if answer, err = t.pn.Load().Ask(ctx, holder, keyService, request); err == nil {
+		if answer, err = t.pn.Load().Peers.Ask(ctx, holder, keyService, request); err == nil {
 			err = t.change(func(k *ringca.Keyring) (*ringca.Keyring, error) { return take(k, answer) })
 		}
 		if err == nil {
@@ -332,7 +332,7 @@ func (t *trust) fetchKey(ctx context.Context, from chord.Peer) (err error) {
 // otherHolders returns those that are down last.
 func (t *trust) otherHolders() []chord.Peer {
 	var first, last []chord.Peer
-	_, down := t.pn.Load().Peers()
+	_, down := t.pn.Load().Peers.SuperNodes()
 	for _, holder := range t.keyring.Load().Log().Holders() {
 		if slices.Contains(down, holder) {
 			last = append(last, holder)
@@ -405,7 +405,7 @@ func (t *trust) compare(ctx context.Context, peer chord.Peer) (s standing, err e
 		ours := comparison{CA: log.CA, Sum: log.Sum}
 		for round := 0; round == 0 || round == 1 && ours.Statements != nil; round++ {
 			request, _ := cbor.Marshal(ours) // its types always encode
-			answer, err := t.pn.Load().Ask(ctx, peer, compareService, request)
+			answer, err := t.pn.Load().Peers.Ask(ctx, peer, compareService, request)
 			var theirs comparison
 			if err == nil {
 				err = cbor.Unmarshal(answer, &theirs)

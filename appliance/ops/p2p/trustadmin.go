@@ -63,7 +63,7 @@ type survey struct {
 
 // survey compares statements with every PN that is up.
 func (t *trust) survey(ctx context.Context) (s survey, err error) {
-	if s.ring, err = t.pn.Load().Ring(ctx); err != nil {
+	if s.ring, err = t.pn.Load().Directory.Ring(ctx); err != nil {
 		return s, err
 	}
 	s.standings = map[string]standing{}

@@ -168,9 +168,9 @@ func (w *worker) run(ctx context.Context, p *pn.PN) {
 		return nil
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { p.OfferCluster(ctx, current, workerPeers) })
-	wg.Go(func() { p.CopyServices(ctx, current) })
-	p.Provision(ctx, current)
+	wg.Go(func() { p.Directory.OfferCluster(ctx, current, workerPeers) })
+	wg.Go(func() { p.Directory.CopyServices(ctx, current) })
+	p.Directory.Provision(ctx, current)
 	wg.Wait()
 }
 
@@ -238,7 +238,7 @@ func (w *worker) askRing(_ context.Context, q api.RingQuery) (reply api.RingRepl
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), respondTimeout)
 	defer cancel()
-	if result, err := q.Ask(ctx, p); err != nil {
+	if result, err := q.Ask(ctx, p.RingSource()); err != nil {
 		reply.Refusal = err.Error()
 	} else {
 		reply.Result, _ = json.Marshal(result) // its types always encode

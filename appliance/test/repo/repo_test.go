@@ -101,7 +101,7 @@ var imports = map[string][]string{
 	"cscf/eventrouter/...": {"cscf/eventrouter", "cscf/eventrouter/admission/backlog", "cscf/service/dialplan", "cscf/service/registration", "cscf/sipmsg", "controller/machine/cadence", "controller/state"},
 	"cscf/hss/...":         sip("cscf/hss/...", "cscf/routing/home"),
 	"cscf/ipsec":           {"cscf/sipmsg"},
-	"cscf/pn":              role("cscf/eventrouter/timers", "cscf/eventrouter/admission/backlog", "controller/front/handshake", "controller/api", "controller/backend/callreport", "controller/link/rpc", "controller/front/guard", "controller/front/stun", "controller/front/trunktls", "controller/front/websocket", "controller/machine/...", "ha/chord/...", "media/mediaserver/...", "media/relay/...", "media/stream"),
+	"cscf/pn/...":          role("cscf/pn/audio", "cscf/pn/calls", "cscf/pn/directory", "cscf/pn/flowtoken", "cscf/pn/peers", "cscf/pn/transport", "cscf/eventrouter/timers", "cscf/eventrouter/admission/backlog", "controller/front/handshake", "controller/api", "controller/backend/callreport", "controller/link/rpc", "controller/front/guard", "controller/front/stun", "controller/front/trunktls", "controller/front/websocket", "controller/machine/...", "ha/chord/...", "media/mediaserver/...", "media/relay/...", "media/stream"),
 	"cscf/pn/gateway":      role("cscf/pcscf", "cscf/pn"),
 	"cscf/role":            sip("controller/machine", "cscf/diameter", "cscf/report/...", "cscf/routing/token", "ha"),
 	"cscf/routing/...":     sip("cscf/routing/..."),

@@ -8,7 +8,10 @@
 // the clock. Failure mode: who is busy at an instant waits for the next.
 package cadence
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // Next is the first instant of a period after t.
 func Next(t time.Time, period time.Duration) time.Time {
@@ -18,4 +21,14 @@ func Next(t time.Time, period time.Duration) time.Time {
 // After is time.After for the next instant of a period.
 func After(period time.Duration) <-chan time.Time {
 	return time.After(time.Until(Next(time.Now(), period)))
+}
+
+// Sleep pauses a loop for d, on no particular instant. It reports false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }

@@ -31,6 +31,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -55,6 +56,11 @@ const (
 
 // MaxText is how many bytes of a Call-ID or a URI a record has.
 const MaxText = 256
+
+// Clip returns a copy of a phone's text that fits into a record.
+func Clip(s string) string {
+	return strings.Clone(strings.ToValidUTF8(s[:min(len(s), MaxText)], "?"))
+}
 
 // Record is one call. Times are UTC, to the millisecond in the file.
 type Record struct {

@@ -13,7 +13,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/monitor"
 	"bellwether/controller/monitor/alarm"
-	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -24,7 +24,7 @@ func (s *Source) newKeeper() *backup.Keeper {
 	cfg := new(config.Config)
 	cfg.Node.Name, cfg.Node.DataDir, cfg.Backup.Hook = s.cfg.Self, s.cfg.Dir, s.cfg.BackupHook
 	return backup.NewKeeper(backup.Host{
-		Config: cfg, Version: s.cfg.Version, Log: s.cfg.Log, Voicemail: s.pn, Ring: s.readRing, CallRecords: s.callRecordFiles,
+		Config: cfg, Version: s.cfg.Version, Log: s.cfg.Log, Voicemail: s.pn.Directory, Ring: s.readRing, CallRecords: s.callRecordFiles,
 		Nightly: func() bool { // an ordinary node stores no users
 			st, _ := s.Status(context.Background()) // it never fails
 			return slices.ContainsFunc(st.Ring.PNs, func(m api.PN) bool { return m.Address == s.cfg.Self && m.Tier == api.SuperNode })
@@ -44,16 +44,16 @@ func (s *Source) backupAlarms() []api.Alarm {
 }
 
 func (s *Source) readRing(ctx context.Context) backup.Ring {
-	users, whole := s.pn.Users(ctx, pn.UserQuery{Secrets: true})
-	ring, _ := s.pn.Ring(ctx) // the backup fails with ctx, too
+	users, whole := s.pn.Directory.Users(ctx, directory.UserQuery{Secrets: true})
+	ring, _ := s.pn.Directory.Ring(ctx) // the backup fails with ctx, too
 	r := backup.Ring{Domain: s.cfg.Domain, PNs: len(ring.PNs), Shared: map[string][]kv.Record{}}
 	for _, u := range users {
 		if u.Password != nil && !u.Cluster {
 			r.Users = append(r.Users, u)
 		}
 	}
-	for _, key := range s.pn.SharedKeys(dialPlanPrefix) {
-		r.Shared[key] = s.pn.Shared(key)
+	for _, key := range s.pn.Directory.SharedKeys(dialPlanPrefix) {
+		r.Shared[key] = s.pn.Directory.Shared(key)
 	}
 	if !whole {
 		r.Lacks = append(r.Lacks, "the subscribers and mailboxes of PNs that are down or still rejoining")
@@ -84,10 +84,10 @@ func (s *Source) BackupProgress(context.Context) (api.BackupProgress, error) {
 }
 
 // Restore adds the subscribers and the dial plan of a backup that the ring lacks.
-func (s *Source) Restore(ctx context.Context, saved pn.Saved, dryRun bool) (pn.Restoration, error) {
-	r, err := s.pn.PlanRestore(ctx, saved)
+func (s *Source) Restore(ctx context.Context, saved directory.Saved, dryRun bool) (directory.Restoration, error) {
+	r, err := s.pn.Directory.PlanRestore(ctx, saved)
 	if err == nil && !dryRun {
-		err = s.pn.Restore(ctx, r)
+		err = s.pn.Directory.Restore(ctx, r)
 		s.Record(ctx, "backup restore", saved.Only, fmt.Sprintf("%d subscribers return", len(r.Returning)))
 	}
 	if _, known := errors.AsType[*api.Error](err); known {
@@ -98,11 +98,11 @@ func (s *Source) Restore(ctx context.Context, saved pn.Saved, dryRun bool) (pn.R
 
 // RestoreCallRecords adds a file of a backup to the call records of this PN.
 func (s *Source) RestoreCallRecords(name string, content io.Reader) error {
-	return s.pn.RestoreCallRecords(name, content)
+	return s.pn.Calls.Records.Restore(name, content)
 }
 
 func (s *Source) callRecordFiles(ctx context.Context) backup.CallRecords {
-	c := s.pn.CallRecordFiles(ctx)
+	c := s.pn.Calls.Records.Files(ctx)
 	if c == nil { // they are in the cluster's backups
 		return backup.CallRecords{}
 	}

@@ -12,22 +12,22 @@ import (
 
 // Calls is that of admin.Source.
 func (s *Source) Calls(ctx context.Context, q api.CallQuery) (api.CallList, error) {
-	return s.pn.Calls(ctx, q)
+	return s.pn.Calls.List(ctx, q)
 }
 
 // CallRecords is that of admin.Source.
 func (s *Source) CallRecords(ctx context.Context, q api.CallRecordQuery) (api.CallRecordPage, error) {
-	return s.pn.CallRecords(ctx, q)
+	return s.pn.Calls.Page(ctx, q)
 }
 
 // Failures is that of admin.Source.
 func (s *Source) Failures(ctx context.Context, q api.FailureQuery) (api.FailurePage, error) {
-	return s.pn.Failures(ctx, q)
+	return s.pn.Reports.Failures(ctx, q)
 }
 
 // HangUp is that of admin.Source.
 func (s *Source) HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, error) {
-	result, err := s.pn.HangUp(ctx, h)
+	result, err := s.pn.Calls.HangUp(ctx, h)
 	if err == nil {
 		s.Record(ctx, "call hangup", cmp.Or(h.CallID, h.User, h.Trunk), result.String())
 	}
@@ -36,7 +36,7 @@ func (s *Source) HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, er
 
 // Trace is that of admin.Source. The reading of instant messages is logged, but not at each refresh of a screen.
 func (s *Source) Trace(ctx context.Context, q api.TraceQuery) (api.Trace, error) {
-	t, err := s.pn.Trace(ctx, q)
+	t, err := s.pn.Reports.Trace(ctx, q)
 	private := slices.ContainsFunc(t.Messages, func(m api.TraceMessage) bool { return strings.HasPrefix(m.Raw, "MESSAGE ") })
 	if reading := [2]string{admin.Caller(ctx), cmp.Or(q.CallID, q.User)}; private && s.lastTrace.Swap(reading) != reading {
 		s.Record(ctx, "call trace", reading[1], "with the text of instant messages")

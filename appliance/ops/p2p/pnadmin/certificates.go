@@ -14,7 +14,7 @@ func (s *Source) certificateAlarms(now time.Time) []api.Alarm {
 		Certificate: s.pn.Certificate(), Subject: self, Name: "the certificate for SIP over TLS of PN " + self,
 		Replace: "replace the files of its certificate and key, and restart PN " + self,
 	}}
-	plan, sites := s.pn.DialPlan()
+	plan, sites := s.pn.Directory.DialPlan()
 	for _, t := range plan.Trunks() {
 		if sites.Trunks[t.Name].PN == self {
 			all = append(all, sipcert.OfTrunk(t)...)

@@ -27,26 +27,26 @@ func (s *Source) MergeDetails(ctx context.Context, all []api.SubscriberUpdate, d
 }
 
 func (s *Source) dialPlan() *trunking.Admin {
-	st, sites := s.pn.DialPlan()
+	st, sites := s.pn.Directory.DialPlan()
 	a := &trunking.Admin{
-		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.pn.RingTrunkReport, Record: s.Record,
+		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.pn.Trunks.RingReport, Record: s.Record,
 		Ring: &trunking.Ring{
-			Network: s.pn.Network(sites), Members: s.members, PhonesOf: s.phonesOf, Warnings: s.pn.Overrides,
+			Network: s.pn.Directory.Network(sites), Members: s.members, PhonesOf: s.phonesOf, Warnings: s.pn.Directory.Overrides,
 			Check: func(ctx context.Context, pn string) error {
-				if err := s.pn.CheckTrunkPN(ctx, pn); err != nil {
+				if err := s.pn.Directory.CheckTrunkPN(ctx, pn); err != nil {
 					return api.Errorf(api.Conflict, "%v", err)
 				}
 				return nil
 			},
 			Store: func(ctx context.Context, cmds []state.Command, sites dialplan.Sites) error {
-				return unavailable(s.pn.ChangeDialPlan(ctx, cmds, sites))
+				return unavailable(s.pn.Directory.ChangeDialPlan(ctx, cmds, sites))
 			},
 		},
 	}
 	named := 0
 	a.Identity = func(name string) (identity string, err error) {
 		named++
-		identity, a.State, err = s.pn.ListUser(a.State, name, named <= freshUsers)
+		identity, a.State, err = s.pn.Directory.ListUser(a.State, name, named <= freshUsers)
 		return identity, unavailable(err)
 	}
 	return a
@@ -57,7 +57,7 @@ var settings = append([]api.Setting{trunking.DSCPSetting, trunking.RelaySetting,
 
 // Settings is that of admin.Source.
 func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
-	st, _ := s.pn.DialPlan()
+	st, _ := s.pn.Directory.DialPlan()
 	for _, x := range settings {
 		all = append(all, trunking.InForce(st, x))
 	}
@@ -66,7 +66,7 @@ func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
 
 // Set is that of admin.Source.
 func (s *Source) Set(ctx context.Context, name, value string, was *string, within time.Duration) (x api.Setting, err error) {
-	st, sites := s.pn.DialPlan()
+	st, sites := s.pn.Directory.DialPlan()
 	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == name })
 	switch {
 	case i < 0:
@@ -84,7 +84,7 @@ func (s *Source) Set(ctx context.Context, name, value string, was *string, withi
 	if err := cmd.Validate(); err != nil {
 		return x, trunking.Refused(err)
 	}
-	if err := s.pn.ChangeDialPlan(context.WithoutCancel(ctx), []state.Command{cmd}, sites); err != nil {
+	if err := s.pn.Directory.ChangeDialPlan(context.WithoutCancel(ctx), []state.Command{cmd}, sites); err != nil {
 		return x, unavailable(err)
 	}
 	s.Record(ctx, "settings set", name, name+" is "+cmp.Or(value, "the default"))

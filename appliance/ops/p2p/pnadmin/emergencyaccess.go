@@ -20,8 +20,8 @@ func withPhones(pns []api.PN, reports map[string]report) map[string]bool {
 
 // accessAlarms names each PN whose phones cannot reach the emergency services.
 func (s *Source) accessAlarms(phones map[string]bool, others []api.Alarm) []api.Alarm {
-	st, sites := s.pn.DialPlan()
-	n := s.pn.Network(sites)
+	st, sites := s.pn.Directory.DialPlan()
+	n := s.pn.Directory.Network(sites)
 	n.PNs = phones
 	return monitor.AccessAlarms(n.Routes(st), sites, others)
 }
@@ -41,7 +41,7 @@ func (s *Source) members(ctx context.Context) map[string]bool {
 func (s *Source) phonesOf(ctx context.Context, identity string) (pns []string) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	u, _ := s.pn.User(ctx, identity) // without an answer, no phone is known
+	u, _ := s.pn.Directory.User(ctx, identity) // without an answer, no phone is known
 	for _, phone := range u.Phones {
 		pns = append(pns, string(phone.PN))
 	}

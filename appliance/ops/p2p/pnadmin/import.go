@@ -9,7 +9,7 @@ import (
 	"bellwether/controller/backend/merge"
 	"bellwether/controller/backend/trunking"
 	"bellwether/controller/state"
-	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 )
 
 // progressStep is the number of subscribers between two reports of an import.
@@ -18,24 +18,24 @@ const progressStep = 1000
 // stored has the users of a ring with their hashes, by IMPI. It is a merge.Store.
 type stored struct {
 	domain string
-	users  map[string]pn.User
+	users  map[string]directory.User
 	plan   *state.State
 }
 
 func (s *Source) readStored(ctx context.Context) (stored, error) {
-	users, whole := s.pn.Users(ctx, pn.UserQuery{Secrets: true})
+	users, whole := s.pn.Directory.Users(ctx, directory.UserQuery{Secrets: true})
 	if !whole {
 		return stored{}, errPartial
 	}
-	plan, _ := s.pn.DialPlan()
-	all := stored{s.cfg.Domain, make(map[string]pn.User, len(users)), plan}
+	plan, _ := s.pn.Directory.DialPlan()
+	all := stored{s.cfg.Domain, make(map[string]directory.User, len(users)), plan}
 	for _, u := range users {
 		all.users[impiOf(u)] = u
 	}
 	return all, nil
 }
 
-func withSecrets(u pn.User, domain string) api.NewSubscriber {
+func withSecrets(u directory.User, domain string) api.NewSubscriber {
 	impi := impiOf(u)
 	return api.NewSubscriber{
 		IMPI: impi, Name: u.Name, Realm: domain, Identities: []api.Identity{{URI: u.AOR}},

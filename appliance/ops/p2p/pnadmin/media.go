@@ -6,7 +6,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
 )
@@ -19,7 +19,7 @@ type MediaHost interface {
 
 // Media is that of admin.Source.
 func (s *Source) Media(ctx context.Context, q api.MediaQuery) (any, error) {
-	return q.Ask(ctx, NewMedia(s.pn, s.cfg.Domain))
+	return q.Ask(ctx, NewMedia(s.pn.RingSource(), s.cfg.Domain))
 }
 
 // ringMedia is the media server of a ring. Like a cluster, it gives mailboxes only to subscribers
@@ -36,7 +36,7 @@ func NewMedia(host MediaHost, domain string) api.MediaCatalog {
 		u, err := host.LookupUser(ctx, aor)
 		return err == nil && !u.Subscriber
 	}}
-	r.Exists, r.NameOf = r.exists, pn.NameIn
+	r.Exists, r.NameOf = r.exists, directory.NameIn
 	r.Holder = func(ctx context.Context, aor string) state.Holder {
 		u, _ := host.LookupUser(ctx, aor) // a target that cannot be looked up is marked by the next audit
 		return state.Holder(u.Holder)
@@ -47,7 +47,7 @@ func NewMedia(host MediaHost, domain string) api.MediaCatalog {
 // exists asks the owners, since a ring has no directory before it has a dial plan.
 func (r ringMedia) exists(ctx context.Context, aor string) bool {
 	u, _ := r.pn.LookupUser(ctx, aor) // a target that cannot be looked up stays unmarked
-	return u.Subscriber || pn.Answers(ctx, r.pn, aor)
+	return u.Subscriber || directory.Answers(ctx, r.pn, aor)
 }
 
 // storage adds up the super nodes that are up, and so counts each copy. It is nil if none reports any.
@@ -76,7 +76,7 @@ func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.Mailb
 	}
 	allowed := u.Subscriber
 	if !allowed {
-		if allowed, err = pn.IsGroup(ctx, r.pn, u.AOR); err != nil {
+		if allowed, err = directory.IsGroup(ctx, r.pn, u.AOR); err != nil {
 			return api.Mailbox{}, err
 		}
 	}

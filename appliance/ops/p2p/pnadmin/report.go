@@ -51,14 +51,14 @@ type alarms struct {
 }
 
 func (s *Source) figures() monitor.PN {
-	f := monitor.PN{Self: s.cfg.Self, Version: s.cfg.Version, Disk: diskspace.Of(s.cfg.Machine, s.cfg.Dir), Storage: s.pn.AudioUsage(), Backlog: s.pn.Backlog()}
+	f := monitor.PN{Self: s.cfg.Self, Version: s.cfg.Version, Disk: diskspace.Of(s.cfg.Machine, s.cfg.Dir), Storage: s.pn.Audio.Usage(), Backlog: s.pn.Backlog()}
 	calls := s.pn.CallStats()
 	f.Started, f.Failures, f.Responses, f.RecordsError, f.RecordsOneCopy = calls.Started, calls.FailedRequests, calls.Responses, calls.RecordsError, calls.RecordsOneCopy
 	for _, r := range calls.Emergency {
 		f.Emergencies = append(f.Emergencies, rpc.EmergencyCall(emergencycall.Describe(r)))
 	}
-	plan, _ := s.pn.DialPlan()
-	f.Trunks, f.BurstLimit = s.pn.TrunkReport(trunkstatus.Query{}), plan.Number(state.BurstSetting, state.DefaultBurst)
+	plan, _ := s.pn.Directory.DialPlan()
+	f.Trunks, f.BurstLimit = s.pn.Trunks.Report(trunkstatus.Query{}), plan.Number(state.BurstSetting, state.DefaultBurst)
 	if relay := s.pn.Relay(); relay != nil {
 		f.Relay = relay
 	}
@@ -70,9 +70,9 @@ func (s *Source) figures() monitor.PN {
 }
 
 func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, error) {
-	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Complete(), Calls: s.pn.CallsBegun(), NoPhones: !s.pn.HasPhones()}
+	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Directory.Complete(), Calls: s.pn.Calls.Begun(), NoPhones: !s.pn.HasPhones()}
 	r.Backlog = monitor.DescribeBacklog(s.pn.Backlog())
-	r.Subscribers, r.Registered = s.pn.CountUsers()
+	r.Subscribers, r.Registered = s.pn.Directory.CountUsers()
 	r.Alarms = s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.certificateAlarms(r.Clock)), r.Clock)
 	return json.Marshal(r)
 }
@@ -89,7 +89,7 @@ func (s *Source) reports(ctx context.Context, pns []api.PN) map[string]report {
 			continue
 		}
 		wg.Go(func() {
-			reply, err := s.pn.Ask(ctx, chord.Peer(m.Address), reportService, nil)
+			reply, err := s.pn.Peers.Ask(ctx, chord.Peer(m.Address), reportService, nil)
 			r := report{received: time.Now()}
 			if err == nil && json.Unmarshal(reply, &r) == nil {
 				mu.Lock()
@@ -103,7 +103,7 @@ func (s *Source) reports(ctx context.Context, pns []api.PN) map[string]report {
 }
 
 func (s *Source) surveyRing(ctx context.Context) api.Status {
-	ring, _ := s.pn.Ring(ctx) // fails only with ctx
+	ring, _ := s.pn.Directory.Ring(ctx) // fails only with ctx
 	st, reports := s.statusOf(ring), s.reports(ctx, ring.PNs)
 	complete, ahead := true, map[string]time.Duration{}
 	for i, m := range ring.PNs {

@@ -25,6 +25,7 @@ import (
 	"bellwether/controller/monitor"
 	"bellwether/controller/state"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 )
 
 // Config describes the PN of a Source.
@@ -62,7 +63,7 @@ func New(p *pn.PN, cfg Config) *Source {
 		alarms: alarms{own: monitor.NewAlarmList(), ring: monitor.NewAlarmList(), acks: map[string]string{}},
 	}
 	s.backups = s.newKeeper()
-	p.Handle(reportService, s.answerReport)
+	p.Peers.Handle(reportService, s.answerReport)
 	return s
 }
 
@@ -94,7 +95,7 @@ func (s *Source) Version(context.Context) (api.Version, error) {
 
 // AskRing is that of admin.Source.
 func (s *Source) AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage, error) {
-	result, err := q.Ask(ctx, s.pn)
+	result, err := q.Ask(ctx, s.pn.RingSource())
 	if err != nil {
 		return nil, api.Errorf(api.Conflict, "%v", err)
 	}
@@ -111,7 +112,7 @@ func unavailable(err error) error {
 	if _, coded := errors.AsType[*api.Error](err); coded || err == nil {
 		return err
 	}
-	if errors.Is(err, pn.ErrNoUser) {
+	if errors.Is(err, directory.ErrNoUser) {
 		return api.Errorf(api.Invalid, "%v", err)
 	}
 	return api.Errorf(api.Unavailable, "%v", err).Advise("see 'bellwether status', then try again")

@@ -75,7 +75,7 @@ func (s *Source) statusOf(ring api.Ring) api.Status {
 		Name: ring.Domain, Domain: ring.Domain, Node: ring.Self, Version: s.cfg.Version, Ring: &ring,
 		Nodes: []api.Node{}, Workers: []api.Worker{}, Alarms: []api.Alarm{}, Refused: map[string]uint64{},
 	}
-	plan, _ := s.pn.DialPlan()
+	plan, _ := s.pn.Directory.DialPlan()
 	st.Trunks = len(plan.Trunks())
 	for _, m := range ring.PNs {
 		n := api.Node{Name: m.Address, Address: m.Address, Connected: m.Up}
@@ -92,7 +92,7 @@ func (s *Source) statusOf(ring api.Ring) api.Status {
 func (s *Source) Status(ctx context.Context) (api.Status, error) {
 	if st := s.survey.status(ctx); st.Ring != nil {
 		st.Alarms = s.alarms.acknowledged(st.Alarms)
-		st.Callbacks = trunking.Callbacks(s.pn.TrunkReport(trunkstatus.Query{}))
+		st.Callbacks = trunking.Callbacks(s.pn.Trunks.Report(trunkstatus.Query{}))
 		return st, nil
 	}
 	return s.statusOf(api.Ring{Domain: s.cfg.Domain, Self: s.cfg.Self, PNs: []api.PN{}}), nil

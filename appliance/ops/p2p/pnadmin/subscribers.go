@@ -13,17 +13,17 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 	"bellwether/ha/chord"
 )
 
 var errPartial = api.Errorf(api.Unavailable, "this PN does not reach all of the ring's subscribers now").
 	Advise("see 'bellwether status', then try again")
 
-func impiOf(u pn.User) string { return strings.TrimPrefix(u.AOR, "sip:") }
+func impiOf(u directory.User) string { return strings.TrimPrefix(u.AOR, "sip:") }
 
 // exported is a subscriber as an export has it.
-func (s *Source) exported(u pn.User) api.Subscriber {
+func (s *Source) exported(u directory.User) api.Subscriber {
 	names := map[string]bool{}
 	for _, hashes := range u.Password {
 		for name := range hashes {
@@ -36,9 +36,9 @@ func (s *Source) exported(u pn.User) api.Subscriber {
 	}
 }
 
-func revision(u pn.User) string { return strconv.FormatUint(u.Revision, 16) }
+func revision(u directory.User) string { return strconv.FormatUint(u.Revision, 16) }
 
-func (s *Source) shown(u pn.User) api.Subscriber {
+func (s *Source) shown(u directory.User) api.Subscriber {
 	out := s.exported(u)
 	if out.Revision = revision(u); u.Mailbox {
 		out.Mailboxes = []string{u.AOR}
@@ -47,7 +47,7 @@ func (s *Source) shown(u pn.User) api.Subscriber {
 }
 
 // page returns a page of a list, with the cursors before and after it.
-func (s *Source) page(ctx context.Context, q pn.UserQuery, sort api.Sort, after, before string) (users []pn.User, prev, next string, _ error) {
+func (s *Source) page(ctx context.Context, q directory.UserQuery, sort api.Sort, after, before string) (users []directory.User, prev, next string, _ error) {
 	limit, back := q.Limit, before != ""
 	column, descending := sort.Column()
 	q.Order, q.Descending, q.Limit = column, descending != back, limit+1
@@ -59,10 +59,10 @@ func (s *Source) page(ctx context.Context, q pn.UserQuery, sort api.Sort, after,
 		}
 		q.After, q.Inclusive = string(place), (given[0] == '<') != back
 	}
-	cursor := func(side string, u pn.User) string {
+	cursor := func(side string, u directory.User) string {
 		return side + base64.RawURLEncoding.EncodeToString([]byte(q.Place(u)))
 	}
-	users, _ = s.pn.Users(ctx, q) // the status says what may be missing
+	users, _ = s.pn.Directory.Users(ctx, q) // the status says what may be missing
 	more := len(users) > limit
 	users = users[:min(len(users), limit)]
 	if prev, next = after, before; before == api.End {
@@ -82,8 +82,8 @@ func (s *Source) page(ctx context.Context, q pn.UserQuery, sort api.Sort, after,
 
 // Subscribers is that of admin.Source.
 func (s *Source) Subscribers(ctx context.Context, q api.SubscriberQuery) (out api.SubscriberPage, err error) {
-	var users []pn.User
-	users, out.Prev, out.Next, err = s.page(ctx, pn.UserQuery{Match: q.Match, Limit: q.Limit}, q.Sort, q.After, q.Before)
+	var users []directory.User
+	users, out.Prev, out.Next, err = s.page(ctx, directory.UserQuery{Match: q.Match, Limit: q.Limit}, q.Sort, q.After, q.Before)
 	for _, u := range users {
 		out.Subscribers = append(out.Subscribers, s.shown(u))
 	}
@@ -92,8 +92,8 @@ func (s *Source) Subscribers(ctx context.Context, q api.SubscriberQuery) (out ap
 
 // Users is that of admin.Source. A user's P-CSCF is the PN of its phone, and its S-CSCF is its owner.
 func (s *Source) Users(ctx context.Context, q api.UserQuery) (out api.UserPage, err error) {
-	var users []pn.User
-	query := pn.UserQuery{Match: q.Match, Registered: true, PN: chord.Peer(q.Worker), Limit: q.Limit}
+	var users []directory.User
+	query := directory.UserQuery{Match: q.Match, Registered: true, PN: chord.Peer(q.Worker), Limit: q.Limit}
 	users, out.Prev, out.Next, err = s.page(ctx, query, q.Sort, q.After, q.Before)
 	for _, u := range users {
 		out.Users = append(out.Users, api.Registration{Identity: u.AOR, IMPI: impiOf(u), Name: u.Name, PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner)})
@@ -101,12 +101,12 @@ func (s *Source) Users(ctx context.Context, q api.UserQuery) (out api.UserPage, 
 	return out, err
 }
 
-func (s *Source) subscriber(ctx context.Context, name string) (pn.User, error) {
+func (s *Source) subscriber(ctx context.Context, name string) (directory.User, error) {
 	missing := api.Errorf(api.NotFound, "there is no subscriber %q", name).Advise("list them with 'bellwether subscriber list'")
-	if _, err := s.pn.AOR(name); err != nil {
-		return pn.User{}, missing
+	if _, err := s.pn.Directory.AOR(name); err != nil {
+		return directory.User{}, missing
 	}
-	u, err := s.pn.User(ctx, name)
+	u, err := s.pn.Directory.User(ctx, name)
 	if err == nil && u.Password == nil {
 		return u, missing
 	}
@@ -127,7 +127,7 @@ func (s *Source) checkFit(n api.NewSubscriber) *api.Error {
 	if err := state.CheckUserName(n.Name); err != nil {
 		return api.Errorf(api.Invalid, "subscriber %s: %v", n.IMPI, err)
 	}
-	aor, err := s.pn.AOR(n.IMPI)
+	aor, err := s.pn.Directory.AOR(n.IMPI)
 	switch {
 	case n.AKA != nil:
 		return refuse("a SIM, which a ring cannot store", "give a password instead")
@@ -143,16 +143,16 @@ func (s *Source) checkFit(n api.NewSubscriber) *api.Error {
 	return nil
 }
 
-func ofCluster(u pn.User) *api.Error {
+func ofCluster(u directory.User) *api.Error {
 	return api.Errorf(api.Conflict, "%s is a subscriber of the cluster", impiOf(u)).Advise("change it on a node of the cluster")
 }
 
 // put stores a subscriber in the place of the user as it was read.
-func (s *Source) put(ctx context.Context, old pn.User, n api.NewSubscriber) error {
+func (s *Source) put(ctx context.Context, old directory.User, n api.NewSubscriber) error {
 	if old.AOR = "sip:" + n.IMPI; !n.NoName {
 		n.Name = cmp.Or(n.Name, old.Name)
 	}
-	return s.pn.PutSubscriber(ctx, old, pn.PasswordOf(n), n.Name)
+	return s.pn.Directory.PutSubscriber(ctx, old, directory.PasswordOf(n), n.Name)
 }
 
 // AddSubscriber is that of admin.Source.
@@ -160,7 +160,7 @@ func (s *Source) AddSubscriber(ctx context.Context, n api.NewSubscriber, replace
 	if err := s.checkFit(n); err != nil {
 		return err
 	}
-	old, err := s.pn.User(ctx, n.IMPI)
+	old, err := s.pn.Directory.User(ctx, n.IMPI)
 	switch exists := old.Password != nil; {
 	case err != nil:
 		return unavailable(err)
@@ -191,7 +191,7 @@ func (s *Source) RemoveSubscriber(ctx context.Context, impi string) error {
 	case u.Cluster:
 		return ofCluster(u)
 	}
-	if err := s.pn.RemoveSubscriber(context.WithoutCancel(ctx), u.AOR); err != nil {
+	if err := s.pn.Directory.RemoveSubscriber(context.WithoutCancel(ctx), u.AOR); err != nil {
 		return api.Errorf(api.Unavailable, "remove %s: %v", impi, err)
 	}
 	s.Record(ctx, "subscriber remove", impi, "")
@@ -211,7 +211,7 @@ func (s *Source) RemoveSubscribers(ctx context.Context, impis []string) error {
 
 // ExportSubscribers is that of admin.Source. It leaves out the cluster's subscribers.
 func (s *Source) ExportSubscribers(ctx context.Context) (iter.Seq[api.Subscriber], error) {
-	users, whole := s.pn.Users(ctx, pn.UserQuery{})
+	users, whole := s.pn.Directory.Users(ctx, directory.UserQuery{})
 	if !whole {
 		return nil, errPartial
 	}

@@ -42,7 +42,7 @@ func (s *Source) Deregister(ctx context.Context, identity string, reregister boo
 	if err != nil {
 		return api.Deregistration{}, err
 	}
-	n, err := s.pn.Deregister(ctx, u.AOR)
+	n, err := s.pn.Directory.Deregister(ctx, u.AOR)
 	if err == nil {
 		s.Record(ctx, "user deregister", impiOf(u), "")
 	}

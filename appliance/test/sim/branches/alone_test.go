@@ -65,8 +65,8 @@ func TestAnOrdinaryNodeThatIsCutOffAddsARouteAndRemovesNoMailbox(t *testing.T) {
 		f.cutOff(b)
 		time.Sleep(3 * time.Second)
 
-		_, err = b.Remove(f.Context(), d.user, true)
-		if err == nil || b.RemoveSubscriber(f.Context(), d.uri()) == nil {
+		_, err = b.Directory.Remove(f.Context(), d.user, true)
+		if err == nil || b.Directory.RemoveSubscriber(f.Context(), d.uri()) == nil {
 			f.Error("a subscriber is removed")
 		}
 		if box, err := b.voicemail().Mailbox(f.Context(), d.user); err != nil || !box.Enabled {
@@ -76,7 +76,7 @@ func TestAnOrdinaryNodeThatIsCutOffAddsARouteAndRemovesNoMailbox(t *testing.T) {
 		b.addNumber(number, d)
 		f.net.Restore()
 		f.within(30*time.Second, func() error {
-			if st, _ := hq.DialPlan(); st.RouteCount() != 2 {
+			if st, _ := hq.Directory.DialPlan(); st.RouteCount() != 2 {
 				return fmt.Errorf("%v has %d routes, want 2", hq, st.RouteCount())
 			}
 			return nil

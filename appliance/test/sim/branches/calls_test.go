@@ -66,7 +66,7 @@ func (b *branch) newSilentDesk() *desk { return b.newPhone("absent", phone.NoAns
 
 func (f *firm) hangUp(at *branch, d *desk) {
 	f.Helper()
-	r, err := at.HangUp(f.Context(), api.HangUp{User: d.user})
+	r, err := at.Calls.HangUp(f.Context(), api.HangUp{User: d.user})
 	if err != nil || len(r.Ended) != 1 {
 		f.Fatalf("hang up %s at %v: %+v, %v", d.user, at, r, err)
 	}
@@ -86,7 +86,7 @@ func (f *firm) listsCalls(at *branch, limit time.Duration, want ...string) (list
 	f.Helper()
 	f.within(limit+time.Second, func() (err error) {
 		var got []string
-		list, err = at.Calls(f.Context(), api.CallQuery{Limit: 10})
+		list, err = at.Calls.List(f.Context(), api.CallQuery{Limit: 10})
 		for _, c := range list.Calls {
 			got = append(got, fmt.Sprintf("%s>%s %s %s>%s", userOf(c.From), userOf(c.To), c.State, branchOf(c.SOrig), branchOf(c.STerm)))
 		}
@@ -103,7 +103,7 @@ func (f *firm) listsRecords(at *branch, limit time.Duration, want ...string) (pa
 	f.Helper()
 	f.within(limit+time.Second, func() (err error) {
 		var got []string
-		page, err = at.CallRecords(f.Context(), api.CallRecordQuery{Limit: 10})
+		page, err = at.Calls.Page(f.Context(), api.CallRecordQuery{Limit: 10})
 		for _, r := range page.Records {
 			got = append(got, fmt.Sprintf("%s>%s %s %s %.0f", userOf(r.Caller), userOf(r.To), r.Outcome, r.EndedBy, r.Duration))
 		}
@@ -129,10 +129,10 @@ func TestAnyPNListsTracesAndEndsACall(t *testing.T) {
 				f.Errorf("%v counts %d calls", at, list.Total)
 			}
 		}
-		if _, err := other.HangUp(f.Context(), api.HangUp{CallID: "unknown"}); !strings.Contains(fmt.Sprint(err), "there is no call") {
+		if _, err := other.Calls.HangUp(f.Context(), api.HangUp{CallID: "unknown"}); !strings.Contains(fmt.Sprint(err), "there is no call") {
 			f.Errorf("the end of an unknown call: %v", err)
 		}
-		_, err := other.HangUp(f.Context(), api.HangUp{CallID: across.CallID})
+		_, err := other.Calls.HangUp(f.Context(), api.HangUp{CallID: across.CallID})
 		f.must(err)
 		<-across.FarEnded()
 		f.listsCalls(other, 0, localRow)
@@ -140,7 +140,7 @@ func TestAnyPNListsTracesAndEndsACall(t *testing.T) {
 		local.hangUp()
 
 		hops := func(callID string) (pns []string, text string) {
-			trace, err := other.Trace(f.Context(), api.TraceQuery{CallID: callID, Limit: 100})
+			trace, err := other.Reports.Trace(f.Context(), api.TraceQuery{CallID: callID, Limit: 100})
 			f.must(err)
 			for _, m := range trace.Messages {
 				pns, text = append(pns, branchOf(m.From.Worker), branchOf(m.To.Worker)), text+m.Raw
@@ -162,7 +162,7 @@ func TestAnyPNListsTracesAndEndsACall(t *testing.T) {
 		if list := f.listsCalls(b, 0, localRow); list.Silent == 0 || time.Since(began) > 4*time.Second {
 			f.Errorf("cut off, the list comes after %v and misses %d PNs", time.Since(began), list.Silent)
 		}
-		_, err = b.HangUp(f.Context(), api.HangUp{User: b.desks[0].user})
+		_, err = b.Calls.HangUp(f.Context(), api.HangUp{User: b.desks[0].user})
 		if f.listsCalls(b, 0); !strings.Contains(fmt.Sprint(err), "ended calls: 1; PN") {
 			f.Errorf("cut off, the end of a user's calls: %v", err)
 		}
@@ -174,7 +174,7 @@ func TestAFailureNamesThePNWhereItArose(t *testing.T) {
 		a, b := f.branches[0], f.branches[1]
 		busy := b.newPhone("busy", phone.Busy, nil)
 		r := <-f.dial(a.desks[0], busy.uri()).ended
-		page, err := f.branches[2].Failures(f.Context(), api.FailureQuery{Refused: true, Limit: 10})
+		page, err := f.branches[2].Reports.Failures(f.Context(), api.FailureQuery{Refused: true, Limit: 10})
 		if f.must(err); len(page.Failures) != 1 {
 			t.Fatalf("the refusals are %+v", page.Failures)
 		}
@@ -194,7 +194,7 @@ func TestTheCallOfARemovedSubscriberEndsAtTheHeal(t *testing.T) {
 		c := f.connect(b.newPhone("caller", phone.Answer, nil), b.newPhone("callee", phone.Answer, nil))
 		f.cutOff(b)
 		time.Sleep(3 * time.Second)
-		_, err := hq.Remove(f.Context(), "callee", false)
+		_, err := hq.Directory.Remove(f.Context(), "callee", false)
 		f.must(err)
 		f.listsCalls(b, 0, "caller>callee confirmed 4>4")
 		f.net.Restore()
@@ -242,7 +242,7 @@ func TestCallRecordsOutlastTheirPN(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		f.cutOff(a)
 		f.must(a.callWithin())
-		page, err := a.CallRecords(f.Context(), api.CallRecordQuery{Limit: 1})
+		page, err := a.Calls.Page(f.Context(), api.CallRecordQuery{Limit: 1})
 		if f.must(err); len(page.Records) != 1 || page.Next == "" || page.Silent != 3 {
 			t.Fatalf("cut off, the first page is %+v", page)
 		}
@@ -250,7 +250,7 @@ func TestCallRecordsOutlastTheirPN(t *testing.T) {
 		time.Sleep(40 * time.Second)
 		count := func(at *branch, silent int) {
 			t.Helper()
-			page, err := at.CallRecords(f.Context(), api.CallRecordQuery{Limit: 10})
+			page, err := at.Calls.Page(f.Context(), api.CallRecordQuery{Limit: 10})
 			if err != nil || len(page.Records) != 2 || page.Silent != silent {
 				t.Fatalf("%v lists %+v, %v; want 2 records and %d silent PNs", at, page, err, silent)
 			}

@@ -148,7 +148,7 @@ func TestChangesDuringACutTakeEffectAtTheHeal(t *testing.T) {
 		f.cutOff(b)
 		time.Sleep(5 * time.Second)
 		hq.setPassword(changed.user, "new")
-		_, err := hq.Remove(f.Context(), removed.user, false)
+		_, err := hq.Directory.Remove(f.Context(), removed.user, false)
 		f.must(err)
 		f.must(hq.newDesk(travelling.user, password).Register(f.Context()))
 		f.must(b.register())
@@ -169,7 +169,7 @@ func TestChangesDuringACutTakeEffectAtTheHeal(t *testing.T) {
 			return nil
 		})
 		time.Sleep(5 * time.Second)
-		u, err := hq.LookupUser(f.Context(), travelling.user)
+		u, err := hq.Directory.LookupUser(f.Context(), travelling.user)
 		if f.must(err); len(u.Contacts) != 2 {
 			f.Errorf("the user who has registered on both sides has the contacts %+v", u.Contacts)
 		}
@@ -208,7 +208,7 @@ func TestAnOrdinaryNodeIsListedAsDownUntilItLeavesOrIsForgotten(t *testing.T) {
 		lists := func(want string) {
 			f.Helper()
 			f.within(5*time.Second, func() error {
-				ring, err := hq.Ring(f.Context())
+				ring, err := hq.Directory.Ring(f.Context())
 				got := ""
 				for _, m := range ring.PNs {
 					got += map[bool]string{true: "up ", false: "down "}[m.Up]
@@ -225,7 +225,7 @@ func TestAnOrdinaryNodeIsListedAsDownUntilItLeavesOrIsForgotten(t *testing.T) {
 		lists("up up down up ")
 		f.must(leaving.LeaveRing(f.Context(), leaving.peer(), false))
 		lists("up up down ")
-		f.must(hq.Forget(f.Context(), lost.peer()))
+		f.must(hq.Directory.Forget(f.Context(), lost.peer()))
 		lists("up up ")
 
 		f.net.Restore()

@@ -23,7 +23,7 @@ func TestTheNextOwnerMailsAMessageOnce(t *testing.T) {
 		hq := f.branches[0]
 		caller, away := hq.desks[0], hq.desks[1]
 		f.must(away.Unregister(f.Context()))
-		u, err := hq.LookupUser(f.Context(), away.user)
+		u, err := hq.Directory.LookupUser(f.Context(), away.user)
 		f.must(err)
 		owner := f.branches[slices.IndexFunc(f.branches, func(b *branch) bool { return b.peer() == u.Owner })]
 		other := f.without(owner)[0]
@@ -35,7 +35,7 @@ func TestTheNextOwnerMailsAMessageOnce(t *testing.T) {
 		_, err = caller.Call(f.Context(), away.uri(), phone.CallOptions{Hold: 4 * time.Second})
 		f.must(err)
 		time.Sleep(3 * time.Second)
-		if usage := owner.AudioUsage(); usage.Unmailed != 1 {
+		if usage := owner.Audio.Usage(); usage.Unmailed != 1 {
 			f.Fatalf("while the mail server is down the owner reports %+v", usage)
 		}
 

@@ -23,6 +23,8 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/virtual"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/calls"
+	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/routing/home"
 	"bellwether/ha"
 	"bellwether/ha/chord"
@@ -51,7 +53,7 @@ type branch struct {
 	*pn.PN   // nil while it does not run
 	number   int
 	ordinary bool
-	trust    pn.Trust
+	trust    flowtoken.Trust
 	host     *virtual.Host
 	lan      machine.Machine // of the phones
 	desks    []*desk
@@ -159,7 +161,7 @@ func (b *branch) start() {
 	if b.dir == "" {
 		b.dir = b.TempDir()
 	}
-	cfg.Records = pn.Records{Dir: b.dir, KeepDays: 30, Queue: pn.NewCalls(log)}
+	cfg.Records = calls.RecordsConfig{Dir: b.dir, KeepDays: 30, Queue: calls.NewQueue(log)}
 	cfg.Records.Queue.Open(queue)
 	if b.number > 1 {
 		cfg.Ring.Bootstrap = b.branches[0].peer()
@@ -202,11 +204,13 @@ func (b *branch) restart() {
 
 func (b *branch) setPassword(user, password string) {
 	b.Helper()
-	_, err := b.SetPassword(b.Context(), user, password)
+	_, err := b.Directory.SetPassword(b.Context(), user, password)
 	b.must(err)
 }
 
-func (b *branch) voicemail() mediaserver.Admin { return mediaserver.Admin{Store: b.PN, Domain: domain} }
+func (b *branch) voicemail() mediaserver.Admin {
+	return mediaserver.Admin{Store: b.PN.Directory, Domain: domain}
+}
 
 func (b *branch) newDesk(user, password string) *desk {
 	d := &desk{user: user}

@@ -19,7 +19,7 @@ import (
 	"bellwether/controller/provisioning"
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
-	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 	"bellwether/cscf/service/dialplan"
 )
 
@@ -50,10 +50,10 @@ func (f *firm) holder(user, name string) (h state.Holder) {
 	f.Helper()
 	aor := "sip:" + user + "@" + domain
 	f.within(time.Minute, func() error {
-		first, _ := f.branches[0].DialPlan()
+		first, _ := f.branches[0].Directory.DialPlan()
 		h = first.HolderOf(aor)
 		return concurrently(f.branches, func(b *branch) error {
-			if st, _ := b.DialPlan(); h == 0 || st.HolderOf(aor) != h || st.NameOf(aor) != name {
+			if st, _ := b.Directory.DialPlan(); h == 0 || st.HolderOf(aor) != h || st.NameOf(aor) != name {
 				return fmt.Errorf("%v has the holder %d, %q; want %d, %q", b, st.HolderOf(aor), st.NameOf(aor), h, name)
 			}
 			return nil
@@ -129,16 +129,16 @@ func TestATeamsMailboxIsNotSharedWithAMembersNextHolder(t *testing.T) {
 		simulate(t, 2, 0, 0, func(f *firm) {
 			hq, far, ctx := f.branches[0], f.branches[1], f.Context()
 			f.must(hq.putUser("64", "", password))
-			f.must(hq.AddHolder(ctx, pn.User{AOR: "sip:41@" + domain, Since: since, Password: pn.PasswordOf(newSubscriber("41", "", password))}))
-			if u, err := far.LookupUser(ctx, "41"); state.Holder(u.Holder) != f.holder("41", "") {
+			f.must(hq.Directory.AddHolder(ctx, directory.User{AOR: "sip:41@" + domain, Since: since, Password: directory.PasswordOf(newSubscriber("41", "", password))}))
+			if u, err := far.Directory.LookupUser(ctx, "41"); state.Holder(u.Holder) != f.holder("41", "") {
 				f.Errorf("a lookup has another holder than the dial plan: %+v, %v", u, err)
 			}
-			if box, err := pnadmin.NewMedia(hq.PN, domain).SetMailbox(ctx, "64", api.MailboxChange{Members: []string{"41"}}); len(box.Members) != 1 {
+			if box, err := pnadmin.NewMedia(hq.RingSource(), domain).SetMailbox(ctx, "64", api.MailboxChange{Members: []string{"41"}}); len(box.Members) != 1 {
 				f.Fatalf("the members are %v, %v", box.Members, err)
 			}
 			f.must(hq.removeUser("41"))
 			f.must(hq.putUser("41", "", "next"))
-			if box, err := pnadmin.NewMedia(far.PN, domain).Mailbox(ctx, "64"); len(box.Members) > 0 || err != nil {
+			if box, err := pnadmin.NewMedia(far.RingSource(), domain).Mailbox(ctx, "64"); len(box.Members) > 0 || err != nil {
 				f.Errorf("the members are %v, %v", box.Members, err)
 			}
 		})
@@ -150,7 +150,7 @@ func TestAGroupWithoutMarksDoesNotMeanTheNextHolder(t *testing.T) {
 		hq, ctx := f.branches[0], f.Context()
 		f.must(hq.putUser("41", "", password))
 		group := state.Extension{Number: "60", Group: &state.RingGroup{Members: []state.Target{"41"}, Strategy: state.RingAll, RingSeconds: 20}}
-		f.must(hq.ChangeDialPlan(ctx, []state.Command{group.Put()}, dialplan.Sites{})) // as version 0.2.0 stored it
+		f.must(hq.Directory.ChangeDialPlan(ctx, []state.Command{group.Put()}, dialplan.Sites{})) // as version 0.2.0 stored it
 		f.holder("41", "")
 		f.must(hq.removeUser("41"))
 		f.must(hq.putUser("41", "Next", "next"))
@@ -168,7 +168,7 @@ func TestARingHasTheHoldersAndNamesOfItsCluster(t *testing.T) {
 		cluster.Store(state.New())
 		ctx, cancel := context.WithCancel(f.Context())
 		ended := make(chan struct{})
-		go func() { f.branches[0].Provision(ctx, cluster.Load); close(ended) }()
+		go func() { f.branches[0].Directory.Provision(ctx, cluster.Load); close(ended) }()
 		defer func() { cancel(); <-ended }()
 		atCluster := func(name string, cmds ...state.Command) {
 			f.Helper()
@@ -202,7 +202,7 @@ func TestWhatABranchWritesInACutEndsWithItsHolder(t *testing.T) {
 				hq, far, ctx := f.branches[0], f.branches[2], f.Context()
 				old := map[string]*desk{}
 				for _, user := range []string{"402", "403", "406"} {
-					f.must(hq.AddHolder(ctx, pn.User{AOR: "sip:" + user + "@" + domain, Since: c.since, Password: pn.PasswordOf(newSubscriber(user, "", password))}))
+					f.must(hq.Directory.AddHolder(ctx, directory.User{AOR: "sip:" + user + "@" + domain, Since: c.since, Password: directory.PasswordOf(newSubscriber(user, "", password))}))
 					old[user] = far.newPhone(user, phone.Answer, nil)
 				}
 				caller, colleague := hq.newPhone("101", phone.Answer, nil), far.newDesk("404", password)
@@ -245,7 +245,7 @@ func TestWhatABranchWritesInACutEndsWithItsHolder(t *testing.T) {
 				f.must(hq.putUser("402", "", "next"))
 				f.holder("403", "Next")
 				f.agree(state.MMTel{IMPI: "403@" + domain, Withhold: true}, state.Extension{Number: "403"})
-				if st, _ := far.DialPlan(); st.Caller("403@"+domain).MaxCalls != 1 {
+				if st, _ := far.Directory.DialPlan(); st.Caller("403@"+domain).MaxCalls != 1 {
 					f.Errorf("the next holder is the caller %+v", st.Caller("403@"+domain))
 				}
 				for _, d := range []*desk{far.newDesk("406", "changed"), far.newDesk("403", "changed"), old["403"]} {
@@ -265,12 +265,12 @@ func TestWhatABranchWritesInACutEndsWithItsHolder(t *testing.T) {
 				if got, want := hq.mailboxes(), []string{"403 aside=false messages=0", "403 aside=true messages=1"}; !slices.Equal(got, want) {
 					f.Errorf("the mailboxes are %q, want %q", got, want)
 				}
-				if all, err := hq.Subscribers(ctx); len(all) != 4 {
+				if all, err := hq.Directory.Subscribers(ctx); len(all) != 4 {
 					f.Errorf("the subscribers are %v, %v", all, err)
 				}
 				var left []string
-				for _, key := range hq.SharedKeys("dial/") {
-					for _, r := range hq.Shared(key) {
+				for _, key := range hq.Directory.SharedKeys("dial/") {
+					for _, r := range hq.Directory.Shared(key) {
 						left = append(left, r.Name)
 					}
 				}
@@ -298,14 +298,14 @@ func TestOfTwoHoldersThatAreAddedInACutTheFirstStaysWhole(t *testing.T) {
 		time.Sleep(time.Minute)
 		f.holder("21", hq.String())
 		f.agree(state.MMTel{IMPI: "21@" + domain, RingSeconds: 5}, state.Extension{Number: "21"})
-		if u, err := far.User(f.Context(), "21"); len(u.Phones) != 1 || string(u.PN()) != hq.peer() {
+		if u, err := far.Directory.User(f.Context(), "21"); len(u.Phones) != 1 || string(u.PN()) != hq.peer() {
 			f.Errorf("the phones are %+v, %v", u.Phones, err)
 		}
 		if first, second := far.newDesk("21", hq.String()).registration(), far.newDesk("21", far.String()).registration(); first != 200 || second != 403 {
 			f.Errorf("the passwords get %d and %d", first, second)
 		}
 		f.must(hq.removeUser("21"))
-		if u, err := far.LookupUser(f.Context(), "21"); u.Subscriber || err != nil {
+		if u, err := far.Directory.LookupUser(f.Context(), "21"); u.Subscriber || err != nil {
 			f.Errorf("the second holder follows the first: %+v, %v", u, err)
 		}
 	})
@@ -322,7 +322,7 @@ type turnover struct {
 // act makes a random change at a PN, which may refuse it.
 func (o *turnover) act(b *branch, random *rand.Rand) {
 	number, remove := fmt.Sprint(90+random.IntN(2)), random.IntN(2) == 0
-	u, err := b.User(o.Context(), number)
+	u, err := b.Directory.User(o.Context(), number)
 	name := u.Name
 	switch {
 	case err != nil:
@@ -330,13 +330,13 @@ func (o *turnover) act(b *branch, random *rand.Rand) {
 	case u.Password == nil:
 		name = fmt.Sprint(number, "-", len(o.names[number]))
 		o.names[number] = append(o.names[number], name)
-		err = b.PutSubscriber(o.Context(), u, pn.PasswordOf(newSubscriber(number, "", name)), name)
+		err = b.Directory.PutSubscriber(o.Context(), u, directory.PasswordOf(newSubscriber(number, "", name)), name)
 	case remove:
 		if err = b.removeUser(number); err == nil {
 			o.removed = append(o.removed, name)
 		}
 	default:
-		err = errors.Join(b.PutSubscriber(o.Context(), u, pn.PasswordOf(newSubscriber(number, "", name+" changed")), name),
+		err = errors.Join(b.Directory.PutSubscriber(o.Context(), u, directory.PasswordOf(newSubscriber(number, "", name+" changed")), name),
 			b.store(state.MMTel{IMPI: number + "@" + domain, PickupGroup: name}.Put()))
 	}
 	o.Logf("%v: %s, was a subscriber: %t, remove: %t, %v", b, name, u.Password != nil, remove, err)
@@ -345,12 +345,12 @@ func (o *turnover) act(b *branch, random *rand.Rand) {
 // check wants each number to have one holder at most, who was not removed and has nothing of another one.
 func (o *turnover) check() error {
 	for number, names := range o.names {
-		u, err := o.branches[0].User(o.Context(), number)
+		u, err := o.branches[0].Directory.User(o.Context(), number)
 		if err != nil || slices.Contains(o.removed, u.Name) {
 			return fmt.Errorf("%s is held by %q, %v; removed are %q", number, u.Name, err, o.removed)
 		}
 		for _, b := range o.branches {
-			st, _ := b.DialPlan()
+			st, _ := b.Directory.DialPlan()
 			if services, _ := st.MMTelOf(u.AOR); st.NameOf(u.AOR) != u.Name || services.PickupGroup != "" && services.PickupGroup != u.Name {
 				return fmt.Errorf("for %q, %v has %q with %+v", u.Name, b, st.NameOf(u.AOR), services)
 			}

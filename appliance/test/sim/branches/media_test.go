@@ -42,7 +42,7 @@ func (f *firm) separate(a *branch, others ...*branch) {
 // sentToPhones returns the messages of a call that a PN has sent to its phones.
 func (b *branch) sentToPhones(at *branch, callID string) (all []string) {
 	b.Helper()
-	trace, err := at.Trace(b.Context(), api.TraceQuery{CallID: callID, Limit: 500})
+	trace, err := at.Reports.Trace(b.Context(), api.TraceQuery{CallID: callID, Limit: 500})
 	b.must(err)
 	for _, m := range trace.Messages {
 		if m.From.Worker == b.peer() && m.To.Worker == "" {

@@ -38,7 +38,7 @@ func TestANightSwitchBelongsToItsCalleesAndNamedUsersInARing(t *testing.T) {
 		dials(named, "*2960", 200, "open by 22, 23")
 
 		for _, d := range []*desk{named, other} {
-			f.must(north.RemoveSubscriber(ctx, d.uri()))
+			f.must(north.Directory.RemoveSubscriber(ctx, d.uri()))
 		}
 		time.Sleep(time.Second)
 		dials(north.newPhone("22", phone.Answer, nil), "*2860", 403, "open by nobody")
@@ -54,7 +54,7 @@ func TestARingMarksTheInternalTargetsOfAnEarlierVersion(t *testing.T) {
 			state.PutTrunk(state.Trunk{Name: "acme", Server: "sip:192.0.2.9"}), state.PutRoutes(state.Route{Match: "+49", Trunk: "acme"}),
 			state.Extension{Number: "60", Group: &state.RingGroup{Members: []state.Target{"115", "116117"}, Strategy: state.RingAll, RingSeconds: 2}}.Put()))
 		time.Sleep(time.Minute)
-		f.must(hq.RemoveSubscriber(f.Context(), "sip:115@"+domain))
+		f.must(hq.Directory.RemoveSubscriber(f.Context(), "sip:115@"+domain))
 		f.within(time.Minute, func() error {
 			all, err := north.admin().DialPlan().Extensions(f.Context())
 			if want := []api.CallTarget{{To: "115", Problem: "does not exist"}, {To: "116117"}}; err != nil || !slices.Equal(all[0].Group.Members, want) {

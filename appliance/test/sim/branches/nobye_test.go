@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/phone"
-	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/flowtoken"
 	"bellwether/ha/chord"
 )
 
@@ -62,7 +62,7 @@ func TestRestartsKeepWhatIsKnownOfVanishedPhones(t *testing.T) {
 
 // withoutPN is the trust of a ring from which a PN has been removed.
 type withoutPN struct {
-	pn.Trust
+	flowtoken.Trust
 	removed string
 }
 

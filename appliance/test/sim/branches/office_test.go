@@ -28,7 +28,7 @@ func (b *branch) reaches(from *desk, number, callee string) {
 func (b *branch) lastCallee(number, callee string) {
 	b.Helper()
 	time.Sleep(time.Second)
-	page, err := b.CallRecords(b.Context(), api.CallRecordQuery{Limit: 5})
+	page, err := b.Calls.Page(b.Context(), api.CallRecordQuery{Limit: 5})
 	b.must(err)
 	for _, r := range page.Records {
 		if r.Status == 200 {
@@ -46,7 +46,7 @@ func (b *branch) listsEnded(q api.CallRecordQuery, want ...string) {
 	b.Helper()
 	time.Sleep(2 * time.Second)
 	q.ByCall = true
-	page, err := b.CallRecords(b.Context(), q)
+	page, err := b.Calls.Page(b.Context(), q)
 	b.must(err)
 	var got []string
 	for _, c := range page.Calls {
@@ -66,7 +66,7 @@ func TestAGroupsMissedCallsInARing(t *testing.T) {
 		north.newPhone("24", phone.Answer, nil)
 		group := func(strategy string, members ...state.Target) {
 			g := state.RingGroup{Members: members, Strategy: strategy, RingSeconds: 2, Overflow: "mailbox:60"}
-			f.must(hq.ChangeDialPlan(f.Context(), []state.Command{state.Extension{Number: "60", Group: &g}.Put()}, dialplan.Sites{}))
+			f.must(hq.Directory.ChangeDialPlan(f.Context(), []state.Command{state.Extension{Number: "60", Group: &g}.Put()}, dialplan.Sites{}))
 			time.Sleep(time.Second)
 		}
 		dial := func(o phone.CallOptions) {
@@ -103,7 +103,7 @@ func TestAnOfficesServicesInARing(t *testing.T) {
 		caller, away, deputy := hq.newPhone("21", answers, nil), north.newPhone("22", phone.NoAnswer, nil), ship.newPhone("23", answers, nil)
 		mate := ship.newPhone("24", phone.NoAnswer, nil)
 		set := func(cmds ...state.Command) {
-			f.must(hq.ChangeDialPlan(f.Context(), cmds, dialplan.Sites{}))
+			f.must(hq.Directory.ChangeDialPlan(f.Context(), cmds, dialplan.Sites{}))
 			time.Sleep(time.Second)
 		}
 
@@ -147,7 +147,7 @@ func TestAReceptionInARing(t *testing.T) {
 		f.must(err)
 		f.hears(caller, "sip:*9722@"+domain, 600, 2*time.Second) // before the ring has any dial plan
 
-		f.must(hq.ChangeDialPlan(f.Context(), []state.Command{
+		f.must(hq.Directory.ChangeDialPlan(f.Context(), []state.Command{
 			state.MMTel{IMPI: "21@" + domain, PickupGroup: "a", NoCallWaiting: true}.Put(), state.MMTel{IMPI: "22@" + domain, PickupGroup: "a"}.Put(),
 		}, dialplan.Sites{}))
 		time.Sleep(time.Second)

@@ -15,8 +15,8 @@ import (
 //test:long -run ^a_super_node$
 func TestCallersOfTwoBranchesMeetInARoom(t *testing.T) {
 	tiers(t, 1, func(f *firm, hq, b *branch) {
-		_, sites := hq.DialPlan()
-		f.must(hq.ChangeDialPlan(f.Context(), []state.Command{state.Extension{Number: "70", Room: &state.Room{}}.Put()}, sites))
+		_, sites := hq.Directory.DialPlan()
+		f.must(hq.Directory.ChangeDialPlan(f.Context(), []state.Command{state.Extension{Number: "70", Room: &state.Room{}}.Put()}, sites))
 		time.Sleep(5 * time.Second)
 		f.must(concurrently([]*desk{hq.desks[0], b.desks[0]}, func(d *desk) error {
 			r, err := d.Call(f.Context(), "sip:70@"+domain, phone.CallOptions{Hold: 5 * time.Second})
@@ -45,7 +45,7 @@ func TestAConferenceGetsItsCallersWhileAPNJoinsAndLeaves(t *testing.T) {
 		joined := f.addBranch(false)
 		time.Sleep(3 * time.Second)
 		if !slices.ContainsFunc(rooms, func(room string) bool {
-			u, err := hq.LookupUser(f.Context(), room)
+			u, err := hq.Directory.LookupUser(f.Context(), room)
 			return err == nil && u.Owner == joined.peer()
 		}) {
 			f.Fatal("no room has a new owner")

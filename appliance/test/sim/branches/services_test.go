@@ -26,7 +26,7 @@ func (b *branch) admin() *pnadmin.Source {
 }
 
 func (b *branch) store(cmds ...state.Command) error {
-	return b.ChangeDialPlan(b.Context(), cmds, dialplan.Sites{})
+	return b.Directory.ChangeDialPlan(b.Context(), cmds, dialplan.Sites{})
 }
 
 // agree waits until every PN has a user's services and an extension.
@@ -34,7 +34,7 @@ func (f *firm) agree(u state.MMTel, e state.Extension) {
 	f.Helper()
 	f.within(time.Minute, func() error {
 		return concurrently(f.branches, func(b *branch) error {
-			st, _ := b.DialPlan()
+			st, _ := b.Directory.DialPlan()
 			services, _ := st.MMTel(u.IMPI)
 			extension, _ := st.Extension(e.Number)
 			services.Internal, extension.Internal = nil, nil // which an audit adds
@@ -90,19 +90,19 @@ func TestServicesAndHoursEndWithTheirSubscriber(t *testing.T) {
 		f.agree(user, hours)
 
 		// The listing is lost, and the owner's audit brings it back.
-		key := hq.SharedKeys("directory/")[0]
-		listing := hq.Shared(key)[0]
+		key := hq.Directory.SharedKeys("directory/")[0]
+		listing := hq.Directory.Shared(key)[0]
 		listing.Value = nil
-		f.must(hq.PutShared(f.Context(), key, listing))
+		f.must(hq.Directory.PutShared(f.Context(), key, listing))
 		time.Sleep(time.Second)
 		f.agree(user, hours)
 
 		f.cutOff(ship)
 		time.Sleep(10 * time.Second)
-		f.must(hq.RemoveSubscriber(f.Context(), "sip:"+user.IMPI))
+		f.must(hq.Directory.RemoveSubscriber(f.Context(), "sip:"+user.IMPI))
 		time.Sleep(time.Second)
-		for _, key := range hq.SharedKeys("dial/") {
-			if left := hq.Shared(key); len(left) > 0 {
+		for _, key := range hq.Directory.SharedKeys("dial/") {
+			if left := hq.Directory.Shared(key); len(left) > 0 {
 				f.Errorf("%s still has %v", key, left)
 			}
 		}
@@ -133,8 +133,8 @@ func TestARingFollowsTheClustersServicesAndKeepsItsOwn(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(f.Context())
 		var wg sync.WaitGroup
-		wg.Go(func() { worker.Provision(ctx, cluster.Load) })
-		wg.Go(func() { worker.CopyServices(ctx, cluster.Load) })
+		wg.Go(func() { worker.Directory.Provision(ctx, cluster.Load) })
+		wg.Go(func() { worker.Directory.CopyServices(ctx, cluster.Load) })
 		defer wg.Wait()
 		defer cancel()
 		addAnn := state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{{

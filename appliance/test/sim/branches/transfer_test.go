@@ -23,7 +23,7 @@ func TestAnAttendedTransferNamesWhoHasAnswered(t *testing.T) {
 		hq.setPassword("21", password)
 		hq.setPassword("22", password)
 		deputy, waiting := north.newPhone("23", phone.Answer, nil), north.newPhone("24", phone.Answer, nil)
-		f.must(hq.ChangeDialPlan(f.Context(), []state.Command{state.MMTel{IMPI: "22@" + domain, ForwardAlways: "23"}.Put()}, dialplan.Sites{}))
+		f.must(hq.Directory.ChangeDialPlan(f.Context(), []state.Command{state.MMTel{IMPI: "22@" + domain, ForwardAlways: "23"}.Put()}, dialplan.Sites{}))
 		time.Sleep(5 * time.Second)
 
 		local := netip.AddrPortFrom(hq.address(), 5090)

@@ -59,7 +59,7 @@ func TestMailboxesAndAttendantsWorkInABranchThatIsCutOff(t *testing.T) {
 		}
 		leaveMessage(hq.desks[0])
 		time.Sleep(3 * time.Second)
-		if page, err := b.CallRecords(f.Context(), api.CallRecordQuery{Missed: true, ByCall: true}); len(page.Calls) != 1 || page.Calls[0].Result() != "missed, mailbox" {
+		if page, err := b.Calls.Page(f.Context(), api.CallRecordQuery{Missed: true, ByCall: true}); len(page.Calls) != 1 || page.Calls[0].Result() != "missed, mailbox" {
 			f.Errorf("the missed calls are %+v, %v", page.Calls, err)
 		}
 

@@ -1,0 +1,36 @@
+package audio
+
+import (
+	"slices"
+
+	"bellwether/media/mediaserver/email"
+	"bellwether/media/mediaserver/options"
+	"bellwether/media/mediaserver/voicemail"
+)
+
+// The owner of a mailbox sends its messages by e-mail. Every PN keeps the options.
+
+func (a *Audio) newMailer() *voicemail.Mailer {
+	m := voicemail.NewMailer(voicemail.MailerConfig{
+		Store: a.dir, Log: a.cfg.Log, Options: a.MediaOptions, Pending: a.unmailed, Send: email.Client{Machine: a.cfg.Machine}.Send,
+		NameOf: func(user string) string { return a.dir.State().NameOf(user) },
+	})
+	a.dir.WatchShared(func(key string) {
+		if key == options.Key {
+			m.Wake()
+		}
+	})
+	return m
+}
+
+func (a *Audio) MediaOptions() options.Options { return options.Read(a.dir.Shared(options.Key)) }
+
+func (a *Audio) unmailed() (keys []string) {
+	for _, r := range a.peers.Ring.Select(func(_, name string) bool { return voicemail.IsDelivery(name) }) {
+		if _, err := a.peers.Ring.Get(r.Key); err == nil {
+			keys = append(keys, r.Key)
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
