@@ -101,6 +101,19 @@ type PN struct {
 
 	Trunks  []string          `json:"trunks,omitempty"` // that it runs
 	Storage *VoicemailStorage `json:"voicemail_storage,omitempty"`
+
+	Name              string `json:"name,omitempty"`
+	Site              string `json:"site,omitempty"`                // by default its name, or without one its address
+	AreaCode          string `json:"area_code,omitempty"`           // of the site; "": the ring's
+	EmergencyCallerID string `json:"emergency_caller_id,omitempty"` // of the site; "": a number of its trunks
+}
+
+// PNSettings change a PN. Nil keeps a value, and "" removes it. The last two hold for its whole site.
+type PNSettings struct {
+	Name              *string `json:"name,omitempty"`
+	Site              *string `json:"site,omitempty"`
+	AreaCode          *string `json:"area_code,omitempty"`
+	EmergencyCallerID *string `json:"emergency_caller_id,omitempty"`
 }
 
 // VirtualNode is one place of a PN on the circle.

@@ -37,7 +37,7 @@ func (a *Admin) EmergencyAccess(ctx context.Context) (api.EmergencyAccess, error
 			site.Trunks = append(site.Trunks, step.Trunk)
 		}
 		if len(up) > 0 {
-			site.CallerID, site.Elsewhere = up[0].CallerID, a.Ring != nil && a.Ring.Sites.Trunks[up[0].Trunk].PN != s.PN
+			site.CallerID, site.Elsewhere = up[0].CallerID, a.Ring != nil && a.Ring.Sites.SiteOf(a.Ring.Sites.Trunks[up[0].Trunk].PN) != a.Ring.Sites.SiteOf(s.PN)
 		}
 		if s.Phones {
 			out.Sites = append(out.Sites, site)

@@ -113,8 +113,11 @@ func (dir *Directory) refreshPlan(keys ...string) {
 		}
 		var err error
 		switch {
+		case key == locationsKey:
+			dir.applyLocations()
 		case key == dialSettingsKey:
 			err = dir.applySettings(changed)
+			dir.applyLocations()
 		case strings.HasPrefix(key, trunkPrefix):
 			err = dir.applyTrunk(key[len(trunkPrefix):], now[trunkName])
 		case strings.HasPrefix(key, routesPrefix):

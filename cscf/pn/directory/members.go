@@ -55,6 +55,8 @@ func (dir *Directory) Ring(ctx context.Context) (api.Ring, error) {
 	ring := api.Ring{Domain: dir.cfg.Home.Domain, Self: string(dir.self), Cuts: peers.CutsOf(reports)}
 	st, sites := dir.DialPlan()
 	for _, m := range found {
+		l := sites.LocationOf(m.Address)
+		m.Name, m.Site, m.AreaCode, m.EmergencyCallerID = l.Name, l.Site, l.AreaCode, l.EmergencyCallerID
 		for _, t := range st.Trunks() {
 			if sites.Trunks[t.Name].PN == m.Address {
 				m.Trunks = append(m.Trunks, t.Name)

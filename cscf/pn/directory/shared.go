@@ -29,6 +29,7 @@ const (
 // copies passes the changes of this PN's copies to those who watch them.
 type copies struct {
 	wake, listed chan struct{} // each of capacity 1
+	residents    chan struct{} // capacity 1; see keepResidents
 	listing      chan struct{} // capacity 1; held by listSelf
 	merging      chan struct{} // capacity 1; held by merge
 	leaving      atomic.Bool
@@ -40,7 +41,7 @@ type copies struct {
 
 func (c *copies) init() {
 	c.wake, c.listed, c.changed = make(chan struct{}, 1), make(chan struct{}, 1), map[string]bool{}
-	c.listing, c.merging = make(chan struct{}, 1), make(chan struct{}, 1)
+	c.residents, c.listing, c.merging = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 }
 
 func (c *copies) add(keys []string) {

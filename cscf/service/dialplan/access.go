@@ -165,7 +165,7 @@ func (n Network) dial(st *state.State, pn string, forms []string) SiteAccess {
 		}
 	}
 	site.Decision = site.decisions[sosURN]
-	if steps := site.Decision.Steps; len(steps) > 0 && !n.Sites.Own(steps[0].Trunk) {
+	if steps := site.Decision.Steps; len(steps) > 0 && !n.Sites.AtSite(steps[0].Trunk) {
 		site.Elsewhere = "trunk " + steps[0].Trunk + " at PN " + n.Sites.Trunks[steps[0].Trunk].PN
 	} else if len(steps) == 0 && site.Decision.Cluster {
 		site.Elsewhere = "the cluster"

@@ -17,11 +17,13 @@ const blockDigits = 4
 // showOwnNumber sets the caller ids of a subscriber's emergency call from Self.
 func (s Sites) showOwnNumber(st *state.State, sub state.Subscriber, steps []Step) {
 	var direct, main string
+	location := s.LocationOf(s.Self)
+	here := location.Site
 	for _, t := range st.Trunks() {
-		if !s.Own(t.Name) {
+		if !s.AtSite(t.Name) {
 			continue
 		}
-		if number := CallerID(st, sub, t.Name); s.siteOf(st, number) == s.Self {
+		if number := CallerID(st, sub, t.Name); s.SiteOfNumber(st, number) == here {
 			direct = cmp.Or(direct, number)
 		}
 		main = cmp.Or(main, t.Number)
@@ -29,26 +31,26 @@ func (s Sites) showOwnNumber(st *state.State, sub state.Subscriber, steps []Step
 	for i, step := range steps {
 		t, _ := st.Trunk(step.Trunk)
 		usual := CallerID(st, sub, t.Name)
-		site := s.siteOf(st, usual)
-		if site != "" && site != s.Trunks[t.Name].PN { // it would name neither the caller's site nor the trunk's
+		site := s.SiteOfNumber(st, usual)
+		if site != "" && site != s.SiteOf(s.Trunks[t.Name].PN) { // it would name neither the caller's site nor the trunk's
 			usual = ""
 		}
 		var number string
 		switch {
-		case !s.Own(t.Name):
+		case !s.AtSite(t.Name):
 			number = cmp.Or(direct, main, usual, t.Number) // a site without a number has nothing better
-		case site == s.Self:
+		case site == here:
 			number = usual
 		default:
 			number = cmp.Or(t.Number, main, usual) // without one the provider shows that of the line
 		}
-		steps[i].CallerID = Format(st, t, number)
+		steps[i].CallerID = Format(st, t, cmp.Or(location.EmergencyCallerID, number))
 	}
 }
 
-// siteOf returns the PN whose trunks have a number, or "" if that is not known of exactly one. A trunk
+// SiteOfNumber returns the site whose trunks have a number, or "" if that is not known of exactly one. A trunk
 // has its main number, those that are routed from it alone, and else those of its main number's block.
-func (s Sites) siteOf(st *state.State, number string) (pn string) {
+func (s Sites) SiteOfNumber(st *state.State, number string) (found string) {
 	if !IsPublic(number) {
 		return ""
 	}
@@ -64,13 +66,13 @@ func (s Sites) siteOf(st *state.State, number string) (pn string) {
 		case fit < len(t.Number)-blockDigits:
 			fit = 0
 		}
-		if site := s.Trunks[t.Name].PN; fit > best {
-			best, pn = fit, site
-		} else if fit == best && site != pn {
-			pn = ""
+		if site := s.SiteOf(s.Trunks[t.Name].PN); fit > best {
+			best, found = fit, site
+		} else if fit == best && site != found {
+			found = ""
 		}
 	}
-	return pn
+	return found
 }
 
 // commonPrefix returns the length of what two numbers begin with alike.

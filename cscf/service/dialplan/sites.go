@@ -30,8 +30,12 @@ type Site struct {
 
 // Sites are a ring's trunks as the callers of one PN see them.
 type Sites struct {
-	Self   string
-	Trunks map[string]Site // by name
+	Self         string
+	Trunks       map[string]Site     // by name
+	PNs          map[string]Location // by address
+	RingAreaCode string              // for a site without its own; the state of a PN has that of its site
+	// Area is the site whose local numbers the caller dials; "": that of Self.
+	Area string
 }
 
 // Own reports whether a trunk is at Self.
@@ -40,12 +44,13 @@ func (s Sites) Own(trunk string) bool { return s.Trunks[trunk].PN == s.Self }
 // Allows reports whether a call of Self may use a trunk.
 func (s Sites) Allows(trunk string, emergency bool) bool {
 	t := s.Trunks[trunk]
-	return t.PN == s.Self || emergency && t.ShareEmergency || !emergency && t.Share
+	return s.AtSite(trunk) || emergency && t.ShareEmergency || !emergency && t.Share
 }
 
 // Outgoing is that of the package for a caller at Self. An emergency call without a trunk has
 // the status 380. withheld are the steps over trunks that the caller may not use.
 func (s Sites) Outgoing(st *state.State, domain, caller, requestURI, callID string) (d Decision, withheld []Step) {
+	st = s.InArea(st, cmp.Or(s.Area, s.Self))
 	d, withheld = s.Arrange(outgoing(st, domain, caller, requestURI, callID, state.MaxTrunks*MaxSteps))
 	if d.Emergency {
 		s.showOwnNumber(st, callerOf(st, caller), d.Steps)
@@ -59,7 +64,7 @@ func (s Sites) Outgoing(st *state.State, domain, caller, requestURI, callID stri
 	return Decision{Status: 380, Number: d.Number, Emergency: true}, withheld
 }
 
-// Arrange takes out the steps that Self may not use. Its own trunks come first: of an
+// Arrange takes out the steps that Self may not use. The trunks of its site come first: of an
 // emergency call before all others, and else before those of the same prefix.
 func (s Sites) Arrange(d Decision) (_ Decision, withheld []Step) {
 	var steps []Step
@@ -67,9 +72,9 @@ func (s Sites) Arrange(d Decision) (_ Decision, withheld []Step) {
 		switch {
 		case step.Trunk != "" && !s.Allows(step.Trunk, d.Emergency) && (!d.HelpLine || !s.Allows(step.Trunk, true)):
 			withheld = append(withheld, step)
-		case step.Trunk != "" && s.Own(step.Trunk):
+		case step.Trunk != "" && s.AtSite(step.Trunk):
 			i := len(steps)
-			for i > 0 && steps[i-1].Trunk != "" && !s.Own(steps[i-1].Trunk) && (d.Emergency || steps[i-1].Route.Match == step.Route.Match) {
+			for i > 0 && steps[i-1].Trunk != "" && !s.AtSite(steps[i-1].Trunk) && (d.Emergency || steps[i-1].Route.Match == step.Route.Match) {
 				i--
 			}
 			steps = slices.Insert(steps, i, step)

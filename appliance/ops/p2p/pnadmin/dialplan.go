@@ -57,7 +57,8 @@ var settings = append([]api.Setting{trunking.DSCPSetting, trunking.RelaySetting,
 
 // Settings is that of admin.Source.
 func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
-	st, _ := s.pn.Directory.DialPlan()
+	st, sites := s.pn.Directory.DialPlan()
+	st = sites.InArea(st, "")
 	for _, x := range settings {
 		all = append(all, trunking.InForce(st, x))
 	}
@@ -67,6 +68,7 @@ func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
 // Set is that of admin.Source.
 func (s *Source) Set(ctx context.Context, name, value string, was *string, within time.Duration) (x api.Setting, err error) {
 	st, sites := s.pn.Directory.DialPlan()
+	st = sites.InArea(st, "")
 	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == name })
 	switch {
 	case i < 0:
@@ -89,7 +91,7 @@ func (s *Source) Set(ctx context.Context, name, value string, was *string, withi
 	}
 	s.Record(ctx, "settings set", name, name+" is "+cmp.Or(value, "the default"))
 	now := s.dialPlan()
-	x = trunking.InForce(now.State, settings[i])
+	x = trunking.InForce(now.Ring.Sites.InArea(now.State, ""), settings[i])
 	x.Notes = now.SettingNotes(ctx, name, st)
 	return x, nil
 }
