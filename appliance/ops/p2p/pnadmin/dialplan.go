@@ -25,26 +25,26 @@ func (s *Source) MergeDetails(ctx context.Context, all []api.SubscriberUpdate, d
 }
 
 func (s *Source) dialPlan() *trunking.Admin {
-	st, sites := s.pn.DialPlan()
+	st, sites := s.pn.Directory.DialPlan()
 	a := &trunking.Admin{
 		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.trunkReport, Record: s.Record,
 		Ring: &trunking.Ring{
-			Network: s.pn.Network(sites), Members: s.members, PhonesOf: s.phonesOf, Warnings: s.pn.Overrides,
+			Network: s.pn.Directory.Network(sites), Members: s.members, PhonesOf: s.phonesOf, Warnings: s.pn.Directory.Overrides,
 			Check: func(ctx context.Context, pn string) error {
-				if err := s.pn.CheckTrunkPN(ctx, pn); err != nil {
+				if err := s.pn.Directory.CheckTrunkPN(ctx, pn); err != nil {
 					return api.Errorf(api.Conflict, "%v", err)
 				}
 				return nil
 			},
 			Store: func(ctx context.Context, cmds []state.Command, sites dialplan.Sites) error {
-				return unavailable(s.pn.ChangeDialPlan(ctx, cmds, sites))
+				return unavailable(s.pn.Directory.ChangeDialPlan(ctx, cmds, sites))
 			},
 		},
 	}
 	named := 0
 	a.Identity = func(name string) (identity string, err error) {
 		named++
-		identity, a.State, err = s.pn.ListUser(a.State, name, named <= freshUsers)
+		identity, a.State, err = s.pn.Directory.ListUser(a.State, name, named <= freshUsers)
 		return identity, unavailable(err)
 	}
 	return a
@@ -52,8 +52,8 @@ func (s *Source) dialPlan() *trunking.Admin {
 
 // trunkReport is that of the ring, and tells a trunk whose PN is gone from one whose PN is down.
 func (s *Source) trunkReport(ctx context.Context, q trunkstatus.Query) (trunkstatus.Report, error) {
-	report, err := s.pn.RingTrunkReport(ctx, q)
-	_, sites := s.pn.DialPlan()
+	report, err := s.pn.Trunks.RingReport(ctx, q)
+	_, sites := s.pn.Directory.DialPlan()
 	members := sync.OnceValue(func() map[string]bool { return s.members(ctx) })
 	for i, t := range report.Trunks {
 		if t.State != trunkstatus.Unknown {

@@ -64,7 +64,7 @@ func codesOf(alarms []api.Alarm) (codes []string) {
 }
 
 func (s *Source) targets() targets {
-	st, _ := s.pn.DialPlan()
+	st, _ := s.pn.Directory.DialPlan()
 	return targetsOf(st)
 }
 
@@ -125,8 +125,8 @@ type causes struct {
 }
 
 func (s *Source) causes(own []api.Alarm) causes {
-	up, down := s.pn.Peers()
-	plan, _ := s.pn.DialPlan()
+	up, down := s.pn.Peers.SuperNodes()
+	plan, _ := s.pn.Directory.DialPlan()
 	return causes{
 		members: fmt.Sprint(slices.Sorted(slices.Values(up)), slices.Sorted(slices.Values(down))),
 		own:     fmt.Sprint(codesOf(own), s.pn.HasPhones()), plan: plan.Index(), exposedCA: s.cfg.ExposedCA(),
@@ -134,10 +134,10 @@ func (s *Source) causes(own []api.Alarm) causes {
 }
 
 func (s *Source) tellChanged(ctx context.Context) {
-	up, _ := s.pn.Peers()
+	up, _ := s.pn.Peers.SuperNodes()
 	var wg sync.WaitGroup
 	for _, peer := range up {
-		wg.Go(func() { _, _ = s.pn.Ask(ctx, peer, changedService, nil) }) // one that is cut off sees that as a change
+		wg.Go(func() { _, _ = s.pn.Peers.Ask(ctx, peer, changedService, nil) }) // one that is cut off sees that as a change
 	}
 	wg.Wait()
 }

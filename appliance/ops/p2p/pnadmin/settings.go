@@ -45,7 +45,8 @@ func parseSetting(st *state.State, name, value string) (string, error) {
 
 // Settings is that of admin.Source.
 func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
-	st, _ := s.pn.DialPlan()
+	st, sites := s.pn.Directory.DialPlan()
+	st = sites.InArea(st, "")
 	for _, x := range settings {
 		all = append(all, inForce(st, x))
 	}
@@ -54,7 +55,8 @@ func (s *Source) Settings(context.Context) (all []api.Setting, _ error) {
 
 // Set is that of admin.Source.
 func (s *Source) Set(ctx context.Context, name, value string, was *string, within time.Duration) (x api.Setting, err error) {
-	st, sites := s.pn.DialPlan()
+	st, sites := s.pn.Directory.DialPlan()
+	st = sites.InArea(st, "")
 	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == name })
 	switch {
 	case i < 0:
@@ -72,12 +74,12 @@ func (s *Source) Set(ctx context.Context, name, value string, was *string, withi
 	if err := cmd.Validate(); err != nil {
 		return x, trunking.Refused(err)
 	}
-	if err := s.pn.ChangeDialPlan(context.WithoutCancel(ctx), []state.Command{cmd}, sites); err != nil {
+	if err := s.pn.Directory.ChangeDialPlan(context.WithoutCancel(ctx), []state.Command{cmd}, sites); err != nil {
 		return x, unavailable(err)
 	}
 	s.Record(ctx, "settings set", name, name+" is "+cmp.Or(shownValue(name, value), "the default"))
 	now := s.dialPlan()
-	x = inForce(now.State, settings[i])
+	x = inForce(now.Ring.Sites.InArea(now.State, ""), settings[i])
 	x.Notes = now.SettingNotes(ctx, name, st)
 	return x, nil
 }

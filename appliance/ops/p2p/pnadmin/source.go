@@ -25,6 +25,7 @@ import (
 	"bellwether/controller/monitor"
 	"bellwether/controller/state"
 	"bellwether/cscf/pn"
+	"bellwether/cscf/pn/directory"
 )
 
 // Config describes the PN of a Source.
@@ -65,8 +66,8 @@ func New(p *pn.PN, cfg Config) *Source {
 		alarms: alarms{own: monitor.NewAlarmList(), ring: monitor.NewAlarmList(), acks: map[string]string{}},
 	}
 	s.backups = s.newKeeper()
-	p.Handle(reportService, s.answerReport)
-	p.Handle(changedService, s.answerChanged)
+	p.Peers.Handle(reportService, s.answerReport)
+	p.Peers.Handle(changedService, s.answerChanged)
 	return s
 }
 
@@ -99,7 +100,7 @@ func (s *Source) Version(context.Context) (api.Version, error) {
 
 // AskRing is that of admin.Source.
 func (s *Source) AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage, error) {
-	result, err := q.Ask(ctx, s.pn)
+	result, err := q.Ask(ctx, s.pn.RingSource())
 	if err != nil {
 		return nil, api.Errorf(api.Conflict, "%v", err)
 	}
@@ -116,7 +117,7 @@ func unavailable(err error) error {
 	if _, coded := errors.AsType[*api.Error](err); coded || err == nil {
 		return err
 	}
-	if errors.Is(err, pn.ErrNoUser) {
+	if errors.Is(err, directory.ErrNoUser) {
 		return api.Errorf(api.Invalid, "%v", err)
 	}
 	return api.Errorf(api.Unavailable, "%v", err).Advise("see 'bellwether status', then try again")
