@@ -18,16 +18,18 @@ import (
 	"bellwether/appliance/ops/p2p"
 	"bellwether/appliance/sys/procs"
 	"bellwether/controller/api"
+	"bellwether/cscf/pn/directory"
 	"bellwether/ha/chord/overlay"
 )
 
 const pnTokenVariable = "BELLWETHER_PN_TOKEN"
 
 // pnFlags adds the flags of a new PN to a command. The result completes the settings from them.
-func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
+func pnFlags(c *cobra.Command, s *p2p.Settings, name *string) (complete func() error) {
 	var address, public string
 	f := c.Flags()
 	f.StringVar(&address, "address", "", "this machine's IP `ADDRESS`, for phones and other PNs")
+	f.StringVar(name, "name", "", "the `NAME` by which commands know this PN (default: the host name, if no PN has that)")
 	f.StringVar(&public, "public-address", "", "the public `ADDRESS`, behind a 1:1 NAT")
 	f.Uint16Var(&s.SIPPort, "sip-port", 5060, "`PORT` for phones, UDP and TCP; TLS is one above")
 	f.Uint16Var(&s.RingPort, "ring-port", 7500, "TCP `PORT` for other PNs")
@@ -52,6 +54,9 @@ func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
 		case (s.Certificate == "") != (s.Key == ""):
 			return usagef("--tls-certificate and --tls-key belong together; write both")
 		}
+		if err := directory.CheckName(*name); err != nil {
+			return usagef("--name: %v", err)
+		}
 		if all := s.WebSocketProblems([2]string{"--ws-port", "--wss-port"}); all != nil {
 			return usagef("%s %s; %s", all[0].Key, all[0].What, all[0].Write)
 		}
@@ -68,11 +73,12 @@ func pnFlags(c *cobra.Command, s *p2p.Settings) (complete func() error) {
 }
 
 // runPN runs a PN in the foreground: a new one with settings, else that of the directory.
-func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings) (err error) {
+func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings, name string) (err error) {
 	ctx, out, log, end := a.attended(ctx)
 	defer end()
 	go procs.Govern(ctx)
-	node := p2p.Node{Dir: dir, Version: a.hooks.Version, Log: slog.New(slog.NewTextHandler(log, nil)), Ready: func(s p2p.Settings) {
+	host, _ := os.Hostname() // without one the PN has no name
+	node := p2p.Node{Dir: dir, Name: name, DefaultName: p2p.NameOfHost(host), Version: a.hooks.Version, Log: slog.New(slog.NewTextHandler(log, nil)), Ready: func(s p2p.Settings) {
 		if a.json { // at once, not when the command ends
 			_ = json.NewEncoder(out).Encode(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": dir})
 			return
@@ -123,7 +129,8 @@ func (a *app) pnFound(dir *string) *cobra.Command {
 		Example:     "  bellwether pn found example.org --address 192.0.2.1",
 		SuggestFor:  []string{"init", "create", "new"}, ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	complete := pnFlags(c, &s)
+	var name string
+	complete := pnFlags(c, &s, &name)
 	c.Flags().StringSliceVar(&aliases, "alias", nil, "another server `NAME` that phones use; repeatable")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if s.Ring, err = p2p.NewRing(args[0], aliases); err != nil {
@@ -133,7 +140,7 @@ func (a *app) pnFound(dir *string) *cobra.Command {
 			return err
 		}
 		s.CA = true
-		return a.runPN(c.Context(), *dir, &s)
+		return a.runPN(c.Context(), *dir, &s, name)
 	}
 	return c
 }
@@ -149,7 +156,8 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 		Example:           "  bellwether pn join --address 198.51.100.1",
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	complete := pnFlags(c, &s)
+	var name string
+	complete := pnFlags(c, &s, &name)
 	c.Flags().StringVar(&s.Bootstrap, "bootstrap", "", "bootstrap `PNS`, as space-separated host:port (default: those in the token)")
 	c.Flags().BoolVar(&s.NewRing, "new-ring", false, "with a token that begins with bwpn1, start alone if no PN answers, and merge when one does")
 	c.Flags().BoolVar(&s.Ordinary, "ordinary", false, "serve phones but keep no users, until this PN is promoted")
@@ -167,7 +175,7 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 		if err := complete(); err != nil {
 			return err
 		}
-		return a.runPN(c.Context(), *dir, &s)
+		return a.runPN(c.Context(), *dir, &s, name)
 	}
 	return c
 }
@@ -178,6 +186,6 @@ func (a *app) pnRun(dir *string) *cobra.Command {
 		Annotations: runs(onPN),
 		Long:        "Run the PN of --dir until it is interrupted. If no other PN answers it starts alone, and merges with them later.",
 		SuggestFor:  []string{"start", "serve"}, ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(c *cobra.Command, _ []string) error { return a.runPN(c.Context(), *dir, nil) },
+		RunE: func(c *cobra.Command, _ []string) error { return a.runPN(c.Context(), *dir, nil, "") },
 	}
 }

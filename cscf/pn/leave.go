@@ -78,7 +78,7 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 			p.cfg.Log.Warn("the last call records are only in this PN's directory", "err", err)
 		}
 		if err := p.Directory.Leave(p.ctx); err != nil {
-			p.cfg.Log.Warn("the other PNs will list this one as down; run bellwether pn forget there", "err", err)
+			p.cfg.Log.Warn("other PNs may list this one as down; run bellwether pn remove there", "err", err)
 		}
 		if p.Peers.Ring.Leave(p.ctx) == nil {
 			p.post(p.noteLeft)

@@ -47,6 +47,7 @@ func (p *PN) load() error {
 	p.events = newUserEvents(p.ctx, p.Directory, p.Peers, p.notifierConfig())
 	p.Calls = p.loadCalls()
 	p.loadReports()
+	p.Peers.Handle(connectionService, p.answerConnection)
 	peers.HandleAll(p.Peers, pickupService, p.answerPickup)
 	peers.HandleAll(p.Peers, roomService, p.answerRoom)
 	p.layer = transaction.New(transaction.Config{

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -53,7 +54,7 @@ func (d *demo) startBranch(ctx context.Context, dir string, addr netip.Addr) (*p
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	p := &process{sip: s.SIP(), PN: localring.PN{Client: p2p.Client{Dir: dir}}, stop: func() { stop(); <-ended }}
 	onReady := sync.OnceFunc(func() { close(ready) })
-	node := p2p.Node{Dir: dir, Version: d.Version, Log: slog.New(slog.DiscardHandler), Ready: func(p2p.Settings) { onReady() }, Links: d.wan.carry}
+	node := p2p.Node{Dir: dir, Name: filepath.Base(dir), Version: d.Version, Log: slog.New(slog.DiscardHandler), Ready: func(p2p.Settings) { onReady() }, Links: d.wan.carry}
 	go func() {
 		defer close(ended)
 		err = node.Create(running, s)

@@ -84,7 +84,7 @@ func (d *demo) start(ctx context.Context, dir string, addr netip.Addr) (p *proce
 	}
 	p = &process{sip: netip.AddrPortFrom(addr, sipPort), PN: localring.PN{
 		Client: p2p.Client{Dir: dir}, Binary: d.Binary,
-		Flags: []string{"--address", addr.String(), "--sip-port", fmt.Sprint(sipPort), "--ring-port", fmt.Sprint(ringPort)},
+		Flags: []string{"--name", filepath.Base(dir), "--address", addr.String(), "--sip-port", fmt.Sprint(sipPort), "--ring-port", fmt.Sprint(ringPort)},
 	}}
 	if len(d.ring) == 0 {
 		err = p.Found(domain)

@@ -40,7 +40,8 @@ func newPager(t *testing.T, m machine.Machine, at netip.Addr) *pager {
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if !strings.HasPrefix(message.Alarm.Code, "disk_low") { // of the machine that runs the test
+		// The disk is that of the machine that runs the test, and a backup may fall into any outage.
+		if code := message.Alarm.Code; !strings.HasPrefix(code, "disk_low") && !strings.HasPrefix(code, "backup_incomplete") {
 			p.got = append(p.got, message)
 		}
 	})}
@@ -93,7 +94,7 @@ func simulateWAN(t *testing.T, size int, test func(*testing.T, *wan)) {
 				s = settingsOf(t, w.pns[0].newToken(t))
 			}
 			s.Address, s.RingPort, s.Ordinary = netip.AddrFrom4([4]byte{10, byte(i + 1), 0, 1}), 7500, i == size-1
-			w.pns = append(w.pns, startOn(t, add(s.Address), newDir(t), s))
+			w.pns = append(w.pns, startOn(t, Node{Dir: newDir(t), Machine: add(s.Address)}, s))
 		}
 		at := netip.MustParseAddr("192.0.2.80")
 		w.pager = newPager(t, add(at), at)
@@ -113,8 +114,9 @@ func (w *wan) cut(first int) {
 	}
 }
 
-func (w *wan) restart(t *testing.T, i int) {
-	w.pns[i] = startOn(t, w.pns[i].Machine, w.pns[i].Dir, nil)
+func (w *wan) restart(t *testing.T, i int, host string) {
+	w.pns[i].stop()
+	w.pns[i] = startOn(t, Node{Dir: w.pns[i].Dir, Machine: w.pns[i].Machine, DefaultName: NameOfHost(host)}, nil)
 }
 
 //test:long
@@ -125,15 +127,15 @@ func TestAPNThatIsDownIsSentOnce(t *testing.T) {
 			w.pns[i].stop()
 			w.hears(30*time.Second, "raised "+down)
 			w.hears(2 * time.Minute)
-			w.restart(t, i)
+			w.restart(t, i, "")
 			w.hears(2*time.Minute, "ended "+down)
 		}
-		w.pns[1].stop()
-		w.restart(t, 1)
+		w.restart(t, 1, "")
 		w.hears(2 * time.Minute)
 
+		must(t, w.pns[1].SetPN(t.Context(), "10.4.0.1", api.PNSettings{Name: new("ship")}))
 		w.pns[3].stop()
-		w.hears(3*time.Minute, "raised node_down:10.4.0.1")
+		w.hears(3*time.Minute, "raised node_down:10.4.0.1:7500 PN ship is down")
 		w.pns[0].change(t, w.pns[3].to(api.RemovePNOp))
 		w.hears(30*time.Second, "ended node_down:10.4.0.1")
 	})

@@ -107,6 +107,8 @@ type Node struct {
 	Dir     string
 	Version string // of the program
 	Log     *slog.Logger
+	// Name is given to the PN as soon as it is in the ring. Without one it proposes DefaultName.
+	Name, DefaultName string
 	// Ready is called once phones are served.
 	Ready func(Settings)
 	// Links, if not nil, may wrap the Listener and the Dial of the PN's links.
@@ -234,6 +236,7 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) error 
 		if restart(nil); !errors.Is(context.Cause(run), errDiskIsBack) || ctx.Err() != nil {
 			return err
 		}
+		n.Name = "" // it may have been changed since
 		n.Log.Warn("restarting the PN", "cause", errDiskIsBack)
 	}
 }
@@ -288,6 +291,7 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 		default:
 		}
 	}()
+	defer n.name(ctx, p, s)()
 	if err := started(); err != nil {
 		return err
 	}

@@ -57,14 +57,14 @@ func newDir(t *testing.T) string {
 // start runs a directory's PN, a new one if there are settings.
 func start(t *testing.T, dir string, s *Settings) *node {
 	t.Helper()
-	return startOn(t, machineOf(t), dir, s)
+	return startOn(t, Node{Dir: dir, Machine: machineOf(t)}, s)
 }
 
-func startOn(t *testing.T, m machine.Machine, dir string, s *Settings) *node {
+func startOn(t *testing.T, n Node, s *Settings) *node {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ready, ended := make(chan Settings, 1), make(chan error, 1)
-	n := Node{Dir: dir, Machine: m, Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Ready: func(s Settings) { ready <- s }}
+	n.Log, n.Ready = slog.New(slog.NewTextHandler(t.Output(), nil)), func(s Settings) { ready <- s }
 	go func() {
 		if s == nil {
 			ended <- n.Run(ctx)
@@ -80,7 +80,7 @@ func startOn(t *testing.T, m machine.Machine, dir string, s *Settings) *node {
 	case s := <-ready:
 		stop := sync.OnceFunc(func() { cancel(); must(t, <-ended) })
 		t.Cleanup(stop)
-		return &node{Client{dir, n.Machine}, s, stop}
+		return &node{Client{n.Dir, n.Machine}, s, stop}
 	}
 }
 

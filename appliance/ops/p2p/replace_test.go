@@ -63,3 +63,25 @@ func TestTheTrunkOfARemovedPNIsNamed(t *testing.T) {
 		hasCause("is not in the ring any more; move the trunk with 'bellwether trunk set own --pn PN'")
 	})
 }
+
+//test:long
+func TestAPNThatWasDownLearnsWhoHasLeft(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		ring := newRing(t, 5)
+		time.Sleep(time.Minute)
+		absent, leaver, lost := ring[1], ring[2], ring[3]
+		absent.stop()
+		lost.stop()
+		time.Sleep(time.Minute)
+		must(t, ring[0].LeaveRing(t.Context(), string(leaver.Peer()), false))
+		must(t, ring[0].Forget(t.Context(), string(lost.Peer())))
+		time.Sleep(time.Minute)
+		absent = start(t, absent.Dir, nil)
+		absent.lists(t, ring[0], absent, ring[4])
+
+		lost = start(t, lost.Dir, nil)
+		time.Sleep(time.Minute)
+		lost.stop()
+		awaitStatus(t, adminOf(t, absent), "3/4 up, 0 subscribers, 0 users, node_down")
+	})
+}

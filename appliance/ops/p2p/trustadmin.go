@@ -114,9 +114,9 @@ func (s survey) describe(k *ringca.Keyring, now time.Time) api.RingTrust {
 			states[string(m.Peer)] = api.MemberAbsent
 		}
 	}
-	trunks := map[string][]string{}
+	listed := map[string]api.PN{}
 	for _, m := range s.ring.PNs {
-		trunks[m.Address] = m.Trunks
+		listed[m.Address] = m
 		if states[m.Address] = api.MemberDown; m.Up {
 			states[m.Address] = api.MemberUp
 		}
@@ -124,7 +124,7 @@ func (s survey) describe(k *ringca.Keyring, now time.Time) api.RingTrust {
 	holders := log.Holders()
 	for _, address := range slices.Sorted(maps.Keys(states)) {
 		peer := chord.Peer(address)
-		row := api.RingMember{Address: address, State: states[address], Certificate: api.CertificateMissing, Trunks: trunks[address]}
+		row := api.RingMember{Address: address, State: states[address], Certificate: api.CertificateMissing, Name: listed[address].Name, Trunks: listed[address].Trunks}
 		standing, asked := s.standings[address]
 		if slices.Contains(gone, peer) {
 			row.Certificate = api.CertificateRevoked

@@ -150,7 +150,7 @@ func (w *worker) serve(ctx context.Context, process role.Process) error {
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return fmt.Errorf("make the PN's directory: %w", err)
 	}
-	n := Node{Dir: w.dir, Log: process.Log, worker: w, process: process, Machine: process.Machine}
+	n := Node{Dir: w.dir, DefaultName: w.node, Log: process.Log, worker: w, process: process, Machine: process.Machine}
 	n.Ready = func(s Settings) { process.Log.Info("PN is serving", "sip", s.SIP()) }
 	return n.serve(ctx, s, func() error { return nil })
 }
@@ -238,6 +238,7 @@ func (w *worker) askRing(_ context.Context, q api.RingQuery) (reply api.RingRepl
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), respondTimeout)
 	defer cancel()
+	q.PN = p.Directory.Resolve(q.PN)
 	if result, err := q.Ask(ctx, p.RingSource()); err != nil {
 		reply.Refusal = err.Error()
 	} else {

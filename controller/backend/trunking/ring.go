@@ -18,6 +18,7 @@ type Ring struct {
 	// Network has no PNs; Members returns them.
 	dialplan.Network
 	Members func(context.Context) map[string]bool
+	Names   api.PNNames
 	// PhonesOf returns the PN of each registered phone of a user.
 	PhonesOf func(ctx context.Context, identity string) []string
 	// Store stores the commands of a change together. sites has the trunks that they put.
@@ -47,14 +48,14 @@ func (a *Admin) setSite(ctx context.Context, s api.TrunkSettings) (text string, 
 	a.beginChange()
 	sites := &a.Ring.Sites
 	was := sites.Trunks[s.Name].PN
-	if site.PN = cmp.Or(site.PN, was, sites.Self); site.PN != was {
+	if site.PN = cmp.Or(a.Ring.Names.Address(site.PN), was, sites.Self); site.PN != was {
 		if err := a.Ring.Check(ctx, site.PN); err != nil {
 			return "", err
 		}
 	}
 	trunks := map[string]dialplan.Site{}
 	maps.Copy(trunks, sites.Trunks)
-	trunks[s.Name], sites.Trunks, text = site, trunks, ", at PN "+site.PN
+	trunks[s.Name], sites.Trunks, text = site, trunks, ", at PN "+a.Ring.Names.Of(site.PN)
 	if site.Share {
 		text += ", shared"
 	}
@@ -87,11 +88,11 @@ func (a *Admin) dialFrom(ctx context.Context, q api.RouteQuery) (place string, w
 		return "", []string{"no phone of " + q.From + " is known to be registered, so this is a call from PN " + a.Ring.Sites.Self}
 	}
 	if !slices.Contains(pns, a.Ring.Sites.Self) {
-		a.Ring.Sites.Self, place = pns[0], "from PN "+pns[0]+": "
+		a.Ring.Sites.Self, place = pns[0], "from PN "+a.Ring.Names.Of(pns[0])+": "
 	}
 	for _, pn := range slices.Compact(slices.Sorted(slices.Values(pns))) {
 		if pn != a.Ring.Sites.Self {
-			warnings = append(warnings, q.From+" also has a phone at PN "+pn+", which may use other trunks; explain the call there")
+			warnings = append(warnings, q.From+" also has a phone at PN "+a.Ring.Names.Of(pn)+", which may use other trunks; explain the call there")
 		}
 	}
 	return place, warnings
@@ -104,7 +105,7 @@ func (a *Admin) at(trunk string) string {
 	if a.own(trunk) {
 		return ""
 	}
-	return " at PN " + a.Ring.Sites.Trunks[trunk].PN
+	return " at PN " + a.Ring.Names.Of(a.Ring.Sites.Trunks[trunk].PN)
 }
 
 // notShared names the trunks that a call would try if it might.
@@ -134,7 +135,7 @@ func (a *Admin) divertsUnshared(e api.Explanation) (warnings []string) {
 	for _, t := range a.State.Trunks() {
 		takes := func(h api.RouteHop) bool { return strings.HasPrefix(h.What, "trunk "+t.Name+",") }
 		if site := a.Ring.Sites.Trunks[t.Name]; !site.Share && slices.ContainsFunc(hops, takes) {
-			warnings = append(warnings, fmt.Sprintf("trunk %s carries a forwarded call only for the phones of PN %s; see --share of 'bellwether trunk set'", t.Name, site.PN))
+			warnings = append(warnings, fmt.Sprintf("trunk %s carries a forwarded call only for the phones of PN %s; see --share of 'bellwether trunk set'", t.Name, a.Ring.Names.Of(site.PN)))
 		}
 	}
 	return warnings

@@ -83,6 +83,7 @@ func (a *Admin) describe(report trunkstatus.Report, failure error, trunks ...*st
 		if a.Ring != nil {
 			site := a.Ring.Sites.Trunks[t.Name]
 			out.PN, out.Share, out.ShareEmergency = site.PN, site.Share, site.ShareEmergency
+			out.PNName, out.Cause = a.Ring.Names[site.PN], a.Ring.Names.In(out.Cause)
 		}
 		if leaf := leafOf(t.ClientCert); leaf != nil {
 			out.ClientCertSubject, out.ClientCertExpires = leaf.Subject.String(), leaf.NotAfter

@@ -98,7 +98,7 @@ type Stats struct {
 	Started       uint64 // calls of its phones and from its trunks
 	Failed        uint64 // those of them that got 408 or 5xx
 	Subscriptions int
-	Emergency     []cdr.Record // the emergency calls among those started in the last ten minutes, once answered or refused
+	Emergency     []cdr.Record // the emergency calls among those started in the last ten minutes, and those that ring
 
 	QueuedRecords  int    // call records that wait for a file, or for the cluster
 	RecordsError   string // why they cannot be stored; "": they can
@@ -120,6 +120,11 @@ func (cs *Calls) Stats() Stats {
 	}
 	s.InProgress, s.Started, s.Failed = len(calls), cs.halves.started, cs.halves.failed
 	s.Emergency = slices.DeleteFunc(slices.Clone(cs.halves.emergencies), func(r cdr.Record) bool { return time.Since(r.Start) > 10*time.Minute })
+	for invite, pending := range cs.halves.pending {
+		if h := pending.Halves[CallerSide]; h != nil && h.Emergency && h.Invite != nil {
+			s.Emergency = append(s.Emergency, unanswered(invite, h))
+		}
+	}
 	return s
 }
 

@@ -99,17 +99,9 @@ func DialogID(callID, callerTag, calleeTag string) string {
 
 // RecordOf returns the record of a caller's half at the first final response. callee may be "".
 func RecordOf(invite, resp *sipmsg.Message, h *Half, callee, pn string, now time.Time) cdr.Record {
-	from, _ := invite.From()
-	r := cdr.Record{
-		ID: cdr.NewID(), CallID: cdr.Clip(invite.CallID()), From: cdr.Clip(from.URI), To: cdr.Clip(invite.RequestURI()), Caller: cdr.Clip(h.From),
-		Half: "orig", Start: h.Started, Status: resp.Status(), Workers: []string{pn}, TrunkOut: TrunkOf(resp),
-		Emergency: h.Emergency || emergency.IsAlternative(resp),
-	}
-	if name, transferred := strings.CutSuffix(TrunkOf(invite), private.Outgoing); h.User == "" && transferred {
-		r.TrunkOut = name
-	} else if h.User == "" {
-		r.TrunkIn = name
-	}
+	r := unanswered(invite, h)
+	r.ID, r.Status, r.Workers, r.TrunkOut = cdr.NewID(), resp.Status(), []string{pn}, cmp.Or(r.TrunkOut, TrunkOf(resp))
+	r.Emergency = r.Emergency || emergency.IsAlternative(resp)
 	if r.TrunkIn != "" || r.TrunkOut != "" {
 		r.SetNumbers(cdr.NumbersOf(invite), cdr.NumbersOf(resp))
 	}
@@ -120,6 +112,21 @@ func RecordOf(invite, resp *sipmsg.Message, h *Half, callee, pn string, now time
 		r.End, r.Outcome = now, cdr.Refused
 	default:
 		r.Answer, r.Callee, r.AnsweredBy = now, cdr.Clip(callee), cmp.Or(cdr.AnsweredBy(resp), cdr.CalledBy(invite))
+	}
+	return r
+}
+
+// unanswered returns what is known of a call before its final response.
+func unanswered(invite *sipmsg.Message, h *Half) cdr.Record {
+	from, _ := invite.From()
+	r := cdr.Record{
+		CallID: cdr.Clip(invite.CallID()), From: cdr.Clip(from.URI), To: cdr.Clip(invite.RequestURI()), Caller: cdr.Clip(h.From),
+		Half: "orig", Start: h.Started, Emergency: h.Emergency,
+	}
+	if name, transferred := strings.CutSuffix(TrunkOf(invite), private.Outgoing); h.User == "" && transferred {
+		r.TrunkOut = name
+	} else if h.User == "" {
+		r.TrunkIn = name
 	}
 	return r
 }

@@ -112,3 +112,14 @@ func (dir *Directory) vacate(ctx context.Context, aor string) error {
 	}
 	return dir.setMailboxAside(ctx, aor)
 }
+
+// unlistReturned deletes the record of a departed PN that is up, since one of 0.2.0 does not do
+// that itself. One that is still leaving writes it again.
+func (dir *Directory) unlistReturned() {
+	up, _ := dir.peers.SuperNodes()
+	for _, pn := range dir.listed(departedPrefix) {
+		if pn != dir.self && slices.Contains(up, pn) {
+			_ = dir.setListed(dir.ctx, departedPrefix, pn, false) // the next audit repeats it
+		}
+	}
+}

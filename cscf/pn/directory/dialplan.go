@@ -139,7 +139,7 @@ func (dir *Directory) refreshPlan(keys ...string) {
 
 func (dir *Directory) applySettings(changed map[string][]byte) (err error) {
 	for name, value := range changed {
-		if strings.HasPrefix(name, "dial.") || slices.Contains([]string{state.MediaDSCPSetting, state.MediaRelaySetting, state.MediaSRTPSetting}, name) {
+		if strings.HasPrefix(name, "dial.") || strings.HasPrefix(name, "alarms.") || slices.Contains([]string{state.MediaDSCPSetting, state.MediaRelaySetting, state.MediaSRTPSetting}, name) {
 			err = errors.Join(err, dir.applyCommands(state.Command{Set: &state.Set{Name: name, Value: string(value)}}))
 		}
 	}

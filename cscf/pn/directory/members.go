@@ -23,6 +23,7 @@ func Position(id chord.ID) float64 {
 // Ring is that of api.RingSource. It lists the super nodes that this PN knows, in a ring of
 // up to some dozens all, and the ordinary nodes.
 func (dir *Directory) Ring(ctx context.Context) (api.Ring, error) {
+	dir.forgetDeparted()
 	s := dir.peers.Ring.Status()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -110,7 +111,7 @@ func (dir *Directory) Forget(ctx context.Context, pn string) error {
 			err = errors.Join(err, errAsk)
 		}
 	}
-	return errors.Join(err, dir.listOrdinary(ctx, chord.Peer(pn), false))
+	return errors.Join(err, dir.listDeparted(ctx, chord.Peer(pn)))
 }
 
 // CheckTrunkPN returns an error unless a PN can be given a trunk.

@@ -2,6 +2,7 @@ package directory
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"bellwether/ha/chord"
@@ -12,18 +13,24 @@ import (
 // So each has a record under indexKey, until it leaves, is promoted or is forgotten.
 const ordinaryPrefix = "ordinary/"
 
-func (dir *Directory) ordinaryNodes() (peers []chord.Peer) {
+// A PN that is down while another leaves or is forgotten would wait for that one. So a PN that
+// is gone has a record there, too, until a PN at its address starts.
+const departedPrefix = "departed/"
+
+func (dir *Directory) ordinaryNodes() []chord.Peer { return dir.listed(ordinaryPrefix) }
+
+func (dir *Directory) listed(prefix string) (peers []chord.Peer) {
 	for _, r := range dir.Shared(indexKey) {
-		if name, ok := strings.CutPrefix(r.Name, ordinaryPrefix); ok {
+		if name, ok := strings.CutPrefix(r.Name, prefix); ok {
 			peers = append(peers, chord.Peer(name))
 		}
 	}
 	return peers
 }
 
-// listOrdinary writes or deletes the record of a PN, unless it is as wanted.
-func (dir *Directory) listOrdinary(ctx context.Context, pn chord.Peer, wanted bool) error {
-	r := kv.Record{Name: ordinaryPrefix + string(pn)}
+// setListed writes or deletes a record of a PN, unless it is as wanted.
+func (dir *Directory) setListed(ctx context.Context, prefix string, pn chord.Peer, wanted bool) error {
+	r := kv.Record{Name: prefix + string(pn)}
 	if _, listed := kv.Find(dir.Shared(indexKey), r.Name); listed == wanted {
 		return nil
 	} else if wanted {
@@ -32,12 +39,20 @@ func (dir *Directory) listOrdinary(ctx context.Context, pn chord.Peer, wanted bo
 	return dir.putKept(ctx, indexKey, r)
 }
 
-// listSelf brings this PN's own record up to date.
+// forgetDeparted stops the waiting for the PNs that have left or are forgotten.
+func (dir *Directory) forgetDeparted() {
+	for _, pn := range dir.listed(departedPrefix) {
+		dir.peers.Ring.Forget(pn)
+	}
+}
+
+// listSelf brings this PN's own records up to date.
 func (dir *Directory) listSelf(ctx context.Context) error {
 	c := &dir.copies
 	c.listing <- struct{}{}
 	defer func() { <-c.listing }()
-	return dir.listOrdinary(ctx, dir.self, dir.peers.Ring.Status().Ordinary && !c.leaving.Load())
+	ordinary, leaving := dir.peers.Ring.Status().Ordinary, c.leaving.Load()
+	return errors.Join(dir.setListed(ctx, ordinaryPrefix, dir.self, ordinary && !leaving), dir.setListed(ctx, departedPrefix, dir.self, leaving))
 }
 
 // Leave takes this PN off the list, before it leaves the ring.
@@ -49,5 +64,11 @@ func (dir *Directory) Leave(ctx context.Context) error {
 // ForgetHere is Forget at this PN alone.
 func (dir *Directory) ForgetHere(pn chord.Peer) {
 	dir.peers.Ring.Forget(pn)
-	_ = dir.listOrdinary(dir.ctx, pn, false) // the next call repeats it
+	if pn != dir.self {
+		_ = dir.listDeparted(dir.ctx, pn) // the next call repeats it
+	}
+}
+
+func (dir *Directory) listDeparted(ctx context.Context, pn chord.Peer) error {
+	return errors.Join(dir.setListed(ctx, ordinaryPrefix, pn, false), dir.setListed(ctx, departedPrefix, pn, true))
 }

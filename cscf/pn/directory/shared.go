@@ -149,6 +149,7 @@ func (dir *Directory) askAsKeeper(ctx context.Context, q peers.Query) error {
 // keepShared fetches the keys that this PN is to keep and does not.
 func (dir *Directory) keepShared() {
 	for {
+		dir.forgetDeparted()
 		var fetches errgroup.Group
 		fetches.SetLimit(keepWidth)
 		for _, key := range append(dir.SharedKeys(""), indexKey) {
@@ -167,6 +168,7 @@ func (dir *Directory) keepShared() {
 			return
 		case <-dir.copies.listed:
 		case <-time.After(pause):
+			dir.unlistReturned()
 		}
 	}
 }

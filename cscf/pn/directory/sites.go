@@ -47,29 +47,24 @@ func (dir *Directory) applyLocations() {
 	signal(dir.copies.residents)
 }
 
-// members returns the addresses of the ring's PNs, up or down, as this one knows them.
+// members returns the addresses of the ring's PNs, up or down, as this one knows them. Of a PN that
+// has been down since this one joined, it knows only the location.
 func (dir *Directory) members() (all []string) {
 	up, down := dir.peers.All()
 	all = peers.Names(slices.Concat(up, down, dir.ordinaryNodes()))
+	departed := dir.listed(departedPrefix)
+	for pn := range dir.Sites().PNs {
+		if !slices.Contains(departed, chord.Peer(pn)) {
+			all = append(all, pn)
+		}
+	}
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
 // Resolve returns the address and port of the PN that an operator means by its name, by its IP
 // address, or by both address and port. It returns any other text as it is.
-func (dir *Directory) Resolve(name string) string {
-	var found []string
-	sites := dir.Sites()
-	for _, pn := range dir.members() {
-		if named := sites.PNs[pn].Name; named != "" && strings.EqualFold(named, name) || peers.HostOf(chord.Peer(pn)).String() == name {
-			found = append(found, pn)
-		}
-	}
-	if len(found) != 1 {
-		return name
-	}
-	return found[0]
-}
+func (dir *Directory) Resolve(name string) string { return dir.Names().Address(name) }
 
 // SetPN changes the name and the site of the PN at an address, which may be down.
 func (dir *Directory) SetPN(ctx context.Context, pn string, s api.PNSettings) error {

@@ -50,6 +50,7 @@ type Phone struct {
 	Flow string        `cbor:"3,keyasint"` // its transport and source
 	Q    int           `cbor:"4,keyasint"` // in thousandths
 	TTL  time.Duration `cbor:"5,keyasint"`
+	Conn uint64        `cbor:"-"` // at PN; 0: it has none, or is in a list
 }
 
 // Holder returns that of a subscriber, as the dial plan of every PN has it.
@@ -148,7 +149,7 @@ func readUser(aor string, owner chord.Peer, records []kv.Record, secrets bool) U
 	for _, c := range a.Contacts {
 		t := flowtoken.Read(c.Path[0])
 		flow := strings.ToLower(t.Transport.String()) + " " + t.Remote.String()
-		u.Phones = append(u.Phones, Phone{cdr.Clip(c.URI), t.PN, flow, c.Q, time.Until(c.Expires)})
+		u.Phones = append(u.Phones, Phone{cdr.Clip(c.URI), t.PN, flow, c.Q, time.Until(c.Expires), t.Conn})
 	}
 	return u
 }

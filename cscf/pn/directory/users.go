@@ -133,7 +133,7 @@ func passwordRecord(since uint64, password Password) kv.Record {
 	return kv.Record{Name: heldName(passwordName, since), Value: value}
 }
 
-var errIncomplete = errors.New("three or more PNs are down or still rejoining, and would restore the subscriber when they return; wait for them, or run bellwether pn forget")
+var errIncomplete = errors.New("three or more PNs are down or still rejoining, and would restore the subscriber when they return; wait for them, or run bellwether pn remove")
 
 // checkRemoval comes before anything of a subscriber is deleted.
 func (dir *Directory) checkRemoval(aor string) error {

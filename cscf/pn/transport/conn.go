@@ -129,3 +129,10 @@ func (s *Sockets) readStream(f sipmsg.Flow, stream net.Conn) {
 		}
 	}
 }
+
+// IsOpen reports whether the connection of a flow is.
+func (s *Sockets) IsOpen(conn uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.conns[conn] != nil
+}

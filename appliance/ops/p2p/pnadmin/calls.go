@@ -12,6 +12,7 @@ import (
 
 // Calls is that of admin.Source.
 func (s *Source) Calls(ctx context.Context, q api.CallQuery) (api.CallList, error) {
+	q.Worker = s.pn.Directory.Resolve(q.Worker)
 	return s.pn.Calls.List(ctx, q)
 }
 

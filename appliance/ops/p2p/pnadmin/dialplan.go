@@ -30,6 +30,7 @@ func (s *Source) dialPlan() *trunking.Admin {
 		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.trunkReport, Record: s.Record,
 		Ring: &trunking.Ring{
 			Network: s.pn.Directory.Network(sites), Members: s.members, PhonesOf: s.phonesOf, Warnings: s.pn.Directory.Overrides,
+			Names: s.pn.Directory.Names(),
 			Check: func(ctx context.Context, pn string) error {
 				if err := s.pn.Directory.CheckTrunkPN(ctx, pn); err != nil {
 					return api.Errorf(api.Conflict, "%v", err)

@@ -133,7 +133,7 @@ func (s *Source) surveyRing(ctx context.Context) api.Status {
 	conditions = append(conditions, monitor.CAAlarms(s.cfg.ExposedCA())...)
 	ofRing := s.alarms.ring.Update(conditions, time.Now())
 	s.sending.surveyed(ring, conditions, ofRing, reports)
-	st.Alarms = s.named(append(st.Alarms, ofRing...))
+	st.Alarms = withNames(append(st.Alarms, ofRing...), ring.Names())
 	for i, a := range st.Alarms {
 		st.Alarms[i].Key = alarm.Key(a)
 	}
@@ -144,6 +144,15 @@ func (s *Source) surveyRing(ctx context.Context) api.Status {
 	defer s.alarms.mu.Unlock()
 	maps.DeleteFunc(s.alarms.acks, func(key, _ string) bool { return !hasAlarm(st, key) })
 	return st
+}
+
+// withNames puts the names of PNs into the texts of alarms. Their codes and keys keep the addresses.
+func withNames(all []api.Alarm, names api.PNNames) []api.Alarm {
+	for i, a := range all {
+		all[i].Text, all[i].WhatToDo = names.In(a.Text), names.In(a.WhatToDo)
+		all[i].CauseText, all[i].CauseWhatToDo = names.In(a.CauseText), names.In(a.CauseWhatToDo)
+	}
+	return all
 }
 
 func hasAlarm(st api.Status, key string) bool {

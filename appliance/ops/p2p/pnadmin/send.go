@@ -98,8 +98,8 @@ func (s *Source) sendTo(ctx context.Context, to targets) {
 	var last causes
 	for surveyed := (time.Time{}); s.targets() == to && ctx.Err() == nil; tick(ctx) {
 		now := time.Now()
-		own := s.ownAlarms(now)
-		seen := s.causes(own)
+		own, names := s.ownAlarms(now), s.pn.Directory.Names()
+		seen := s.causes(own, names)
 		if seen != last {
 			s.sending.changed()
 		}
@@ -112,7 +112,7 @@ func (s *Source) sendTo(ctx context.Context, to targets) {
 			surveyed = now
 		}
 		last = seen
-		sender.See(s.cfg.Domain, s.named(slices.AppendSeq(own, maps.Values(d.sent))), s.cfg.Self, nil, now)
+		sender.See(s.cfg.Domain, withNames(slices.AppendSeq(own, maps.Values(d.sent)), names), s.cfg.Self, nil, now)
 	}
 }
 
@@ -124,11 +124,11 @@ type causes struct {
 	exposedCA string
 }
 
-func (s *Source) causes(own []api.Alarm) causes {
-	up, down := s.pn.Peers.SuperNodes()
+func (s *Source) causes(own []api.Alarm, names api.PNNames) causes {
+	_, down := s.pn.Peers.SuperNodes()
 	plan, _ := s.pn.Directory.DialPlan()
 	return causes{
-		members: fmt.Sprint(slices.Sorted(slices.Values(up)), slices.Sorted(slices.Values(down))),
+		members: fmt.Sprint(slices.Sorted(maps.Keys(names)), slices.Sorted(slices.Values(down))),
 		own:     fmt.Sprint(codesOf(own), s.pn.HasPhones()), plan: plan.Index(), exposedCA: s.cfg.ExposedCA(),
 	}
 }
@@ -146,5 +146,3 @@ func (s *Source) answerChanged(context.Context, chord.Peer, []byte) ([]byte, err
 	s.sending.changed()
 	return nil, nil
 }
-
-func (s *Source) named(alarms []api.Alarm) []api.Alarm { return alarms }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/appliance/config"
@@ -31,7 +32,7 @@ func shownValue(name, value string) string {
 	return value
 }
 
-func parseSetting(st *state.State, name, value string) (string, error) {
+func parseSetting(st *state.State, names api.PNNames, name, value string) (string, error) {
 	switch {
 	case value == "":
 		return "", nil
@@ -39,6 +40,12 @@ func parseSetting(st *state.State, name, value string) (string, error) {
 		return parseWebhook(st, value)
 	case name == syslogSetting.Name:
 		return config.ParseAlarmSyslog(value)
+	case name == dialplan.NoEmergencySetting:
+		pns := strings.Fields(strings.ReplaceAll(value, ",", " "))
+		for i, pn := range pns {
+			pns[i] = names.Address(pn)
+		}
+		value = strings.Join(pns, ",")
 	}
 	return dialplan.ParseSetting(st, name, value)
 }
@@ -67,7 +74,7 @@ func (s *Source) Set(ctx context.Context, name, value string, was *string, withi
 	if now := inForce(st, settings[i]).Value; was != nil && *was != now {
 		return x, api.Errorf(api.Conflict, "%s has been changed to %q meanwhile", name, now).Advise("check it, and set it again")
 	}
-	if value, err = parseSetting(st, name, value); err != nil {
+	if value, err = parseSetting(st, s.pn.Directory.Names(), name, value); err != nil {
 		return x, api.Errorf(api.Invalid, "setting %s: %v", name, err)
 	}
 	cmd := state.Command{Set: &state.Set{Name: name, Value: value}}

@@ -100,9 +100,16 @@ func (s *Source) Version(context.Context) (api.Version, error) {
 
 // AskRing is that of admin.Source.
 func (s *Source) AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage, error) {
+	q.PN = s.pn.Directory.Resolve(q.PN)
 	result, err := q.Ask(ctx, s.pn.RingSource())
-	if err != nil {
+	if _, coded := errors.AsType[*api.Error](err); coded && q.Op == api.SetPNOp {
+		return nil, err
+	} else if err != nil {
 		return nil, api.Errorf(api.Conflict, "%v", err)
+	}
+	if q.Op == api.SetPNOp {
+		settings, _ := json.Marshal(q.Settings) // its types always encode
+		s.Record(ctx, "pn set", q.PN, string(settings))
 	}
 	return json.Marshal(result)
 }

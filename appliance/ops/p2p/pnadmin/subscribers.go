@@ -93,7 +93,7 @@ func (s *Source) Subscribers(ctx context.Context, q api.SubscriberQuery) (out ap
 // Users is that of admin.Source. A user's P-CSCF is the PN of its phone, and its S-CSCF is its owner.
 func (s *Source) Users(ctx context.Context, q api.UserQuery) (out api.UserPage, err error) {
 	var users []directory.User
-	query := directory.UserQuery{Match: q.Match, Registered: true, PN: chord.Peer(q.Worker), Limit: q.Limit}
+	query := directory.UserQuery{Match: q.Match, Registered: true, PN: chord.Peer(s.pn.Directory.Resolve(q.Worker)), Limit: q.Limit}
 	users, out.Prev, out.Next, err = s.page(ctx, query, q.Sort, q.After, q.Before)
 	for _, u := range users {
 		out.Users = append(out.Users, api.Registration{Identity: u.AOR, IMPI: impiOf(u), Name: u.Name, PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner)})

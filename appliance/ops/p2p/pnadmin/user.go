@@ -24,8 +24,13 @@ func (s *Source) User(ctx context.Context, identity string) (api.User, error) {
 		Identity: u.AOR, IMPI: impiOf(u), Name: u.Name, Identities: []string{u.AOR}, PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner),
 		Path: []string{}, ServiceRoute: []string{},
 	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
 	for _, c := range u.Phones {
 		contact := api.Contact{URI: c.URI, Flow: c.Flow + " at " + string(c.PN), Q: float64(c.Q) / 1000, Expires: time.Now().Add(c.TTL).Round(time.Second)}
+		if s.pn.Disconnected(ctx, c) {
+			contact.Flow += " (closed, so it gets no calls)"
+		}
 		if out.Contacts = append(out.Contacts, contact); contact.Expires.After(out.Expires) {
 			out.Expires = contact.Expires
 		}
