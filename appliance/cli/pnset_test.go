@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -25,7 +26,6 @@ func TestCommandsTakeAndShowTheNameOfAPN(t *testing.T) {
 		shellStep{"pn set paris --name x", `no PN "paris"`, Failed},
 		shellStep{"pn join --name no_name --address 127.0.0.1 " + strings.TrimSpace(run(t, Hooks{}, "", "pn", "token", "--dir", dir).out), "--name: ", Usage},
 		shellStep{"pn list", "munich south up", OK},
-		shellStep{"status", "Answered by PN berlin", OK},
 		shellStep{"trunk add own --pn munich --server " + pnAddress(3).String(), "own", OK},
 		shellStep{"trunk list", "own munich", OK},
 		shellStep{"trunk list --json", `"pn_name": "munich"`, OK},
@@ -41,7 +41,7 @@ func TestCommandsTakeAndShowTheNameOfAPN(t *testing.T) {
 		shellStep{"pn remove munich --former --yes", "no other machine has a certificate for munich", Failed})
 	stop()
 	eventually.NoError(t, soak.HangTimeout, func() error {
-		if r := run(t, Hooks{}, "", "alarm", "list", "--dir", dir); !strings.Contains(r.out, "PN berlin reaches no other") {
+		if r := run(t, Hooks{}, "", "status", "--dir", dir); !regexp.MustCompile(`(?s)by  PN berlin,.*munich +down`).MatchString(r.out) || !strings.Contains(r.out, "PN berlin reaches no other") {
 			return fmt.Errorf("got %+v", r)
 		}
 		return nil

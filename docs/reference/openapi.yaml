@@ -1420,7 +1420,7 @@ paths:
       parameters:
         - name: pn
           in: query
-          description: The address of the PN's ring port.
+          description: The PN's name, its IP address if no other PN has that, or the address of its ring port.
           required: true
           schema: {type: string}
           example: 192.0.2.1:7500
@@ -1429,6 +1429,35 @@ paths:
           description: Leave even if this is the last super node.
           schema: {default: false, type: boolean}
           example: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                nullable: true
+                type: object
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/ring/pn:
+    post:
+      operationId: setPN
+      summary: Change the name or the site of a PN
+      tags: [ring]
+      x-role: administrator
+      parameters:
+        - name: pn
+          in: query
+          description: The PN's name, its IP address if no other PN has that, or the address of its ring port.
+          required: true
+          schema: {type: string}
+          example: 192.0.2.1:7500
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/PNSettings'
+        required: true
       responses:
         "200":
           content:
@@ -1448,7 +1477,7 @@ paths:
       parameters:
         - name: pn
           in: query
-          description: The address of the PN's ring port.
+          description: The PN's name, its IP address if no other PN has that, or the address of its ring port.
           required: true
           schema: {type: string}
           example: 192.0.2.1:7500
@@ -1493,7 +1522,7 @@ paths:
       parameters:
         - name: pn
           in: query
-          description: The address of the PN's ring port.
+          description: The PN's name, its IP address if no other PN has that, or the address of its ring port.
           required: true
           schema: {type: string}
           example: 192.0.2.1:7500
@@ -5437,10 +5466,16 @@ components:
       properties:
         address:
           type: string
+        area_code:
+          type: string
         attached_to:
           type: string
         cluster:
           type: boolean
+        emergency_caller_id:
+          type: string
+        name:
+          type: string
         positions:
           items:
             format: double
@@ -5453,6 +5488,8 @@ components:
           format: double
           type: number
         sip:
+          type: string
+        site:
           type: string
         tier:
           type: string
@@ -5482,6 +5519,18 @@ components:
         - users
         - replicas
         - waiting_call_records
+      type: object
+    PNSettings:
+      additionalProperties: false
+      properties:
+        area_code:
+          type: string
+        emergency_caller_id:
+          type: string
+        name:
+          type: string
+        site:
+          type: string
       type: object
     Party:
       properties:
@@ -6936,6 +6985,8 @@ components:
           minimum: 0
           type: integer
         pn:
+          type: string
+        pn_name:
           type: string
         probe_seconds:
           description: '0 or absent: no probes.'

@@ -36,7 +36,7 @@ func TestTheRingAndAMailboxAreReached(t *testing.T) {
 		{"a command returns to the ring", "`enter` `:` `pn lookup 1001` `enter`", "Lookup of 1001", false},
 		{"a mailbox is opened by its user", "`v` `1001` `enter`", "1 new", false},
 		{"a key opens the ring", "`r`", "PNs: 5 of 5 up", true},
-		{"a leave shows its plan", "`:` `pn leave 192.0.2.3:7500` `enter`", "192.0.2.3:7500 hands over", true},
+		{"a leave shows its plan", "`:` `pn leave cologne` `enter`", "cologne hands over", true},
 		{"a subscriber has a mailbox", "`6` `v`", "voicemail of alice@example.org", true},
 		{"a user has a mailbox", "`4` `enter` `v`", "1 new", true},
 	} {

@@ -16,7 +16,7 @@ func TestAPhoneWhoseConnectionHasClosedIsShownSo(t *testing.T) {
 		_, err := ring[0].SetPassword(t.Context(), "1001", password)
 		must(t, err)
 		desk, err := builtin.New(builtin.Config{
-			Machine: ring[1].Machine, AOR: "sip:1001@" + domain, Password: password, Domain: domain, Proxy: ring[1].SIP(), LocalIP: ring[1].Address, Transport: sipmsg.TCP,
+			Machine: ring[1].Machine, AOR: "sip:1001@" + domain, Password: password, Domain: domain, Proxy: ring[1].SIP(), LocalIP: ring[1].Address, Port: 5070, Transport: sipmsg.TCP,
 		})
 		must(t, err)
 		unplug := sync.OnceFunc(desk.Close)
