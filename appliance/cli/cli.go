@@ -152,6 +152,8 @@ type app struct {
 	json   bool
 	atPN   bool // the command asks a PN
 
+	pnNames api.PNNames // see learnPNNames
+
 	at   []string // controllers, where the cluster is reached from another machine
 	pass string   // access file by which
 }

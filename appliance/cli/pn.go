@@ -67,6 +67,9 @@ func (a *app) pnList(dir *string) *cobra.Command {
 		names := l.Names()
 		t := a.table(a.out, "PN", "SITE", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS", "AUDIO").optional("SITE")
 		for _, m := range l.PNs {
+			if m.Site == m.Address {
+				m.Site = ""
+			}
 			tier := m.Tier
 			if m.AttachedTo != "" {
 				tier += ", at " + names.Of(m.AttachedTo)

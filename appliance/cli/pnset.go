@@ -16,13 +16,13 @@ func (a *app) pnSet(dir *string) *cobra.Command {
 		Use: "set [PN]", Short: "Set a PN's name, its site, and the site's numbers", Args: between(0, pnArg), SuggestFor: []string{"rename", "name", "site", "edit"},
 		Annotations: runs(onPN),
 		Long:        "Change a PN, by default this one; it may be down. A value that is not given stays, and \"\" removes one. Without\nflags, show them.",
-		Example:     "  bellwether pn set 10.4.0.1 --name munich --site munich --area-code 089",
+		Example:     "  bellwether pn set 10.4.0.1 --name munich --area-code 089",
 	}
 	f := c.Flags()
 	f.String("name", "", "the `NAME` by which commands know the PN")
-	f.String("site", "", "the `SITE` of the PN and its users, which several PNs may share")
-	f.String("area-code", "", "the area `CODE` of the local numbers that its phones dial, in place of dial.area_code")
-	f.String("emergency-caller-id", "", "the `NUMBER` that its emergency calls show, in place of its trunk's")
+	f.String("site", "", "the `SITE` of the PN and its users, which several PNs may share (default: its name)")
+	f.String("area-code", "", "the area `CODE` of the local numbers that the site's phones dial, in place of dial.area_code")
+	f.String("emergency-caller-id", "", "the `NUMBER` that the site's emergency calls show, in place of its trunk's")
 	given := func(flag string) *string {
 		if !f.Changed(flag) {
 			return nil

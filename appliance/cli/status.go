@@ -180,7 +180,11 @@ func alarmText(al api.Alarm) string {
 	if al.Known != "" {
 		known = ", acknowledged by " + clean(al.Known)
 	}
-	return fmt.Sprintf("%s: %s (node %s, since %s%s); %s", strings.ToUpper(clean(al.Level())), clean(al.Text), clean(al.Node), stamp(al.Since), known, clean(al.WhatToDo))
+	node := ""
+	if al.Node != "" {
+		node = "node " + clean(al.Node) + ", "
+	}
+	return fmt.Sprintf("%s: %s (%ssince %s%s); %s", strings.ToUpper(clean(al.Level())), clean(al.Text), node, stamp(al.Since), known, clean(al.WhatToDo))
 }
 
 func sortedAlarms(all map[string]api.Alarm) []api.Alarm {

@@ -35,6 +35,14 @@ func (a *app) warnIfPartial(ctx context.Context, c *api.Client, next string, err
 	}
 }
 
+// learnPNNames has a table at a PN show names in place of addresses.
+func (a *app) learnPNNames(ctx context.Context, c *api.Client) {
+	if a.atPN && !a.json && a.pnNames == nil {
+		s, _ := c.Status(ctx) // the table stands without it
+		a.pnNames = s.PNNames()
+	}
+}
+
 func countUp(s api.Status) (up int) {
 	for _, n := range s.Nodes {
 		if n.Connected {

@@ -22,6 +22,7 @@ func (a *app) users() *cobra.Command {
 			q.After, q.Limit = after, api.MaxPage
 			page, err := c.Users(ctx, q)
 			a.warnIfPartial(ctx, c, page.Next, err)
+			a.learnPNNames(ctx, c)
 			return page.Users, page.Next, err
 		}, a.printUsers),
 	}
@@ -36,7 +37,7 @@ func (a *app) printUsers(all []api.Registration) error {
 	edge, home := view.ServingTitles(a.atPN)
 	t := a.table(a.out, "IDENTITY", "IMPI", edge, strings.ToUpper(home), "NAME").spared("IMPI").optional("NAME")
 	for _, r := range all {
-		t.add(r.Identity, r.IMPI, serving(r.PCSCF), serving(r.SCSCF), r.Name)
+		t.add(r.Identity, r.IMPI, serving(a.pnNames.Serving(r.PCSCF)), serving(a.pnNames.Serving(r.SCSCF)), r.Name)
 	}
 	return t.end()
 }
@@ -60,6 +61,7 @@ func (a *app) userShow() *cobra.Command {
 			if err != nil {
 				return shownUser{}, err
 			}
+			a.learnPNNames(ctx, c)
 			return userWithServices(ctx, c, id)
 		}, a.printUser),
 		ValidArgsFunction: a.completed(registered),
@@ -79,8 +81,8 @@ func (a *app) printUser(u shownUser) error {
 		}
 	}
 	if edge, home := view.ServingTitles(a.atPN); a.atPN {
-		t.add(edge, serving(u.PCSCF))
-		t.add(home, serving(u.SCSCF))
+		t.add(edge, serving(a.pnNames.Serving(u.PCSCF)))
+		t.add(home, serving(a.pnNames.Serving(u.SCSCF)))
 	} else {
 		t.add("Registered together", strings.Join(u.Identities, " "))
 		t.add(edge, serving(u.PCSCF))

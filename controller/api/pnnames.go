@@ -19,6 +19,14 @@ func (r Ring) Names() PNNames {
 	return names
 }
 
+// PNNames returns those of a ring; a cluster has none.
+func (s Status) PNNames() PNNames {
+	if s.Ring == nil {
+		return nil
+	}
+	return s.Ring.Names()
+}
+
 // Names returns those of the members.
 func (r RingTrust) Names() PNNames {
 	names := PNNames{}
@@ -30,6 +38,12 @@ func (r RingTrust) Names() PNNames {
 
 // Of returns what an operator calls the PN of an address: its name, or else that address.
 func (n PNNames) Of(address string) string { return cmp.Or(n[address], address) }
+
+// Serving returns s with the names of its PNs.
+func (n PNNames) Serving(s Serving) Serving {
+	s.Home, s.Serving = n.Of(s.Home), n.Of(s.Serving)
+	return s
+}
 
 var addressWithPort = regexp.MustCompile(`(\[[0-9a-f:.]+\]|[0-9]+(\.[0-9]+){3}):[0-9]+`)
 

@@ -1,5 +1,5 @@
 // Package pn is a P2P-SIP node: a SIP registrar and proxy whose location service is a
-// Chord ring. Phones use any PN. docs/guides/ring.md has the way of a request.
+// Chord ring. Phones use any PN. docs/reference/ring.md has the way of a request.
 //
 // It opens its own SIP sockets and needs no controller. It hosts a cluster's media server,
 // relay, IBCF and notifier, and knows the calls of its own phones, whose records it keeps.

@@ -84,7 +84,7 @@ func alarmItems(c *view.Context) []view.Item {
 			word, text = draw.Text(""), draw.Cell{Text: "└ " + a.Text, Style: draw.Dim}
 		}
 		in := func(s string) draw.Cell { return draw.Cell{Text: s, Style: text.Style} }
-		out = append(out, view.Item{ID: a.Key, Cells: []draw.Cell{word, in(draw.Span(c.Now.Sub(a.Since))), in(a.Node), text, in(a.Known)},
+		out = append(out, view.Item{ID: a.Key, Cells: []draw.Cell{word, in(draw.Span(c.Now.Sub(a.Since))), in(c.Status.PNNames().Of(a.Node)), text, in(a.Known)},
 			Order: []float64{float64(i), -float64(a.Since.Unix())}})
 	}
 	return out
@@ -214,7 +214,7 @@ func (p Alarm) lines(c *view.Context, w int) []string {
 		lines = slices.Concat(lines, []string{"", view.Heading("What to do", w)}, draw.Paragraph(draw.Normal, a.WhatToDo, w))
 	}
 	return slices.Concat(lines, []string{""}, view.PropertyColumns(w,
-		[]view.Property{view.Prop("Since", stamp(c, a.Since)+", "+draw.Span(c.Now.Sub(a.Since))+" ago"), view.Prop("Node", a.Node), view.Prop("Cause", a.CauseText)},
+		[]view.Property{view.Prop("Since", stamp(c, a.Since)+", "+draw.Span(c.Now.Sub(a.Since))+" ago"), view.Prop("Node", c.Status.PNNames().Of(a.Node)), view.Prop("Cause", a.CauseText)},
 		[]view.Property{view.Prop("Key", a.Key), view.Prop("Ack by", a.Known)}))
 }
 

@@ -29,8 +29,9 @@ func UsersOf(worker string, l Ladder) Users { return usersOf(worker, l) }
 func usersOf(worker string, l Ladder) Users {
 	return Users{worker: worker, ladder: l, selection: newSelection(), list: view.Window[api.Registration]{
 		Columns: []draw.Column{{Title: "IDENTITY"}, nameColumn, {Title: "SUBSCRIBER", Spare: 1}, {Title: "P-CSCF"}, {Title: "S-CSCF"}},
-		Item: func(_ *view.Context, r api.Registration) view.Item {
-			return view.Item{ID: r.Identity, Cells: []draw.Cell{draw.Text(r.Identity), draw.Text(r.Name), draw.Text(r.IMPI), serving(r.PCSCF), serving(r.SCSCF)}}
+		Item: func(c *view.Context, r api.Registration) view.Item {
+			names := c.Status.PNNames()
+			return view.Item{ID: r.Identity, Cells: []draw.Cell{draw.Text(r.Identity), draw.Text(r.Name), draw.Text(r.IMPI), serving(names.Serving(r.PCSCF)), serving(names.Serving(r.SCSCF))}}
 		},
 		Gone: func(r api.Registration) api.Registration {
 			return api.Registration{Identity: r.Identity, IMPI: r.IMPI, Name: r.Name}

@@ -31,7 +31,7 @@ func (s Screen) layout(w, h int) (l layout) {
 	if slices.ContainsFunc(s.ring.Value.PNs, func(p api.PN) bool { return p.Storage != nil }) {
 		l.detail++
 	}
-	if slices.ContainsFunc(s.ring.Value.PNs, func(p api.PN) bool { return Site(p) != "" }) {
+	if slices.ContainsFunc(s.ring.Value.PNs, func(p api.PN) bool { return describeSite(p) != "" }) {
 		l.detail++
 	}
 	if s.user != "" {
@@ -217,7 +217,7 @@ func (m model) describe(p api.PN, w int) []string {
 		records = draw.Warn.In(fmt.Sprint(p.CallRecords, " queued for the cluster"))
 	}
 	lines := []string{field("Tier", tier), field("SIP", draw.Clean(sip)), field("Stores", keeps), field("CDRs", records)}
-	if site := Site(p); site != "" {
+	if site := describeSite(p); site != "" {
 		lines = slices.Insert(lines, 0, field("Site", draw.Clean(site)))
 	}
 	if p.Storage != nil {

@@ -172,7 +172,9 @@ func TestAClusterWithoutARingSaysHowToGetOne(t *testing.T) {
 }
 
 func TestAPNIsShownAndChangedByItsName(t *testing.T) {
-	s := open(t, viewtest.NewRing(3, 0).Named("berlin", "hamburg"))
+	firm := viewtest.NewRing(3, 0).Named("berlin", "hamburg")
+	firm.PNs[0].AreaCode, firm.PNs[1].Site = "30", "north"
+	s := open(t, firm)
 	shows := func(want ...string) {
 		t.Helper()
 		for _, text := range want {
@@ -181,7 +183,7 @@ func TestAPNIsShownAndChangedByItsName(t *testing.T) {
 			}
 		}
 	}
-	shows("A berlin, 192.0.2.1:7500", "B hamburg", "C 192.0.2.3:7500", "Site    berlin")
+	shows("A berlin, 192.0.2.1:7500", "B hamburg", "C 192.0.2.3:7500", "Site    area code 30")
 	r, _ := s.ring.Ring(t.Context())
 	plan, err := PlanLeave(r, "hamburg")
 	if text := plan.String(); err != nil || plan.PN != viewtest.PN(2) || !strings.HasPrefix(text, "hamburg hands over") || !strings.Contains(text, "to berlin") {

@@ -11,10 +11,18 @@ import (
 	"bellwether/tui/form"
 )
 
-// Site describes the site of a PN in a line, or is "".
-func Site(p api.PN) string {
+// ownSite returns the site of a PN, unless that has just the name or the address of the PN.
+func ownSite(p api.PN) string {
+	if p.Site == cmp.Or(p.Name, p.Address) {
+		return ""
+	}
+	return p.Site
+}
+
+// describeSite returns a line, or "" if nothing is set.
+func describeSite(p api.PN) string {
 	var parts []string
-	for _, part := range [][2]string{{"", p.Site}, {"area code ", p.AreaCode}, {"emergency caller id ", p.EmergencyCallerID}} {
+	for _, part := range [][2]string{{"", ownSite(p)}, {"area code ", p.AreaCode}, {"emergency caller id ", p.EmergencyCallerID}} {
 		if part[1] != "" {
 			parts = append(parts, part[0]+part[1])
 		}
@@ -35,7 +43,7 @@ func Find(r api.Ring, pn string) (api.PN, error) {
 func settingsForm(source api.RingSource, p api.PN) form.Spec {
 	fields := []form.Field{
 		{Name: "name", Label: "Name", Value: p.Name, Hint: "such as munich"},
-		{Name: "site", Label: "Site", Value: p.Site, Hint: "one of its own"},
+		{Name: "site", Label: "Site", Value: ownSite(p), Hint: "as its name"},
 		{Name: "area", Label: "Area code", Value: p.AreaCode, Hint: "the ring's"},
 		{Name: "id", Label: "Emergency caller id", Value: p.EmergencyCallerID, Hint: "its trunk's number"},
 	}

@@ -61,9 +61,9 @@ func (l *life) ring(t *testing.T) {
 	l.n2.do(t, `systemctl stop taken.socket; test -z "$(ls -A /var/lib/bellwether-pn)"; `+answers, `"192.0.2.2:7500"`)
 	l.n2.refuses(t, answers, "is already a PN")
 	l.n3.do(t, `printf '4\n`+token+`\n\n\n\n2\n\n' | bellwether setup --plain`, "4) join-ring", "serves the phones of "+domain)
-	t.Log("\n" + tty.at("└ C 192.0.2.3:7500", ": 'pn promote 192.0.2.3:7500' Enter"))
+	t.Log("\n" + tty.at("└ C "+l.n3.name, ": 'pn promote "+l.n3.name+"' Enter"))
 	tty.at("becomes a super node", "Right Enter")
-	tty.at("192.0.2.3:7500 is a super node", "q")
+	tty.at(l.n3.name+" is a super node", "q")
 	tty.at("exit 0", "")
 
 	const pid = "$(" + mainPID + "-pn)"
@@ -81,7 +81,7 @@ func (l *life) ring(t *testing.T) {
 		t.Errorf("a call to bob's mailbox gives %+v, %v", call, err)
 	}
 	_, see := l.n3.console(t)
-	see("PN 192.0.2.3:7500 of the ring " + domain)
+	see("PN " + l.n3.name + " of the ring " + domain)
 
 	l.n1.do(t, "systemctl kill --signal KILL bellwether-pn")
 	l.n2.do(t, "before="+pid+"; dpkg --install /srv/this.deb; test "+pid+" != $before", "the PN was restarted")
