@@ -239,7 +239,7 @@ func at(c *view.Context, s api.Serving) draw.Cell {
 		if w, ok := c.Worker(id); ok {
 			return id + " on " + w.Node
 		}
-		return id
+		return c.Status.PNNames().Of(id)
 	}
 	switch {
 	case s.Home == "":

@@ -192,10 +192,11 @@ func TestAnEmergencyCallInARingIsSent(t *testing.T) {
 		w.hears(2*time.Second, "raised emergency_call:")
 		provider.respond(invite, 486)
 		time.Sleep(2 * time.Second)
-		if w.mu.Lock(); len(w.got) != 1 || !strings.Contains(w.got[0].Alarm.Text, "from sip:101@example.org to ") || !strings.Contains(w.got[0].Alarm.Text, "failed with") {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if len(w.got) != 1 || !strings.Contains(w.got[0].Alarm.Text, "from sip:101@example.org to ") || !strings.Contains(w.got[0].Alarm.Text, "failed with") {
 			t.Errorf("the webhook gets %+v", w.got)
 		}
-		w.mu.Unlock()
 	})
 }
 
@@ -220,7 +221,8 @@ func TestOnlyTheHostOfARingsWebhookIsShown(t *testing.T) {
 		o, w := operate(t, newRing(t, 1, "101")[0]), newPager(t, machineOf(t), newAddress())
 		for name, value := range map[string]string{"alarms.webhook": "hooks.example.org/s3cret", "alarms.syslog": "10.0.0.9"} {
 			_, err := o.Set(t.Context(), name, value)
-			if refusedAs(t, err, api.Invalid, "; write "); strings.Contains(err.Error(), "s3cret") {
+			refusedAs(t, err, api.Invalid, "; write ")
+			if strings.Contains(err.Error(), "s3cret") {
 				t.Errorf("the error is %v", err)
 			}
 		}

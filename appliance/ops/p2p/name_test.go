@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/tui/ring"
 )
 
 // hasNames checks the names of the PNs that one lists; "-" stands for none.
@@ -52,6 +53,8 @@ func TestANewMachineTakesTheNameOfARemovedOne(t *testing.T) {
 			return startOn(t, Node{Dir: newDir(t), Machine: machineOf(t), Name: name}, settingsOf(t, holder.newToken(t)))
 		}
 		lost := join("munich")
+		operate(t, lost).set("dial.country", "DE")
+		must(t, lost.SetPN(t.Context(), "munich", api.PNSettings{AreaCode: new("089")}))
 		lost.stop()
 		next := join("munich")
 		refusedAs(t, adminOf(t, next).SetPN(t.Context(), next.Address.String(), api.PNSettings{Name: new("munich")}), api.Conflict, "has the name munich")
@@ -59,8 +62,10 @@ func TestANewMachineTakesTheNameOfARemovedOne(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		must(t, adminOf(t, next).SetPN(t.Context(), next.Address.String(), api.PNSettings{Name: new("munich")}))
 		time.Sleep(2 * time.Second)
-		if r, err := holder.Client.Ring(t.Context()); err != nil || r.Names().Address("munich") != string(next.Peer()) {
-			t.Errorf("the names are %v, %v", r.Names(), err)
+		r, err := holder.Client.Ring(t.Context())
+		must(t, err)
+		if p, err := ring.Find(r, "munich"); err != nil || p.Address != string(next.Peer()) || p.AreaCode != "89" {
+			t.Errorf("munich is %+v, %v", p, err)
 		}
 	})
 }

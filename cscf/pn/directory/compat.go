@@ -47,7 +47,7 @@ func (dir *Directory) keepLaterServices(ctx context.Context, edited *state.MMTel
 // PNs have answered holdersService, which a record of that name under indexKey then says.
 const holdersService = "holders"
 
-var errEarlierPN = errors.New("a PN of version 0.2.0 could not serve this subscriber; upgrade every PN, and forget those that are gone")
+var errEarlierPN = errors.New("a PN of version 0.2.0 could not serve this subscriber; upgrade every PN, and remove those that are gone")
 
 func (dir *Directory) answerForHolders() {
 	peers.HandleAll(dir.peers, holdersService, func(struct{}) (struct{}, error) { return struct{}{}, nil })

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/machine/cadence"
 	"bellwether/controller/monitor/notify"
 	"bellwether/ha/chord"
 )
@@ -68,18 +69,9 @@ func (s *Source) targets() targets {
 	return targetsOf(st)
 }
 
-func tick(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(time.Second):
-		return true
-	}
-}
-
 // sendAlarms sends alarms until ctx ends. A new target gets those that hold.
 func (s *Source) sendAlarms(ctx context.Context) {
-	for tick(ctx) {
+	for cadence.Sleep(ctx, time.Second) {
 		if to := s.targets(); to != (targets{}) {
 			s.sending.reset()
 			s.sendTo(ctx, to)
@@ -96,7 +88,7 @@ func (s *Source) sendTo(ctx context.Context, to targets) {
 	sender := notify.New(s.cfg.Self, notify.Targets(s.cfg.Machine, s.cfg.Self, to.webhook, to.syslog), s.cfg.Log)
 	wg.Go(func() { sender.Run(ctx) })
 	var last causes
-	for surveyed := (time.Time{}); s.targets() == to && ctx.Err() == nil; tick(ctx) {
+	for surveyed := (time.Time{}); s.targets() == to && ctx.Err() == nil; cadence.Sleep(ctx, time.Second) {
 		now := time.Now()
 		own, names := s.ownAlarms(now), s.pn.Directory.Names()
 		seen := s.causes(own, names)
