@@ -9,20 +9,16 @@ import (
 	"bellwether/controller/monitor/alarm"
 )
 
-const (
-	// sendAfter is how long an alarm of the ring must have been this PN's to send. The PNs of a
-	// side see a cut or a heal a moment apart, and a restart pages nobody.
-	sendAfter = 5 * time.Second
-	// followFor outlasts the delays of the ring's alarms.
-	followFor = 80 * time.Second
-)
+// sendAfter is how long an alarm of the ring must have been this PN's to send. The PNs of a
+// side see a cut or a heal a moment apart, and a restart pages nobody.
+const sendAfter = 5 * time.Second
 
 // duty is one PN's part in sending the alarms that all PNs see alike. On each side of a cut one
 // PN leads, and sends those that no PN there has sent. Who has sent an alarm also sends its end.
 type duty struct {
-	leads bool
-	due   map[string]time.Time // since when an alarm has been this PN's to send, by its name in open
-	sent  map[string]api.Alarm
+	led  []string             // the names in open, if this PN leads
+	due  map[string]time.Time // since when an alarm has been this PN's to send, by name
+	sent map[string]api.Alarm
 }
 
 // open returns the alarms that no PN sends as its own: the ring's by code, since their node
@@ -52,18 +48,22 @@ func leader(pns []api.PN, reports map[string]report) string {
 
 // after returns the duty after a survey.
 func (d duty) after(ring api.Ring, ofRing []api.Alarm, reports map[string]report, now time.Time) duty {
-	next := duty{leads: leader(ring.PNs, reports) == ring.Self, due: map[string]time.Time{}, sent: map[string]api.Alarm{}}
+	all, leads := open(ofRing, reports), leader(ring.PNs, reports) == ring.Self
+	next := duty{due: map[string]time.Time{}, sent: map[string]api.Alarm{}}
+	if leads {
+		next.led = slices.Sorted(maps.Keys(all))
+	}
 	var sentByAny []string
 	for _, r := range reports {
 		sentByAny = append(sentByAny, r.Sent...)
 	}
-	for name, a := range open(ofRing, reports) {
+	for name, a := range all {
 		_, sent := d.sent[name]
 		since, due := d.due[name]
 		switch {
 		case sent:
 			next.sent[name] = a
-		case !next.leads || a.Suppressed || slices.Contains(sentByAny, name):
+		case !leads || a.Suppressed || slices.Contains(sentByAny, name):
 		case !due:
 			next.due[name] = now
 		case now.Sub(since) < sendAfter:
@@ -74,8 +74,5 @@ func (d duty) after(ring api.Ring, ofRing []api.Alarm, reports map[string]report
 	}
 	return next
 }
-
-// follows reports whether the PN must notice when the ring's alarms change.
-func (d duty) follows() bool { return d.leads || len(d.sent) > 0 }
 
 func (d duty) names() []string { return slices.Sorted(maps.Keys(d.sent)) }

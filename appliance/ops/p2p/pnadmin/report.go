@@ -77,8 +77,7 @@ func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, erro
 	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Directory.Complete(), Calls: s.pn.Calls.Begun(), NoPhones: !s.pn.HasPhones()}
 	r.Backlog = monitor.DescribeBacklog(s.pn.Backlog())
 	r.Subscribers, r.Registered = s.pn.Directory.CountUsers()
-	d, _ := s.sending.now()
-	r.Alarms, r.Sends, r.Sent = s.ownAlarms(r.Clock), true, d.names()
+	r.Alarms, r.Sends, r.Sent = s.ownAlarms(r.Clock), true, s.sending.dutyTo(s.targets()).names()
 	return json.Marshal(r)
 }
 
@@ -132,7 +131,7 @@ func (s *Source) surveyRing(ctx context.Context) api.Status {
 	conditions = append(conditions, s.accessAlarms(phones, slices.Concat(st.Alarms, conditions))...)
 	conditions = append(conditions, monitor.CAAlarms(s.cfg.ExposedCA())...)
 	ofRing := s.alarms.ring.Update(conditions, time.Now())
-	s.sending.surveyed(ring, conditions, ofRing, reports)
+	s.renewDuty(ring, ofRing, reports)
 	st.Alarms = withNames(append(st.Alarms, ofRing...), ring.Names())
 	for i, a := range st.Alarms {
 		st.Alarms[i].Key = alarm.Key(a)

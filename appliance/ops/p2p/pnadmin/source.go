@@ -67,7 +67,6 @@ func New(p *pn.PN, cfg Config) *Source {
 	}
 	s.backups = s.newKeeper()
 	p.Peers.Handle(reportService, s.answerReport)
-	p.Peers.Handle(changedService, s.answerChanged)
 	return s
 }
 
