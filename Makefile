@@ -96,6 +96,7 @@ mixed: build ## run all kinds of calls and faults for MIXED (1h); needs root
 sim: have-go ## simulate FAULTS (1000), PAIRS (100), CHANGES (1000) of membership; or CHAINS of calls
 	SIM_PAIRS=$(or $(PAIRS),100) SIM_FAULTS=$(or $(FAULTS),1000) SIM_CHANGES=$(or $(CHANGES),1000) SIM_CHAINS=$(CHAINS) \
 		$(GO) test -C appliance/test/sim -tags soak -v -timeout 0 -run TestRandom$(if $(CHAINS),Chains)
+	$(if $(CHAINS),SIM_CHAINS=$(CHAINS) $(GO) test -C appliance/test/sim/branches -tags soak -timeout 0 -run TestRandomChains)
 
 conformance: have-go ## test with the messages of RFC 4475, in the folder CORPUS
 	@test -n "$(CORPUS)" || { echo "conformance: name the folder with the messages of RFC 4475: make conformance CORPUS=DIR" >&2; exit 1; }

@@ -46,6 +46,7 @@ is imported. If the cluster fails meanwhile, a part may be: import the same file
 func (a *app) subscriberImport() *cobra.Command {
 	var keep provisioning.Algorithms
 	var dryRun bool
+	var site string
 	c := &cobra.Command{
 		Use:         "import FILE",
 		Short:       "Import subscribers from a file",
@@ -57,6 +58,9 @@ func (a *app) subscriberImport() *cobra.Command {
 			file, err := a.readImport(ctx, c, args[0], keep)
 			if err != nil {
 				return err
+			}
+			for i := range file.Updates {
+				file.Updates[i].Details.Site = site
 			}
 			res, err := c.MergeSubscribers(ctx, file.Updates, dryRun, importProgress[api.MergeProgress](a))
 			e, _ := errors.AsType[*api.Error](err)
@@ -78,6 +82,8 @@ func (a *app) subscriberImport() *cobra.Command {
 		}),
 	}
 	c.Flags().Var(&keep, "algorithm", whichAlgorithms)
+	c.Flags().StringVar(&site, "site", "", "in a ring, the `SITE` of all these users (for new ones by default this PN's)")
+	offerWords(c, "site")
 	c.Flags().BoolVarP(&dryRun, "dry-run", "n", false, "check the file and show what would change, but store nothing")
 	return c
 }

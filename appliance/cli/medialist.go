@@ -20,7 +20,13 @@ func listMedia[T any](a *app, c *cobra.Command, list func(context.Context, api.M
 	c.Use, c.Args = "list", exactly()
 	c.Flags().StringVar(&q.Match, "match", "", "only those whose user or number contains this `TEXT`")
 	offerWords(c, "match")
-	return askMediaWithin(a, moveIn, c, func(ctx context.Context, s api.MediaCatalog, _ []string) (T, error) { return list(ctx, s, q) }, show)
+	return askMediaWithin(a, moveIn, c, func(ctx context.Context, s api.MediaCatalog, _ []string) (T, error) {
+		page, err := list(ctx, s, q)
+		if ring, ok := s.(ringCatalog); ok {
+			a.warnIfPNPartial(ctx, ring, err)
+		}
+		return page, err
+	}, show)
 }
 
 func (a *app) voicemailList() *cobra.Command {
@@ -129,4 +135,11 @@ func (a *app) printAdded(workers []api.AddedWorker) error {
 		return nil
 	}
 	return a.printLine("%s\nphones must be able to reach voicemail.rtp_ports there", clean(api.DescribeAdded(workers)))
+}
+
+func (a *app) warnIfPNPartial(ctx context.Context, ring ringCatalog, listErr error) {
+	if c, err := ring.pn.Admin(ctx); err == nil { // the list stands without it
+		defer c.Close()
+		a.warnIfPartial(ctx, c, "", listErr)
+	}
 }

@@ -188,7 +188,7 @@ func (a *app) subscriberList() *cobra.Command {
 }
 
 func (a *app) printSubscribers(all []api.Subscriber) error {
-	t := a.table(a.out, "IMPI", "NAME", "REALM", "SECRET", "AKA", "IDENTITIES").spared("REALM", "AKA").optional("NAME")
+	t := a.table(a.out, "IMPI", "NAME", "REALM", "SECRET", "AKA", "IDENTITIES", "SITE").spared("REALM", "AKA").optional("NAME", "SITE")
 	for _, s := range all {
 		aka := "no"
 		if s.AKA != nil {
@@ -198,7 +198,7 @@ func (a *app) printSubscribers(all []api.Subscriber) error {
 		if s.External {
 			secret, aka = "outside HSS", "-"
 		}
-		t.add(s.IMPI, s.Name, s.Realm, secret, aka, provisioning.Notation(s.Identities))
+		t.add(s.IMPI, s.Name, s.Realm, secret, aka, provisioning.Notation(s.Identities), s.Site)
 	}
 	return t.end()
 }

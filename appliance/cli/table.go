@@ -39,8 +39,8 @@ type table struct {
 	width int     // of the terminal; 0: there is none
 	rows  [][]any // strings, times and identities; the first are the heads
 	spare []string
-	empty string // head of the column that is left out if it has no value
-	key   string // head of the column that is not cut
+	empty []string // heads of the columns that are left out if they have no value
+	key   string   // head of the column that is not cut
 }
 
 // uriCell is a cell with a URI, of which a narrow table shows the user part.
@@ -78,9 +78,9 @@ func (t *table) keyed(head string) *table {
 	return t
 }
 
-// optional names a column that is left out if it has no value.
-func (t *table) optional(head string) *table {
-	t.empty = head
+// optional names the columns that are left out if they have no value.
+func (t *table) optional(heads ...string) *table {
+	t.empty = heads
 	return t
 }
 
@@ -103,9 +103,11 @@ func (t *table) add(cells ...any) {
 }
 
 func (t *table) end() error {
-	if i := slices.Index(t.rows[0], any(t.empty)); t.empty != "" && !slices.ContainsFunc(t.rows[1:], func(row []any) bool { return row[i] != "-" }) {
-		for n := range t.rows {
-			t.rows[n] = slices.Delete(t.rows[n], i, i+1)
+	for _, head := range t.empty {
+		if i := slices.Index(t.rows[0], any(head)); i >= 0 && !slices.ContainsFunc(t.rows[1:], func(row []any) bool { return row[i] != "-" }) {
+			for n := range t.rows {
+				t.rows[n] = slices.Delete(t.rows[n], i, i+1)
+			}
 		}
 	}
 	rows := t.text(false)

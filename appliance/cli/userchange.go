@@ -43,10 +43,12 @@ func (f *userFlags) add(cmd *cobra.Command) {
 	flags.StringSliceVar(&f.details.PublicNumbers, "number", nil, "public `NUMBERS` that ring the user")
 	flags.StringVar(&f.caller.Class, "class", "", "the `CLASS` of numbers that the user may call, or default")
 	flags.StringVar(&f.caller.CallerID, "caller-id", "", "the `NUMBER` that outside parties see, or default")
+	flags.StringVar(&f.details.Site, "site", "", "in a ring, the `SITE` whose PNs keep the user (at first this PN's)")
 	flags.BoolVar(&f.askPassword, "ask-password", false, "ask for a password of your own")
 	flags.BoolVar(&f.passwordStdin, "password-stdin", false, "read that password from standard input")
 	offerWords(cmd, "email")
 	offerWords(cmd, "number")
+	offerWords(cmd, "site")
 	offerWords(cmd, "class", append(api.CallClasses(), "default")...)
 	offerWords(cmd, "caller-id", "default")
 }

@@ -130,6 +130,7 @@ func (r MergeResult) Summary() string {
 	detail(r.Details.Callers, "class or caller id", "classes and caller ids")
 	detail(r.Details.Services, "service", "services")
 	detail(r.Details.PublicNumbers, "public number", "public numbers")
+	detail(r.Details.Sites, "site", "sites")
 	if len(details) > 0 {
 		text += "; " + strings.Join(details, ", ") + " set"
 	}

@@ -249,6 +249,7 @@ type Alarm struct {
 type Subscriber struct {
 	IMPI       string     `json:"impi"`
 	Name       string     `json:"name,omitempty"`
+	Site       string     `json:"site,omitempty"` // in a ring. An export has none
 	Realm      string     `json:"realm"`
 	Identities []Identity `json:"identities"`
 	Algorithms []string   `json:"algorithms"` // for which a secret is stored: MD5, SHA-256

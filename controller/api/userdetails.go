@@ -20,6 +20,9 @@ type UserDetails struct {
 	// PublicNumbers get an incoming route to the user.
 	PublicNumbers []string `json:"public_numbers,omitempty"`
 
+	// Site is that of a ring to which the user belongs, or a PN of it.
+	Site string `json:"site,omitempty"`
+
 	// RemoveMailbox is refused while the mailbox has messages.
 	RemoveMailbox bool `json:"remove_mailbox,omitempty"`
 	// RemovePublicNumbers lose their routes to the user alone.
@@ -28,7 +31,7 @@ type UserDetails struct {
 
 // IsZero reports whether d changes nothing.
 func (d UserDetails) IsZero() bool {
-	return d.Mailbox == nil && d.Caller == nil && d.Services == nil && !d.RemoveMailbox && len(d.PublicNumbers)+len(d.RemovePublicNumbers) == 0
+	return d.Mailbox == nil && d.Caller == nil && d.Services == nil && d.Site == "" && !d.RemoveMailbox && len(d.PublicNumbers)+len(d.RemovePublicNumbers) == 0
 }
 
 // DetailCounts says how many details a merge has changed. A PIN counts whenever it is given,
@@ -39,6 +42,7 @@ type DetailCounts struct {
 	Callers       int `json:"callers,omitempty"` // classes, caller ids and limits
 	Services      int `json:"services,omitempty"`
 	PublicNumbers int `json:"public_numbers,omitempty"`
+	Sites         int `json:"sites,omitempty"`
 }
 
 // Intent makes an update the only one of its merge, and strict: a detail that is refused

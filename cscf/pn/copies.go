@@ -2,7 +2,6 @@ package pn
 
 import (
 	"slices"
-	"time"
 
 	"bellwether/cscf/pn/directory"
 	"bellwether/cscf/pn/flowtoken"
@@ -16,9 +15,6 @@ import (
 // A PN is a keeper of each user who has registered through it, and of every attendant. The owner
 // stays the authority, and sends it each change. So the PN connects its own phones without a word
 // to another PN, and while it is cut off it stands in for the owner.
-
-// copyLifetime is for how long after a user's last registration through a PN that keeps its copy.
-const copyLifetime = 90 * 24 * time.Hour
 
 // localAccount returns this PN's copy of a user, if a stage needs no more than that.
 func (p *PN) localAccount(j *job, m *sipmsg.Message, s stage, aor string) (directory.Account, bool) {
@@ -63,7 +59,7 @@ func (p *PN) updateOwner(j *job, resp *sipmsg.Message) bool {
 
 // keeperOf returns the record that has the PN of a registration keep the user.
 func keeperOf(c registration.Contact) chord.Record {
-	return chord.Keeper(flowtoken.Read(c.Path[0]).PN, copyLifetime)
+	return chord.Keeper(flowtoken.Read(c.Path[0]).PN, directory.CopyLifetime)
 }
 
 // resumeFlows goes on with the keep-alives of the phones that were registered before a restart.

@@ -16,7 +16,11 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
+	"bellwether/ha/chord"
 )
+
+// A user's reach.Hunt runs at the PN that would ring the phones, and a room's at the owner of its
+// number, if that can be reached. A group needs no owner, and so works in a branch that is cut off.
 
 // Spiral implements reach.Proxy.
 func (s serviceProxy) Spiral(m *sipmsg.Message, identity string, phones bool) (transaction.Target, bool) {
@@ -59,7 +63,7 @@ func (p *PN) followPlan(j *job, m *sipmsg.Message, callee directory.Account, s s
 // needsNoOwner reports whether any PN can serve the calls for an identity.
 func (p *PN) needsNoOwner(identity string) bool {
 	e, _ := p.Directory.State().Extension(dialplan.UserOf(identity))
-	return e.Room == nil && reach.WithoutUser(p.Directory.State(), identity, time.Now())
+	return (e.Room == nil || p.Peers.Ring.Copy("").CutOff) && reach.WithoutUser(p.Directory.State(), identity, time.Now())
 }
 
 // redirected follows a redirection by the callee's phones, and reports whether resp is one.
@@ -133,13 +137,14 @@ func (p *PN) routeDiverted(j *job, m *sipmsg.Message) {
 	case service.IsDeposit(u):
 		p.deposit(j, m, u)
 	case strings.HasPrefix(u.User, service.ConferencePrefix):
-		p.toRoom(j, m, u.User[len(service.ConferencePrefix):])
+		p.Calls.FindMixer(u.User[len(service.ConferencePrefix):], p.sealer.CallerOf(m), func(mixer chord.Peer) {
+			if !j.r.Finished() {
+				p.toFlow(j, m, flowtoken.Token{PN: mixer, Transport: sipmsg.UDP})
+			}
+		})
 	default:
-		site := p.sealer.CallerOf(m)
-		if contacts := p.Directory.KnownAccount(user).Contacts; len(contacts) > 0 {
-			site = flowtoken.Read(contacts[0].Path[0]).PN
-		}
-		if !p.callOut(j, m, user, site) {
+		at := cmp.Or(p.Directory.ReachablePN(p.Directory.KnownAccount(user)), p.sealer.CallerOf(m))
+		if !p.callOut(j, m, user, at) {
 			p.setStage(m, terminating)
 			p.route(j, m)
 		}

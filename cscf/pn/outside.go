@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/ibcf"
 	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/pn/transport"
@@ -25,23 +26,35 @@ const handOverTimeout = 3 * time.Second
 func (p *PN) callOut(j *job, m *sipmsg.Message, user string, at chord.Peer) bool {
 	st, sites := p.Directory.DialPlan()
 	sites.Self = string(at)
+	if j.diversion != (private.Diverted{}) { // the user has written the target at home
+		sites.Area = p.Directory.SiteOf(user)
+	}
 	d, _ := p.Directory.DecideAt(st, sites, user, m.RequestURI(), m.CallID())
 	switch j.emergency = j.emergency || d.Emergency; {
 	case d.Emergency && j.diversion != (private.Diverted{}):
 		p.refuse(j, 403)
 	case len(d.Steps) > 0 || d.Cluster:
-		reach.Withhold(st, m.URIIn(sipmsg.PAssertedIdentity), m)
-		m.Set(sipmsg.PServedUser, "<"+user+">")
-		p.hunt(j, m, d, sites)
+		asOutgoing(st, m, user)
+		p.newHunt(j, m, d, sites).next()
 	case d.Emergency:
 		p.refuseEmergency(j)
 	case d.Status != 0:
 		j.r.Reply(d.Status, d.Reason, func(resp *sipmsg.Message) { p.account(j, resp) })
 	default:
 		m.SetRequestURI(d.Local)
-		return false
+		d = sites.Detour(st, p.cfg.Home.Domain, user, m.CallID(), d, p.Peers.Unreachable)
+		if len(d.Steps) == 0 {
+			return false
+		}
+		publicDetour{p, j, m, user, d, sites}.start()
 	}
 	return true
+}
+
+// asOutgoing makes an INVITE that of a user for an IBCF.
+func asOutgoing(st *state.State, m *sipmsg.Message, user string) {
+	reach.Withhold(st, m.URIIn(sipmsg.PAssertedIdentity), m)
+	m.Set(sipmsg.PServedUser, "<"+user+">")
 }
 
 // callIn routes an initial INVITE of the IBCF or the media server, which has chosen the target, and reports whether
@@ -70,7 +83,7 @@ func (p *PN) toChosen(j *job, m *sipmsg.Message) {
 	switch d, _ := ibcf.Transit(last.URI); {
 	case len(d.Steps) > 0:
 		d.Number, j.emergency = target.User, d.Emergency
-		p.hunt(j, m, d, p.Directory.Sites())
+		p.newHunt(j, m, d, p.Directory.Sites()).next()
 	case p.huntRoutes(j, m):
 	case service.IsDeposit(target):
 		p.toFlow(j, m, flowtoken.Token{PN: p.self, Transport: sipmsg.UDP})
@@ -100,9 +113,11 @@ type hunt struct {
 	sites    dialplan.Sites
 	gateways []flowtoken.Token // to the cluster, that are left
 	refusal  *sipmsg.Message   // of the last IBCF
+	// otherwise, if not nil, takes a call that the trunks have not brought to its callee.
+	otherwise func()
 }
 
-func (p *PN) hunt(j *job, m *sipmsg.Message, d dialplan.Decision, sites dialplan.Sites) {
+func (p *PN) newHunt(j *job, m *sipmsg.Message, d dialplan.Decision, sites dialplan.Sites) *hunt {
 	if d.Emergency { // it has to show the caller's location if it can
 		emergency.Mark(m)
 	} else {
@@ -116,7 +131,7 @@ func (p *PN) hunt(j *job, m *sipmsg.Message, d dialplan.Decision, sites dialplan
 	if d.Cluster {
 		h.gateways = p.gateways(m)
 	}
-	h.next()
+	return h
 }
 
 // next gives the call to the next PN that is up, with the steps in a row that are its own, and
@@ -183,10 +198,15 @@ func (h *hunt) send(m *sipmsg.Message, flow flowtoken.Token, refused func(*sipms
 		Groups: targets,
 		Failed: func(_ *transaction.Request, _ *transaction.Target, status int) { unreachable = status == 503 },
 		Response: func(_ *transaction.Request, _ *transaction.Target, resp *sipmsg.Message) transaction.Verdict {
-			if pending = false; resp.Status() < 300 || !unreachable && !refused(resp) {
+			pending = false
+			switch {
+			case resp.Status() >= 300 && (unreachable || refused(resp)):
+				h.next()
+			case resp.Status() >= 300 && h.otherwise != nil && !calleeRefuses(resp):
+				h.giveUp()
+			default:
 				return h.pass(h.job, resp)
 			}
-			h.next()
 			return transaction.Drop
 		},
 	})
@@ -196,6 +216,8 @@ func (h *hunt) giveUp() {
 	switch r := h.job.r; {
 	case r.Cancelled():
 		h.refuse(h.job, 487)
+	case h.otherwise != nil:
+		h.otherwise()
 	case h.refusal != nil:
 		if h.pass(h.job, h.refusal) == transaction.Pass {
 			r.Pass(h.refusal)

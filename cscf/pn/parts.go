@@ -48,7 +48,6 @@ func (p *PN) load() error {
 	p.Calls = p.loadCalls()
 	p.loadReports()
 	peers.HandleAll(p.Peers, pickupService, p.answerPickup)
-	peers.HandleAll(p.Peers, roomService, p.answerRoom)
 	p.layer = transaction.New(transaction.Config{
 		SentBy: func(to transaction.Peer) string {
 			return p.sockets.AddressFor(to.Flow.Transport, to.Flow.Remote.Addr()).String()
@@ -77,7 +76,7 @@ func (p *PN) loadCalls() *calls.Calls {
 	return calls.Load(p.ctx, &p.wg, calls.Config{
 		Self: p.self, Peers: p.Peers, Directory: p.Directory, Records: calls.NewRecords(p.ctx, &p.wg, p.Peers, p.Directory, records),
 		Sealer: p.sealer, ALG: p.alg, Store: p.cfg.Ring.Store, Notifier: p.notifierConfig(), Log: p.cfg.Log,
-		Lock: &p.sipMu, Post: p.post,
+		Lock: &p.sipMu, Post: p.post, Mixes: p.media.Mixes,
 		ReleaseTrunkCalls: func(q release.Query) (release.Result, error) { return p.Trunks.Release(q) },
 		// It enters the PN as the requests of its media server do.
 		Send: func(m *sipmsg.Message, done func(int)) {

@@ -19,6 +19,13 @@ import (
 	"bellwether/ha/chord"
 )
 
+// If the PNs of caller and callee cannot send each other media, a hub relays it: a PN that takes
+// packets from both, and may be one of the two. The callee's PN sends the INVITE to the hub and gets it
+// back, and names the hub in its Record-Route. Later requests go there from their sender's PN.
+//
+// A hub that only connects outwards has to send first, to relays that learn its router's ports. So
+// it makes hubs of the other two PNs as well.
+
 // The steps of a hubPath.
 const (
 	awaitsLink   = "link" // at the callee's PN, which has none to the caller's

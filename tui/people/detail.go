@@ -135,7 +135,11 @@ func subscription(sub api.Subscriber) []view.Property {
 		}
 		identities = append(identities, text)
 	}
-	return append([]view.Property{view.Prop("Name", sub.Name), view.Prop("IMPI", sub.IMPI), view.Prop("Credentials", secrets(sub))}, listed("Identities", identities)...)
+	all := []view.Property{view.Prop("Name", sub.Name), view.Prop("IMPI", sub.IMPI), view.Prop("Credentials", secrets(sub))}
+	if sub.Site != "" {
+		all = append(all, view.Prop("Site", sub.Site))
+	}
+	return append(all, listed("Identities", identities)...)
 }
 
 func (p person) contacts(c *view.Context) (rows []view.Property) {

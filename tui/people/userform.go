@@ -23,6 +23,7 @@ const (
 	email         = "email"
 	publicNumbers = "public numbers"
 	class         = "class"
+	site          = "site"
 	ims           = "ims"
 )
 
@@ -40,7 +41,8 @@ type record struct {
 	mailbox bool
 	email   []string
 	numbers []string
-	class   string // "": the default
+	class   string   // "": the default
+	sites   []string // of a ring
 }
 
 // load adds the details to a subscriber.
@@ -75,6 +77,7 @@ func (r record) fields() []form.Field {
 		{Name: email, Label: "E-mail", Value: strings.Join(r.email, ", "), Hint: "addresses that get its messages", List: true, If: func(v form.Values) bool { return v[mailbox] == yes }},
 		{Name: publicNumbers, Label: "Public numbers", Value: strings.Join(r.numbers, ", "), Hint: "that ring the user", List: true},
 		{Name: class, Label: "May call", Value: cmp.Or(r.class, defaultClass), Choice: append([]string{defaultClass}, api.CallClasses()...)},
+		{Name: site, Label: "Site", Value: r.Site, Choice: r.sites, If: func(form.Values) bool { return len(r.sites) > 1 }},
 	}, credentialFields(r.Subscriber))
 }
 
@@ -101,7 +104,25 @@ func (r record) change(v form.Values) (u api.SubscriberUpdate) {
 	if v[class] != cmp.Or(r.class, defaultClass) {
 		u.Details.Caller = &api.CallerChange{Class: v[class]}
 	}
+	if len(r.sites) > 1 && (v[site] != r.Site || r.IMPI == "") {
+		u.Details.Site = v[site]
+	}
 	return u
+}
+
+// in returns the record with the sites that a status has. A new user is at that of the PN which answers.
+func (r record) in(st api.Status) record {
+	if st.Ring == nil {
+		return r
+	}
+	for _, pn := range st.Ring.PNs {
+		if r.IMPI == "" && pn.Address == st.Ring.Self {
+			r.Site = pn.Site
+		}
+		r.sites = append(r.sites, pn.Site)
+	}
+	r.sites = slices.Compact(slices.Sorted(slices.Values(append(r.sites, r.Site))))
+	return r
 }
 
 func without(all, others []string) []string {
@@ -127,11 +148,12 @@ type added struct {
 // add is the form of a new user.
 func add(st api.Status) form.Form {
 	domain := cmp.Or(st.Domain, "example.org")
+	blank := record{}.in(st)
 	return form.New(form.Spec{
 		Title: "new user", Verb: "add", Changes: api.Administrator, Within: saveWithin,
-		Fields: record{}.fields(), Check: record{}.check(domain),
+		Fields: blank.fields(), Check: blank.check(domain),
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
-			u := record{}.change(v)
+			u := blank.change(v)
 			s, _ := read(v, api.Subscriber{}, domain)
 			s.Name = u.Name
 			u.NewSubscriber = s
@@ -210,5 +232,5 @@ func openForm(c *view.Context, a view.Answer) view.Ask {
 	if a.Err != nil {
 		return view.Say{Text: a.Err.Error(), Bad: true}
 	}
-	return view.Open{Screen: form.New(edit(a.Value.(record), c.Status.Domain)), Modal: true}
+	return view.Open{Screen: form.New(edit(a.Value.(record).in(c.Status), c.Status.Domain)), Modal: true}
 }

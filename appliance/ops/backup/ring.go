@@ -33,7 +33,7 @@ var pnFiles = []string{"trust.json", "pn.json"}
 type Ring struct {
 	Domain string
 	PNs    int
-	Users  []directory.User       // with AOR, Password, Since and Name
+	Users  []directory.User       // with AOR, Password, Since, Name and Site
 	Shared map[string][]kv.Record // records that every PN keeps, by key
 	Lacks  []string
 }
@@ -44,6 +44,7 @@ type ringLine struct {
 	HA1     [4]string     `json:"ha1,omitzero"`    // MD5 and SHA-256 for the IMPI, then for its short name
 	Since   uint64        `json:"since,omitempty"` // tells the holder; version 0.2.0 wrote none
 	Name    string        `json:"name,omitempty"`
+	Site    string        `json:"site,omitempty"`
 	Key     string        `json:"key,omitempty"`
 	Records []savedRecord `json:"records,omitempty"`
 }
@@ -60,7 +61,7 @@ func (r Ring) write(w io.Writer) error {
 	for _, u := range r.Users {
 		impi := strings.TrimPrefix(u.AOR, "sip:")
 		full, short := u.Password.Credentials(impi), u.Password.Credentials(api.ShortName(impi))
-		if err := to.Encode(ringLine{IMPI: impi, HA1: [4]string{full.MD5, full.SHA256, short.MD5, short.SHA256}, Since: u.Since, Name: u.Name}); err != nil {
+		if err := to.Encode(ringLine{IMPI: impi, HA1: [4]string{full.MD5, full.SHA256, short.MD5, short.SHA256}, Since: u.Since, Name: u.Name, Site: u.Site}); err != nil {
 			return err
 		}
 	}
@@ -81,7 +82,7 @@ func (b *Backup) readRing() error {
 	b.Ring = r
 	return eachLine(&b.contents, ringName, func(l ringLine) error {
 		if l.IMPI != "" {
-			r.Users = append(r.Users, directory.User{AOR: "sip:" + l.IMPI, Since: l.Since, Name: l.Name, Password: directory.PasswordOf(api.NewSubscriber{
+			r.Users = append(r.Users, directory.User{AOR: "sip:" + l.IMPI, Since: l.Since, Name: l.Name, Site: l.Site, Password: directory.PasswordOf(api.NewSubscriber{
 				IMPI: l.IMPI, HA1: api.Credentials{MD5: l.HA1[0], SHA256: l.HA1[1]}, ShortHA1: api.Credentials{MD5: l.HA1[2], SHA256: l.HA1[3]},
 			})})
 		}

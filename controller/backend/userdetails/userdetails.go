@@ -26,6 +26,8 @@ import (
 type Store struct {
 	DialPlan func() *trunking.Admin
 	Media    func(context.Context, api.MediaQuery) (any, error)
+	// Move has a user belong to a site, and reports whether that is a change. A cluster has nil.
+	Move func(ctx context.Context, identity, site string, dryRun bool) (bool, error)
 }
 
 type merger struct {
@@ -65,6 +67,9 @@ func (s Store) Merge(ctx context.Context, all []api.SubscriberUpdate, dryRun boo
 		}
 	}
 	for _, r := range rows {
+		if err := m.mergeSite(ctx, r); err != nil {
+			return m.result, err
+		}
 		if err := m.mergeMailbox(ctx, r); err != nil {
 			return m.result, err
 		}
@@ -82,6 +87,21 @@ func (s Store) Merge(ctx context.Context, all []api.SubscriberUpdate, dryRun boo
 		}
 	}
 	return m.result, nil
+}
+
+func (m *merger) mergeSite(ctx context.Context, r *row) error {
+	switch {
+	case r.Details.Site == "":
+		return nil
+	case m.Move == nil:
+		return m.judge(r, "site", api.Errorf(api.Invalid, "only a ring has sites").Advise("run the command at a PN, or leave the site out"))
+	}
+	moved, err := m.Move(ctx, r.identity, r.Details.Site, m.dryRun)
+	if moved && err == nil {
+		m.result.Details.Sites++
+		r.changes = append(r.changes, "site")
+	}
+	return m.judge(r, "site", err)
 }
 
 // subscriberOf returns the identities of an update that are not barred, the default one first.

@@ -10,6 +10,9 @@ var (
 	RingIncomplete = define(Definition{Code: "ring_incomplete", Severity: Critical,
 		Means: "three or more PNs are down or still rejoining, so some users may be missing from the ring",
 		Do:    "start the PNs or restore connectivity; run 'bellwether pn forget' for one that is permanently lost"})
+	EditConflict = define(Definition{Code: "edit_conflict", About: "ID", Severity: Warning, Moves: true,
+		Means: "while the ring was split, two sides gave one field different values, of which one is in force",
+		Do:    "set the other value again if it is the right one; or keep this one with 'bellwether alarm ack edit_conflict:SUBJECT'"})
 	PairUnreachable = define(Definition{Code: "pair_unreachable", About: "PN/PN", Severity: Critical, After: 10 * time.Second,
 		Means: "two PNs are up, but reach each other neither directly nor by way of a third, so some users and calls are not served",
 		Do:    "open the ring port between PNs SUBJECT, or from both to a third PN"})

@@ -36,8 +36,9 @@ type Config struct {
 	Notifier  notifier.Config // how the lamps send
 	Log       *slog.Logger
 
-	Lock *sync.Mutex     // the SIP lock
-	Post func(fn func()) // runs fn under it, without blocking
+	Lock  *sync.Mutex            // the SIP lock
+	Post  func(fn func())        // runs fn under it, without blocking
+	Mixes func(room string) bool // by the PN's media server
 	// Send has a request of a dialog routed like a party's own.
 	Send func(m *sipmsg.Message, done func(status int))
 	// ReleaseTrunkCalls ends calls over the PN's trunks, on both sides of the IBCF.
@@ -61,6 +62,7 @@ type Calls struct {
 
 	sipMu  *sync.Mutex
 	halves halves
+	claims map[string]claim // by room
 }
 
 // Load reads what the journal has of calls and lamps, and has the other PNs' queries about them
@@ -68,6 +70,7 @@ type Calls struct {
 func Load(ctx context.Context, wg *sync.WaitGroup, cfg Config) *Calls {
 	cs := &Calls{
 		Records: cfg.Records, cfg: cfg, self: cfg.Self, ctx: ctx, wg: wg, peers: cfg.Peers, dir: cfg.Directory, sealer: cfg.Sealer, alg: cfg.ALG, sipMu: cfg.Lock,
+		claims: map[string]claim{},
 	}
 	cs.loadLamps()
 	cs.loadHalves()
@@ -76,6 +79,7 @@ func Load(ctx context.Context, wg *sync.WaitGroup, cfg Config) *Calls {
 	peers.HandleAll(cs.peers, hangUpService, cs.answerHangUp)
 	peers.HandleAll(cs.peers, replaceService, cs.answerReplace)
 	peers.HandleAll(cs.peers, busyService, cs.answerBusy)
+	peers.HandleAll(cs.peers, roomService, cs.answerRoom)
 	return cs
 }
 

@@ -273,8 +273,5 @@ func (c *Queue) delivered(n int) {
 	c.complete, c.trouble = c.complete[n:], ""
 }
 
-// A user's reach.Hunt runs at the PN that would ring the phones, and a room's at the owner of its
-// number, where all callers meet. A group needs no owner, and so works in a branch that is cut off.
-
 // DivertedLeg follows the ID of a dialog for the record of the user who diverts it.
 const DivertedLeg = " diverted"

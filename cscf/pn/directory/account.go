@@ -89,6 +89,7 @@ type Account struct {
 	AOR       string
 	Since     uint64 // of the holder
 	name      string
+	site      string // as in siteName
 	Password  []byte // an encoded Password; nil: the user is no subscriber
 	OfCluster bool   // the password is the cluster's
 	Contacts  []registration.Contact
@@ -104,6 +105,8 @@ func ReadAccount(aor string, records []kv.Record) Account {
 			a.Password, a.OfCluster = r.Value, name == clusterPasswordName
 		case name == holderName:
 			a.Since = since
+		case name == siteName:
+			a.site = string(r.Value)
 		case name == displayNameName:
 			a.name = string(r.Value)
 		}

@@ -112,3 +112,12 @@ func (dir *Directory) vacate(ctx context.Context, aor string) error {
 	}
 	return dir.setMailboxAside(ctx, aor)
 }
+
+// mergesFields reports whether no PN of version 0.2.0 writes records without their edits.
+func (dir *Directory) mergesFields() bool {
+	if dir.plan.holders.Load() {
+		return true
+	}
+	_, agreed := kv.Find(dir.Shared(indexKey), holdersService)
+	return agreed && !dir.peers.Ring.HasEarlierPeer()
+}

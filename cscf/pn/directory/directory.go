@@ -9,7 +9,7 @@
 //     if it reaches no owner and keeps the key.
 //   - What a user has belongs to one holder of the identity, and ends with that holder.
 //
-// Failure mode: both sides of a partition take changes, which are merged record by record.
+// Failure mode: both sides of a partition take changes, which are merged field by field; see edits.go.
 package directory
 
 import (
@@ -55,6 +55,7 @@ type Directory struct {
 	plan     plan
 	unlisted unlisted
 	copies   copies
+	editing  sync.Mutex // held from the reading of a record's edits to the writing of the next
 }
 
 // New returns a Directory that works until ctx ends. Load and Run must follow.
@@ -63,9 +64,11 @@ func New(ctx context.Context, ring *peers.Peers, cfg Config) *Directory {
 	dir.st.Store(cfg.State)
 	dir.plan.domain, dir.plan.applied = cfg.Home.Domain, map[string]map[string][]byte{}
 	dir.plan.sites.Store(&dialplan.Sites{Self: string(cfg.Self), Trunks: map[string]dialplan.Site{}})
+	dir.plan.userSites = map[string]string{}
 	dir.unlisted.wake = make(chan struct{}, 1)
 	dir.copies.init()
 	ring.Handle(usersService, dir.answerUsers)
+	peers.HandleAll(ring, settleService, dir.answerSettle)
 	dir.answerForHolders()
 	return dir
 }
@@ -86,6 +89,7 @@ func (dir *Directory) Load(wg *sync.WaitGroup) {
 // Run begins the work that needs the other PNs, once this one has entered the ring.
 func (dir *Directory) Run(wg *sync.WaitGroup) {
 	wg.Go(dir.keepShared)
+	wg.Go(dir.keepResidents)
 	wg.Go(dir.auditServices)
 }
 

@@ -64,7 +64,7 @@ func isNamed(stored, name string) bool {
 
 // isIdentifying reports whether a record says who a holder is. Its readers and writers use the stored name.
 func isIdentifying(name string) bool {
-	return name == holderName || name == passwordName || name == displayNameName
+	return name == holderName || name == passwordName || name == displayNameName || name == siteName
 }
 
 // isBelonging reports whether a record is read and written as that of the present holder.
@@ -113,8 +113,10 @@ func addedAt(r chord.Record) (micros int64) {
 	return micros
 }
 
-// visible returns the records of a key without those of other holders than the present one. It modifies stored.
+// visible returns the records of a key as their edits make them, and without those of other holders
+// than the present one. It modifies stored.
 func visible(key string, stored []chord.Record) []chord.Record {
+	stored = withEdits(key, stored)
 	if !isUserKey(key) {
 		return stored
 	}
@@ -155,11 +157,7 @@ func formerRecord(since uint64, mailbox string) kv.Record {
 
 // nameRecord deletes the name "".
 func nameRecord(since uint64, name string) kv.Record {
-	r := kv.Record{Name: heldName(displayNameName, since)}
-	if name != "" {
-		r.Value = []byte(name)
-	}
-	return r
+	return textRecord(heldName(displayNameName, since), name)
 }
 
 // leftovers returns the stored records that will not be read again, by holder.

@@ -31,9 +31,6 @@ func (dir *Directory) keysOf(ctx context.Context, peer chord.Peer, after string,
 	}
 }
 
-func (dir *Directory) ownKeys(after string) (keys []string) {
-	for _, r := range dir.peers.Ring.Select(func(key, name string) bool { return key > after && kv.Listed(name) }) {
-		keys = append(keys, r.Key)
-	}
-	return kv.Page(keys, after, auditPage)
+func (dir *Directory) ownKeys(after string) []string {
+	return kv.Page(dir.peers.Ring.Served(kv.Listed), after, auditPage)
 }

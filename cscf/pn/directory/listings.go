@@ -24,13 +24,14 @@ type listing struct {
 	Attendant   bool   `cbor:"3,keyasint,omitempty"`
 	Since       uint64 `cbor:"4,keyasint,omitempty"`
 	Name        string `cbor:"5,keyasint,omitempty"`
+	Site        string `cbor:"6,keyasint,omitempty"` // as in siteName; a state lacks it
 }
 
 func listingOf(aor string, records []kv.Record) listing {
 	u, a := ServicesIn(records), ReadAccount(aor, records)
 	l := listing{RingSeconds: u.RingSeconds, Attendant: u.Attendant}
 	if a.Password != nil {
-		l.Subscriber, l.Since, l.Name = true, a.Since, a.name
+		l.Subscriber, l.Since, l.Name, l.Site = true, a.Since, a.name, a.site
 	}
 	return l
 }
@@ -38,7 +39,16 @@ func listingOf(aor string, records []kv.Record) listing {
 func listingIn(st *state.State, aor string) listing {
 	sub, subscriber := st.SubscriptionByIdentity(aor)
 	u := st.UserServices(aor)
-	return listing{subscriber, u.RingSeconds, u.Attendant, sub.Since, sub.Name}
+	return listing{subscriber, u.RingSeconds, u.Attendant, sub.Since, sub.Name, ""}
+}
+
+// listed returns the listing that is in force at this PN.
+func (dir *Directory) listed(aor string) listing {
+	dir.plan.mu.Lock()
+	defer dir.plan.mu.Unlock()
+	l := listingIn(dir.State(), aor)
+	l.Site = dir.plan.userSites[strings.TrimPrefix(aor, "sip:")]
+	return l
 }
 
 // listing returns that of an IMPI; none, or a damaged one, is nobody. mu is held.
@@ -114,6 +124,11 @@ func (dir *Directory) applyDirectory(changed map[string][]byte) error {
 		if l.Since != 0 {
 			dir.plan.holders.Store(true)
 		}
+		delete(dir.plan.userSites, impi)
+		if l.Site != "" {
+			dir.plan.userSites[impi] = l.Site
+			signal(dir.copies.residents)
+		}
 		cmds = append(cmds, listingCommands(dir.State(), impi, l)...)
 		cmds = append(cmds, dir.serviceCommands(impi, l)...)
 	}
@@ -124,7 +139,7 @@ func (dir *Directory) applyDirectory(changed map[string][]byte) error {
 func (dir *Directory) list(changes changeSet, aor string, l listing) {
 	impi := strings.TrimPrefix(aor, "sip:")
 	switch key := shardOf(directoryPrefix, impi, userShards); l {
-	case listingIn(dir.State(), aor):
+	case dir.listed(aor):
 	case listing{}:
 		changes.add(key, impi, nil)
 	default:
@@ -143,7 +158,9 @@ func (dir *Directory) ListUser(st *state.State, name string, fresh bool) (string
 	ctx, cancel := context.WithTimeout(dir.ctx, ownerTimeout)
 	defer cancel()
 	records, err := dir.Get(ctx, aor)
-	if l := listingOf(aor, records); err == nil && l != (listing{}) && l != listingIn(st, aor) {
+	l := listingOf(aor, records)
+	l.Site = ""
+	if err == nil && l != (listing{}) && l != listingIn(st, aor) {
 		impi := strings.TrimPrefix(aor, "sip:")
 		dir.plan.mu.Lock()
 		services := dir.serviceCommands(impi, l)
@@ -221,7 +238,7 @@ func (dir *Directory) directoryChanges(changed map[string]bool, audit bool) chan
 			continue
 		}
 		ended := holdersOf(stored).ended
-		have, want := listingIn(dir.State(), aor), listingOf(aor, plain(visible(aor, stored)))
+		have, want := dir.listed(aor), listingOf(aor, plain(visible(aor, stored)))
 		deleted, written := changed[aor]
 		removed := deleted || have.Subscriber && slices.Contains(ended, have.Since)
 		if have != want && !removed && !dir.peers.Ring.Complete() { // the records may be with the PNs that are down
@@ -229,7 +246,7 @@ func (dir *Directory) directoryChanges(changed map[string]bool, audit bool) chan
 				continue
 			}
 			if !want.Subscriber {
-				want.Subscriber, want.Since, want.Name = have.Subscriber, have.Since, have.Name
+				want.Subscriber, want.Since, want.Name, want.Site = have.Subscriber, have.Since, have.Name, have.Site
 			}
 		}
 		dir.list(changes, aor, want)

@@ -34,8 +34,8 @@ const (
 	provisionWidth = 32   // users that are written at a time
 )
 
-// passwordEncoding makes equal passwords equal bytes.
-var passwordEncoding, _ = cbor.CoreDetEncOptions().EncMode()
+// deterministic makes equal values equal bytes.
+var deterministic, _ = cbor.CoreDetEncOptions().EncMode()
 
 // clusterPasswords returns the password records of a cluster's subscribers, by user.
 func clusterPasswords(st *state.State, domain string) map[string][]byte {
@@ -53,7 +53,7 @@ func clusterPasswords(st *state.State, domain string) map[string][]byte {
 				}
 			}
 		}
-		value, _ := passwordEncoding.Marshal(password) // its types always encode
+		value, _ := deterministic.Marshal(password) // its types always encode
 		for _, id := range sub.Identities {
 			if !id.Barred && strings.HasPrefix(id.URI, "sip:") && strings.HasSuffix(id.URI, "@"+domain) {
 				all[id.URI] = value

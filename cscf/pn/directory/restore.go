@@ -22,7 +22,7 @@ import (
 
 // Saved is what a backup has of a ring, apart from voicemail and call records.
 type Saved struct {
-	Users  []User                 `json:"users"`          // with AOR, Password, Since and Name
+	Users  []User                 `json:"users"`          // with AOR, Password, Since, Name and Site
 	Shared map[string][]kv.Record `json:"shared"`         // by key
 	Only   string                 `json:"only,omitempty"` // the one user to restore, by any name that LookupUser takes
 }

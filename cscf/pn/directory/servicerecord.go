@@ -87,6 +87,7 @@ func (dir *Directory) withServices(key string, changes []kv.Record) []kv.Record 
 // auditServices follows what earlier versions, and the other side of a partition, have written.
 func (dir *Directory) auditServices() {
 	for pause := time.Second; cadence.Sleep(dir.ctx, pause); pause = AuditInterval {
+		dir.repairEdits()
 		seen := map[string]bool{}
 		for _, r := range dir.peers.Ring.Select(func(_, name string) bool {
 			base, _ := cutHolder(name)

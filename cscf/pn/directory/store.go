@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/kv"
@@ -65,6 +66,11 @@ func (dir *Directory) Write(key string, records []chord.Record, done func(error)
 
 // writeStored is write for the names as they are on disk.
 func (dir *Directory) writeStored(key string, records []chord.Record, done func(error)) {
+	if slices.ContainsFunc(records, func(r chord.Record) bool { return kindOf(key, r.Name) != nil }) {
+		dir.editing.Lock()
+		defer dir.editing.Unlock()
+		records = append(records, dir.editsWith(key, records)...)
+	}
 	dir.peers.Ring.Put(key, records, func(err error) {
 		switch {
 		case !errors.Is(err, chord.ErrNotOwner) || !dir.peers.ServesAlone(key):
@@ -142,3 +148,19 @@ func (dir *Directory) IsNoSubscriber(aor string) bool {
 
 // watchedTimeout is how long a SUBSCRIBE waits to learn whether the watched user exists.
 const watchedTimeout = 2 * time.Second
+
+// ReachablePN returns the PN of a user's first phone that is at one that is up, or "".
+func (dir *Directory) ReachablePN(a Account) chord.Peer {
+	for _, c := range a.Contacts {
+		if pn := flowtoken.Read(c.Path[0]).PN; !dir.peers.Unreachable(string(pn)) {
+			return pn
+		}
+	}
+	return ""
+}
+
+// HasReachablePhone is false if the owner of a user does not tell.
+func (dir *Directory) HasReachablePhone(ctx context.Context, aor string) bool {
+	records, _ := dir.Get(ctx, aor)
+	return dir.ReachablePN(ReadAccount(aor, records)) != ""
+}

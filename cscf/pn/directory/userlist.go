@@ -41,6 +41,7 @@ type User struct {
 	Phones   []Phone    `cbor:"7,keyasint,omitempty"`
 	Since    uint64     `cbor:"8,keyasint,omitzero"` // as in state.Subscriber, but random
 	Name     string     `cbor:"9,keyasint,omitzero"`
+	Site     string     `cbor:"10,keyasint,omitzero"` // for dialplan.Sites.SiteOf; "": none
 }
 
 // Phone is a registered contact.
@@ -133,7 +134,7 @@ func (q UserQuery) page(users []User) []User {
 func readUser(aor string, owner chord.Peer, records []kv.Record, secrets bool) User {
 	a := ReadAccount(aor, records)
 	_, mailbox := kv.Find(records, mailboxName)
-	u := User{AOR: aor, Revision: checksum(aor, a.Password), Cluster: a.OfCluster, Mailbox: mailbox, Owner: owner, Since: a.Since, Name: a.name}
+	u := User{AOR: aor, Revision: checksum(aor, a.Password), Cluster: a.OfCluster, Mailbox: mailbox, Owner: owner, Since: a.Since, Name: a.name, Site: a.site}
 	if a.Password != nil {
 		u.Password = Password{}
 		_ = peers.Decoding.Unmarshal(a.Password, &u.Password) // a damaged one has no hashes
@@ -160,7 +161,11 @@ func (dir *Directory) User(ctx context.Context, name string) (User, error) {
 		return User{}, err
 	}
 	r, found, err := dir.peers.AskOwner(ctx, peers.Query{Op: peers.GetOp, Key: aor})
-	return readUser(aor, found.Owner.Peer, r.Records, false), err
+	u := readUser(aor, found.Owner.Peer, r.Records, false)
+	if err == nil && u.Password == nil {
+		err = dir.checkVacant(aor)
+	}
+	return u, err
 }
 
 func IsPassword(name string) bool { return isNamed(name, passwordName) || name == clusterPasswordName }

@@ -94,7 +94,7 @@ func (dir *Directory) SetPassword(ctx context.Context, name, password string) (a
 // password stays as it is. old is the user as it was read. If that is no subscriber, a new holder is added.
 func (dir *Directory) PutSubscriber(ctx context.Context, old User, password Password, name string) error {
 	if old.Password == nil {
-		u := User{AOR: old.AOR, Password: password, Name: name}
+		u := User{AOR: old.AOR, Password: password, Name: name, Site: siteReference(dir.Sites(), string(dir.self))}
 		if dir.hasHolders(ctx) {
 			u.Since = 1 + rand.Uint64N(vacant-1)
 		}
@@ -116,20 +116,38 @@ func (dir *Directory) PutSubscriber(ctx context.Context, old User, password Pass
 	return dir.Put(ctx, old.AOR, changes...)
 }
 
-// AddHolder gives an identity without a subscriber to one with the Password, Since and Name of u.
+// AddHolder gives an identity without a subscriber to one with the Password, Since, Name and Site of u.
 func (dir *Directory) AddHolder(ctx context.Context, u User) error {
 	if dir.peers.ServesAlone(u.AOR) {
 		return errAlone
 	}
+	if err := dir.checkVacant(u.AOR); err != nil {
+		return err
+	}
 	records := []kv.Record{passwordRecord(u.Since, u.Password)}
+	if u.Site != "" {
+		records = append(records, textRecord(heldName(siteName, u.Since), u.Site))
+	}
+	if sites := dir.Sites(); sites.SiteOf(u.Site) == sites.SiteOf(sites.Self) {
+		records = append(records, dir.keeperRecord())
+	}
 	if u.Name != "" {
 		records = append(records, nameRecord(u.Since, u.Name))
 	}
 	return dir.succeed(ctx, u.AOR, succession{Next: &u.Since}, records...)
 }
 
+// checkVacant fails for an identity without records here whose subscriber may be with the PNs that are down.
+func (dir *Directory) checkVacant(aor string) error {
+	if listingIn(dir.State(), aor).Subscriber && !dir.peers.Ring.Complete() {
+		return api.Errorf(api.Unavailable, "%s is a subscriber, but is stored at PNs that this one does not reach now", numberIn(aor)).
+			Advise("use a PN of the user's site, or try again when 'bellwether status' shows the ring whole")
+	}
+	return nil
+}
+
 func passwordRecord(since uint64, password Password) kv.Record {
-	value, _ := passwordEncoding.Marshal(password) // its types always encode
+	value, _ := deterministic.Marshal(password) // its types always encode
 	return kv.Record{Name: heldName(passwordName, since), Value: value}
 }
 

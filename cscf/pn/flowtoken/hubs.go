@@ -10,13 +10,6 @@ import (
 	"bellwether/ha/chord"
 )
 
-// If the PNs of caller and callee cannot send each other media, a hub relays it: a PN that takes
-// packets from both, and may be one of the two. The callee's PN sends the INVITE to the hub and gets it
-// back, and names the hub in its Record-Route. Later requests go there from their sender's PN.
-//
-// A hub that only connects outwards has to send first, to relays that learn its router's ports. So
-// it makes hubs of the other two PNs as well.
-
 const (
 	// hubParameter has a MAC and the hubs, the caller's side first.
 	hubParameter = ";hub="

@@ -10,7 +10,7 @@ import (
 	"bellwether/ha/chord/overlay"
 )
 
-// The links between PNs tell which of them can send each other media; see transit.go.
+// The links between PNs tell which of them can send each other media; see pn/transit.go.
 
 // HubFor returns the hub for a call from the PN of a route, or "" if it needs none.
 func (p *Peers) HubFor(caller chord.Peer, r overlay.Route) chord.Peer {

@@ -50,3 +50,8 @@ func (p *Peers) AskOwner(ctx context.Context, q Query) (Reply, chord.Result, err
 // While the ring changes, the owner of a user is sought again after retryDelay, and
 // maxTries times in all.
 const RetryDelay = 50 * time.Millisecond
+
+// Unreachable reports whether the PN at an address is another one that is down, or from which this one is cut off.
+func (p *Peers) Unreachable(pn string) bool {
+	return chord.Peer(pn) != p.self && (p.Ring.IsDown(chord.Peer(pn)) || p.Ring.Copy("").CutOff)
+}

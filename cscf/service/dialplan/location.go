@@ -45,3 +45,27 @@ func (s Sites) InArea(st *state.State, pn string) *state.State {
 	local, _ := st.Apply(st.Index(), []state.Command{{Set: &state.Set{Name: state.AreaCodeSetting, Value: area}}})
 	return local
 }
+
+// Detour returns the way over trunks to a public number that a decision has found to be the ring's own,
+// if all PNs with trunks of that number's site are down. Else it has no steps.
+func (s Sites) Detour(st *state.State, domain, caller, callID string, local Decision, down func(pn string) bool) Decision {
+	if !IsPublic(local.Number) || local.HelpLine {
+		return Decision{}
+	}
+	site := s.SiteOfNumber(st, local.Number)
+	if site == "" || slices.ContainsFunc(st.Trunks(), func(t *state.Trunk) bool {
+		pn := s.Trunks[t.Name].PN
+		return s.SiteOf(pn) == site && !down(pn)
+	}) {
+		return Decision{}
+	}
+	c := call{st: st, country: countryOf(st), domain: domain, id: callID, limit: state.MaxTrunks * MaxSteps}
+	c.setCaller(caller)
+	if called, ok := c.country.public(local.Number); ok {
+		c.Number = called.text
+		c.follow(st.MatchRoutes(nil, false, called.text), called)
+	}
+	d, _ := s.Arrange(c.decide())
+	d.Steps = slices.DeleteFunc(d.Steps, func(step Step) bool { return step.Trunk == "" || down(s.Trunks[step.Trunk].PN) })
+	return d
+}

@@ -23,7 +23,7 @@ func (s *Source) DialPlan() api.DialPlanSource { return s.dialPlan() }
 
 // MergeDetails is that of admin.Source.
 func (s *Source) MergeDetails(ctx context.Context, all []api.SubscriberUpdate, dryRun bool) (api.MergeResult, error) {
-	return userdetails.Store{DialPlan: s.dialPlan, Media: s.Media}.Merge(ctx, all, dryRun)
+	return userdetails.Store{DialPlan: s.dialPlan, Media: s.Media, Move: s.pn.Directory.MoveUser}.Merge(ctx, all, dryRun)
 }
 
 func (s *Source) dialPlan() *trunking.Admin {

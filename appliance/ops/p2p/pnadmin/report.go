@@ -73,7 +73,7 @@ func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, erro
 	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Directory.Complete(), Calls: s.pn.Calls.Begun(), NoPhones: !s.pn.HasPhones()}
 	r.Backlog = monitor.DescribeBacklog(s.pn.Backlog())
 	r.Subscribers, r.Registered = s.pn.Directory.CountUsers()
-	r.Alarms = s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.certificateAlarms(r.Clock)), r.Clock)
+	r.Alarms = s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.certificateAlarms(r.Clock)), r.Clock)
 	return json.Marshal(r)
 }
 
@@ -153,6 +153,11 @@ func (a *alarms) acknowledged(list []api.Alarm) []api.Alarm {
 func (s *Source) Acknowledge(ctx context.Context, key string, known bool) error {
 	if st, _ := s.Status(ctx); !hasAlarm(st, key) {
 		return api.Errorf(api.NotFound, "there is no alarm %q", key).Advise("list them with 'bellwether alarm list'")
+	}
+	if known {
+		if err := s.settle(ctx, key); err != nil {
+			return err
+		}
 	}
 	s.alarms.mu.Lock()
 	defer s.alarms.mu.Unlock()

@@ -40,7 +40,8 @@ func revision(u directory.User) string { return strconv.FormatUint(u.Revision, 1
 
 func (s *Source) shown(u directory.User) api.Subscriber {
 	out := s.exported(u)
-	if out.Revision = revision(u); u.Mailbox {
+	out.Revision, out.Site = revision(u), s.pn.Directory.Sites().SiteOf(u.Site)
+	if u.Mailbox {
 		out.Mailboxes = []string{u.AOR}
 	}
 	return out

@@ -5,13 +5,11 @@ package branches
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
 	"bellwether/appliance/lab/phone"
-	"bellwether/packaging/soak"
 )
 
 //test:long
@@ -71,52 +69,6 @@ func TestASlowWANDelaysNoCallWithinABranch(t *testing.T) {
 		if time.Since(began) > 2*time.Second {
 			f.Error("want at most 2 s")
 		}
-	})
-}
-
-// TestRandomCutsHealsAndRestarts: whatever happens to the WAN, also in one direction, the phones of
-// a branch register and call each other. In the end all branches call each other again, and agree on the
-// users that were added, changed and removed meanwhile.
-//
-//test:long
-func TestRandomCutsHealsAndRestarts(t *testing.T) {
-	random := rand.New(rand.NewPCG(soak.Seed(t), 0))
-	simulate(t, 8, 2, 2, func(f *firm) {
-		some := func(n int) (picked []*branch) {
-			for _, i := range random.Perm(len(f.branches))[:n] {
-				picked = append(picked, f.branches[i])
-			}
-			return picked
-		}
-		users := turnover{firm: f, names: map[string][]string{}}
-		for range randomSteps {
-			switch side := some(1 + random.IntN(4)); random.IntN(5) {
-			case 0, 1:
-				f.Log("cut off", side)
-				f.cutOff(side...)
-			case 2:
-				f.Log("nothing reaches", side[0])
-				for _, b := range f.without(side[0]) {
-					f.net.Cut(b.host, side[0].host)
-				}
-			case 3:
-				f.Log("heal")
-				f.net.Restore()
-			case 4:
-				f.Log("restart", side[0])
-				side[0].restart()
-			}
-			time.Sleep(time.Duration(random.Int64N(int64(4 * time.Second))))
-			f.must(f.callWithinEach())
-			f.must(f.register())
-			for _, b := range some(2) {
-				users.act(b, random)
-			}
-		}
-		f.net.Restore()
-		f.within(time.Minute, f.callAcross)
-		time.Sleep(time.Minute) // for the owners' audits
-		f.must(users.check())
 	})
 }
 

@@ -4,6 +4,6 @@ package branches
 
 import "time"
 
-const desksOfTen, randomSteps = 3, 8
+const desksOfTen, chainSteps = 3, 8
 
 const partitionTime = 2 * time.Second

@@ -4,6 +4,6 @@ package branches
 
 import "time"
 
-const desksOfTen, randomSteps = 10, 60
+const desksOfTen, chainSteps = 10, 12
 
 const partitionTime = 20 * time.Second
