@@ -3758,6 +3758,9 @@ components:
         services:
           format: int64
           type: integer
+        sites:
+          format: int64
+          type: integer
       type: object
     DialPlanResult:
       properties:
@@ -6725,6 +6728,8 @@ components:
         revision:
           description: Changes with any change of the subscriber.
           type: string
+        site:
+          type: string
         user_names:
           items:
             type: string
@@ -7258,6 +7263,8 @@ components:
           type: array
         services:
           $ref: '#/components/schemas/ServicesChange'
+        site:
+          type: string
       type: object
     UserLine:
       properties:

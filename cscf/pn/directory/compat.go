@@ -123,3 +123,12 @@ func (dir *Directory) unlistReturned() {
 		}
 	}
 }
+
+// mergesFields reports whether no PN of version 0.2.0 writes records without their edits.
+func (dir *Directory) mergesFields() bool {
+	if dir.plan.holders.Load() {
+		return true
+	}
+	_, agreed := kv.Find(dir.Shared(indexKey), holdersService)
+	return agreed && !dir.peers.Ring.HasEarlierPeer()
+}

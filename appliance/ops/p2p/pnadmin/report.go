@@ -82,7 +82,7 @@ func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, erro
 }
 
 func (s *Source) ownAlarms(now time.Time) []api.Alarm {
-	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.certificateAlarms(now)), now)
+	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.certificateAlarms(now)), now)
 }
 
 // reports returns those of the PNs that answer, by address.
@@ -173,6 +173,11 @@ func (a *alarms) acknowledged(list []api.Alarm) []api.Alarm {
 func (s *Source) Acknowledge(ctx context.Context, key string, known bool) error {
 	if st, _ := s.Status(ctx); !hasAlarm(st, key) {
 		return api.Errorf(api.NotFound, "there is no alarm %q", key).Advise("list them with 'bellwether alarm list'")
+	}
+	if known {
+		if err := s.settle(ctx, key); err != nil {
+			return err
+		}
 	}
 	s.alarms.mu.Lock()
 	defer s.alarms.mu.Unlock()
