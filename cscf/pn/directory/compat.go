@@ -117,7 +117,7 @@ func (dir *Directory) vacate(ctx context.Context, aor string) error {
 // that itself. One that is still leaving writes it again.
 func (dir *Directory) unlistReturned() {
 	up, _ := dir.peers.SuperNodes()
-	for _, pn := range dir.listed(departedPrefix) {
+	for _, pn := range dir.listedPNs(departedPrefix) {
 		if pn != dir.self && slices.Contains(up, pn) {
 			_ = dir.setListed(dir.ctx, departedPrefix, pn, false) // the next audit repeats it
 		}

@@ -17,9 +17,9 @@ const ordinaryPrefix = "ordinary/"
 // is gone has a record there, too, until a PN at its address starts.
 const departedPrefix = "departed/"
 
-func (dir *Directory) ordinaryNodes() []chord.Peer { return dir.listed(ordinaryPrefix) }
+func (dir *Directory) ordinaryNodes() []chord.Peer { return dir.listedPNs(ordinaryPrefix) }
 
-func (dir *Directory) listed(prefix string) (peers []chord.Peer) {
+func (dir *Directory) listedPNs(prefix string) (peers []chord.Peer) {
 	for _, r := range dir.Shared(indexKey) {
 		if name, ok := strings.CutPrefix(r.Name, prefix); ok {
 			peers = append(peers, chord.Peer(name))
@@ -41,7 +41,7 @@ func (dir *Directory) setListed(ctx context.Context, prefix string, pn chord.Pee
 
 // forgetDeparted stops the waiting for the PNs that have left or are forgotten.
 func (dir *Directory) forgetDeparted() {
-	for _, pn := range dir.listed(departedPrefix) {
+	for _, pn := range dir.listedPNs(departedPrefix) {
 		dir.peers.Ring.Forget(pn)
 	}
 }

@@ -52,7 +52,7 @@ func (dir *Directory) applyLocations() {
 func (dir *Directory) members() (all []string) {
 	up, down := dir.peers.All()
 	all = peers.Names(slices.Concat(up, down, dir.ordinaryNodes()))
-	departed := dir.listed(departedPrefix)
+	departed := dir.listedPNs(departedPrefix)
 	for pn := range dir.Sites().PNs {
 		if !slices.Contains(departed, chord.Peer(pn)) {
 			all = append(all, pn)
