@@ -39,12 +39,12 @@ func (p *PN) account(j *job, resp *sipmsg.Message) {
 	if h.Emergency = h.Emergency || emergency.Marked(resp); resp.Status() >= 200 && calls.TrunkOf(resp) != "" {
 		h.Trunks = append(h.Trunks, calls.TrunkOf(resp))
 	}
-	again := slices.Contains([]int{401, 407, 422}, resp.Status()) // the phone sends the INVITE again
-	if resp.Status() >= 200 && !again {
-		r := calls.RecordOf(j.r.Message, resp, h, p.callee(j.r.Message, resp), string(p.self), time.Now())
-		r.ID = cmp.Or(j.recordID, r.ID)
-		r.SetLeg(j.leg)
-		r.AfterRinging = h.State == calls.Ringing && answeredByMediaServer(resp)
+	if resp.Status() >= 200 && !cdr.Repeated(resp.Status()) {
+		now := time.Now()
+		call := h.Proxied(j.r.Message, resp, p.self, now)
+		call.ID, call.Leg, call.Callee = cmp.Or(j.recordID, call.ID), j.leg, cdr.Clip(p.callee(j.r.Message, resp))
+		call.AfterRinging = h.State == calls.Ringing && answeredByMediaServer(resp)
+		r := h.RecordOf(call, resp, now)
 		dialog := calls.DialogID(r.CallID, resp.FromTag(), resp.ToTag())
 		if by != "" {
 			p.recordDiversion(dialog, &r, resp, by, target)

@@ -173,11 +173,8 @@ func (p *PN) recordDiversion(dialog string, r *cdr.Record, resp *sipmsg.Message,
 	if calls.TrunkOf(resp) == "" {
 		return
 	}
-	leg := *r
-	leg.ID, leg.Half, leg.Caller, leg.To, leg.TrunkIn, leg.TrunkOut = cdr.NewID(), "term", cdr.Clip(by), cdr.Clip(target), "", calls.TrunkOf(resp)
-	leg.Dialled, leg.TrunkInFrom, leg.TrunkInTo, leg.Transfer = "", "", "", false
-	leg.SetLeg(private.Leg{ICID: r.ICID, Parent: r.ID, Reason: private.Diversion})
-	r.TrunkOut, r.TrunkOutFrom, r.TrunkOutTo = "", "", ""
+	var leg cdr.Record
+	*r, leg = r.Diverted(by, target, calls.TrunkOf(resp))
 	p.Calls.Records.Queue.Add(dialog+calls.DivertedLeg, leg)
 }
 
@@ -195,7 +192,8 @@ func (p *PN) recordMember(j *job, resp *sipmsg.Message) {
 		return
 	}
 	if by, reason := reach.RungBy(p.Directory.State(), p.cfg.Home.Domain, j.r.Message, leg); by != "" {
-		r := calls.RecordOf(j.r.Message, resp, h, "", string(p.self), time.Now())
+		now := time.Now()
+		r := h.RecordOf(h.Proxied(j.r.Message, resp, p.self, now), resp, now)
 		r.To, leg.Reason = cdr.Clip(h.User), reason
 		p.Calls.Records.Queue.Add("", r.RungBy(cdr.Clip(by), leg))
 	}

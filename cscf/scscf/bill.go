@@ -12,7 +12,6 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service"
 	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/sipmsg/private"
 	"bellwether/media/relay/session"
 )
 
@@ -24,35 +23,18 @@ import (
 
 const (
 	billGrace  = time.Hour // a set with a record due is stored so much longer than it lives
-	maxReason  = 128       // bytes kept of a Reason
 	maxWorkers = 8
 )
 
-// farewell is how an answered call ends.
+// farewell is how a call ends, with the quality of its audio.
 type farewell struct {
-	at      time.Time
-	by      string // cdr.Caller, cdr.Callee, cdr.Network
-	outcome string
-	reason  string
+	cdr.Ending
 	quality session.Summary
 }
 
 // leaves reads a BYE.
 func leaves(m *sipmsg.Message, answerer bool, now time.Time) *farewell {
-	f := &farewell{at: now, by: cdr.Caller, outcome: cdr.Answered, reason: reasonOf(m), quality: alg.Summary(m, !answerer)}
-	if answerer {
-		f.by = cdr.Callee
-	}
-	return f
-}
-
-// reasonOf is the Reason of a message (RFC 3326).
-func reasonOf(m *sipmsg.Message) string {
-	if m == nil {
-		return ""
-	}
-	v, _ := m.Value(sipmsg.ReasonHeader)
-	return text(v[:min(len(v), maxReason)])
+	return &farewell{cdr.Bye(m, answerer, now), alg.Summary(m, !answerer)}
 }
 
 // due makes a record due for an INVITE, if this half writes it.
@@ -168,23 +150,11 @@ func (l *dialogs) refused(e *dialogSet, half string, status int, m *sipmsg.Messa
 	if !e.billDue() || half != e.BillHalf || !e.Answered.IsZero() {
 		return
 	}
-	switch status {
-	case 401, 407, 422: // the caller tries again with what was missing
-		if len(e.Dialogs) == 0 && len(e.Forks) == 0 && !e.Emergency { // else a phone has rung, or sent early media
-			e.Bill = ""
-			return
-		}
+	if cdr.Repeated(status) && len(e.Dialogs) == 0 && len(e.Forks) == 0 && !e.Emergency { // else a phone has rung, or sent early media
+		e.Bill = ""
+		return
 	}
-	l.bill(e, status, rejection(status, m, now))
-}
-
-// rejection is how a final response other than 2xx ends a call.
-func rejection(status int, m *sipmsg.Message, now time.Time) farewell {
-	outcome := cdr.Refused
-	if status == 487 {
-		outcome = cdr.Cancelled
-	}
-	return farewell{at: now, outcome: outcome, reason: reasonOf(m)}
+	l.bill(e, status, farewell{Ending: cdr.Rejection(status, m, now)})
 }
 
 // parted writes the record of a call that a BYE ended.
@@ -201,11 +171,11 @@ func (l *dialogs) expired(e *dialogSet, now time.Time) {
 	if e.Halves.Orig != "" && e.Answered.IsZero() {
 		l.reportEmergency(e, 408)
 	}
-	l.bill(e, 408, farewell{at: now, by: cdr.Network, outcome: cdr.Refused})
+	l.bill(e, 408, farewell{Ending: cdr.Ending{At: now, By: cdr.Network, Outcome: cdr.Refused}})
 	switch {
 	case !e.billDue() || e.left != nil:
 	case e.unacked:
-		l.bill(e, 200, farewell{at: e.Answered, by: cdr.Network, outcome: cdr.Expired, reason: "no ACK"})
+		l.bill(e, 200, farewell{Ending: cdr.Ending{At: e.Answered, By: cdr.Network, Outcome: cdr.Expired, Reason: "no ACK"}})
 	default:
 		at := e.Heard.Add(dialogLife)
 		if !e.Deadline.IsZero() {
@@ -214,7 +184,7 @@ func (l *dialogs) expired(e *dialogSet, now time.Time) {
 		if at.After(now) {
 			at = now
 		}
-		l.bill(e, 200, farewell{at: at, by: cdr.Network, outcome: cdr.Expired})
+		l.bill(e, 200, farewell{Ending: cdr.Ending{At: at, By: cdr.Network, Outcome: cdr.Expired}})
 	}
 }
 
@@ -237,22 +207,12 @@ func (l *dialogs) bill(e *dialogSet, status int, f farewell) {
 // billFork writes the record of one INVITE.
 func (l *dialogs) billFork(e *dialogSet, invite *fork, status int, f farewell) {
 	_, epoch := l.serves(e)
-	r := cdr.Record{
-		ID: invite.Bill, CallID: e.CallID, From: e.From, To: invite.Called, Caller: cmp.Or(e.Diverter, e.By), Callee: invite.Answerer, Half: e.BillHalf,
-		Start: invite.Started, Answer: invite.Answered, End: f.at, Status: status,
-		Outcome: f.outcome, EndedBy: f.by, Reason: f.reason, Workers: e.Workers, Epoch: epoch, TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut,
-		Emergency: e.Emergency, Dialled: e.Dialled,
+	p := cdr.Proxied{
+		ID: invite.Bill, CallID: e.CallID, From: e.From, To: invite.Called, Caller: cmp.Or(e.Diverter, e.By), Half: e.BillHalf, Dialled: e.Dialled,
+		Start: invite.Started, Status: status, Emergency: e.Emergency, Leg: e.Leg, Workers: e.Workers, Epoch: epoch,
+		TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut, NumbersIn: e.NumbersIn, NumbersOut: e.NumbersOut,
+		Answer: invite.Answered, Callee: invite.Answerer, AnsweredBy: e.AnsweredBy, AfterRinging: e.AfterRinging,
 	}
-	if name, transferred := strings.CutSuffix(e.TrunkIn, private.Outgoing); transferred {
-		r.TrunkIn, r.TrunkOut = "", name
-	}
-	r.SetLeg(e.Leg)
-	r.ICID = invite.ICID
-	r.SetNumbers(e.NumbersIn, e.NumbersOut)
-	if !invite.Answered.IsZero() {
-		r.AnsweredBy, r.AfterRinging = e.AnsweredBy, e.AfterRinging
-		r.Duration = cdr.Seconds(f.at.Sub(invite.Answered))
-	}
-	invite.Bill = ""
-	l.recordWithQuality(e, r, f.quality)
+	p.Leg.ICID, invite.Bill = invite.ICID, ""
+	l.recordWithQuality(e, p.Record().Close(f.Ending), f.quality)
 }

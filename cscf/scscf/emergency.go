@@ -66,9 +66,9 @@ func (l *dialogs) heardEmergency(e *dialogSet, resp *sipmsg.Message) {
 // reportEmergency reports the final status of an emergency call, or with 0 its beginning.
 func (l *dialogs) reportEmergency(e *dialogSet, status int) {
 	if e.Emergency && l.c.cfg.Emergency != nil {
-		l.c.cfg.Emergency(cdr.Record{
+		l.c.cfg.Emergency(cdr.Proxied{
 			CallID: e.CallID, From: e.From, To: e.Called, Caller: e.By, Start: e.Started, Status: status,
 			TrunkIn: e.TrunkIn, TrunkOut: e.TrunkOut, Emergency: true,
-		})
+		}.Record())
 	}
 }

@@ -113,7 +113,7 @@ func (l *dialogs) concludeFork(e *dialogSet, m *sipmsg.Message, now time.Time) b
 			f.Bill = cdr.NewID()
 		}
 	case f.Bill != "":
-		l.billFork(e, f, status, rejection(status, m, now))
+		l.billFork(e, f, status, farewell{Ending: cdr.Rejection(status, m, now)})
 	}
 	return true
 }

@@ -172,7 +172,7 @@ func (l *dialogs) bye(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 	}
 	f := leaves(m, answerer, now)
 	if l.c.byNetwork(m) {
-		f.by = cdr.Network
+		f.By = cdr.Network
 	}
 	l.endSession(e, d, f)
 	if d.Callee = (endpoint{}); e.Halves.empty() && e.Cause == "" { // what lingers stays small
@@ -184,7 +184,7 @@ func (l *dialogs) bye(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 // endSession ends the session of a dialog, and with the last one the call.
 func (l *dialogs) endSession(e *dialogSet, d *dialog, f *farewell) {
 	d.Confirmed, d.Ended = false, true
-	d.Until = later(d.Until, f.at.Add(lingerLife))
+	d.Until = later(d.Until, f.At.Add(lingerLife))
 	if e.confirmed() {
 		return
 	}

@@ -7,7 +7,6 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/service/notifier"
-	"bellwether/cscf/service/notifier/document"
 )
 
 // lamps lists the calls of a subscriber as a watcher may see them.
@@ -41,14 +40,12 @@ func (l *dialogs) setsOf(impi string) []*dialogSet {
 // of two users do not tell who talks to whom.
 func (e *dialogSet) lamp(st *state.State, half, phase string) notifier.Dialog {
 	id := hashOf(e.CallID, half+strconv.FormatUint(e.Branch, 36)).short()
-	d := notifier.Dialog{ID: strconv.FormatUint(id, 36), State: document.Early, Recipient: half == Terminating}
-	if phase == Confirmed {
-		d.State = document.Confirmed
-	} else if d.Recipient && e.UAC.Public {
-		callee, _ := st.Subscription(e.Callee)
-		d.Remote, d.RemoteName, d.LocalName = e.By, st.NameOf(e.By), callee.Name
+	var caller string
+	if e.UAC.Public {
+		caller = e.By
 	}
-	return d
+	callee, _ := st.Subscription(e.Callee)
+	return notifier.Lamp(st, strconv.FormatUint(id, 36), half == Terminating, phase == Confirmed, caller, callee.Name)
 }
 
 // indexUsers adds a set to the index by user if there is one, or with -1 removes it.

@@ -34,10 +34,7 @@ func (l *dialogs) billMember(e *dialogSet, status int) {
 		return
 	}
 	_, epoch := l.serves(e)
-	end := rejection(status, nil, time.Now())
-	l.c.records.Put(cdr.Record{
-		ID: e.MemberBill, CallID: e.CallID, From: e.From, To: e.Called, Start: e.Started, End: end.at,
-		Status: status, Outcome: end.outcome, Workers: e.Workers, Epoch: epoch,
-	}.RungBy(e.RingGroup, e.Leg), true)
+	p := cdr.Proxied{ID: e.MemberBill, CallID: e.CallID, From: e.From, To: e.Called, Start: e.Started, Status: status, Workers: e.Workers, Epoch: epoch}
+	l.c.records.Put(p.Record().Close(cdr.Rejection(status, nil, time.Now())).RungBy(e.RingGroup, e.Leg), true)
 	e.MemberBill = ""
 }

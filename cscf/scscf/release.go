@@ -160,7 +160,7 @@ func (l *dialogs) release(k hash, e *dialogSet, cause string, now time.Time, sto
 	for i := range e.Dialogs {
 		if d := &e.Dialogs[i]; d.Confirmed {
 			d.ByeDue = e.addressable(k, d)
-			l.endSession(e, d, &farewell{at: now, by: cdr.Network, outcome: cdr.Answered, reason: e.Cause})
+			l.endSession(e, d, &farewell{Ending: cdr.Ending{At: now, By: cdr.Network, Outcome: cdr.Answered, Reason: e.Cause}})
 		}
 	}
 	if e.released.IsZero() {
@@ -169,7 +169,7 @@ func (l *dialogs) release(k hash, e *dialogSet, cause string, now time.Time, sto
 		if e.Halves.Orig != "" {
 			l.reportEmergency(e, 487)
 		}
-		l.bill(e, 487, farewell{at: now, outcome: cdr.Cancelled, reason: e.Cause})
+		l.bill(e, 487, farewell{Ending: cdr.Ending{At: now, Outcome: cdr.Cancelled, Reason: e.Cause}})
 		l.clear(e)
 	}
 	l.settle(k, e, now, keeping{safe: stored})
@@ -257,7 +257,7 @@ func (c *CSCF) sendOwn(layer *transaction.Layer, m *sipmsg.Message, done func(re
 
 // byNetwork reports whether a BYE is the release by an S-CSCF or the IBCF.
 func (c *CSCF) byNetwork(m *sipmsg.Message) bool {
-	if !release.IsCause(reasonOf(m)) {
+	if !release.IsCause(cdr.ReasonOf(m)) {
 		return false
 	}
 	var origin sipmsg.Via

@@ -20,7 +20,7 @@ func TestABusyPNEndsTheRecordOfACallWithoutABYE(t *testing.T) {
 		p.Queue.Open(store)
 		final := func(callID string, status int, at time.Time) {
 			invite := request("INVITE", callID, "a", "")
-			p.Queue.Add(DialogID(callID, "a", "b"), RecordOf(invite, invite.Response(status, "", "b"), &Half{Started: at}, "", "pn", at))
+			p.Queue.Add(DialogID(callID, "a", "b"), recordOf(invite, invite.Response(status, "", "b"), &Half{Started: at}, "", "pn", at))
 		}
 		final("forgotten", 200, time.Now().Add(-callTimeout))
 		final("busy", 486, time.Now())

@@ -17,6 +17,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/charging"
 	"bellwether/cscf/report/failure"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/service/replace"
 	"bellwether/cscf/sipmsg"
@@ -246,7 +247,8 @@ func (cs *Calls) InCall(m *sipmsg.Message, from transaction.Peer) {
 		CallerSide: DialogID(m.CallID(), m.FromTag(), m.ToTag()), CalleeSide: DialogID(m.CallID(), m.ToTag(), m.FromTag()),
 	} {
 		if method == "BYE" {
-			e := ending{At: time.Now(), By: [...]string{cdr.Caller, cdr.Callee}[requester], Reason: cdr.Clip(m.Top(sipmsg.ReasonHeader))}
+			bye := cdr.Bye(m, side(requester) == CalleeSide, time.Now())
+			e := ending{At: bye.At, By: bye.By, Reason: bye.Reason}
 			if release.IsCause(e.Reason) && !transport.IsPhone(from) {
 				e.By = cdr.Network
 			}
@@ -365,4 +367,32 @@ func (cs *Calls) Record(dialog string, r cdr.Record) {
 	if last := cs.halves.emergencies; r.Emergency {
 		cs.halves.emergencies = append(last[max(0, len(last)+1-maxEmergencies):], r)
 	}
+}
+
+// Proxied returns what a half knows of its INVITE at the first final response.
+func (h *Half) Proxied(invite, resp *sipmsg.Message, pn chord.Peer, now time.Time) cdr.Proxied {
+	p := cdr.Proxied{
+		ID: cdr.NewID(), CallID: cdr.Clip(invite.CallID()), From: cdr.Clip(invite.URIIn(sipmsg.From)), To: cdr.Clip(invite.RequestURI()), Caller: cdr.Clip(h.From),
+		Half: "orig", Start: h.Started, Status: resp.Status(), Emergency: h.Emergency || emergency.IsAlternative(resp), Workers: []string{string(pn)},
+		TrunkOut: TrunkOf(resp), NumbersIn: cdr.NumbersOf(invite), NumbersOut: cdr.NumbersOf(resp),
+	}
+	if h.User == "" {
+		p.TrunkIn = TrunkOf(invite)
+	}
+	if p.Status < 300 {
+		p.Answer, p.AnsweredBy = now, cmp.Or(cdr.AnsweredBy(resp), cdr.CalledBy(invite))
+	}
+	return p
+}
+
+// RecordOf returns the record of what Proxied has returned. That of an answered call stays open.
+func (h *Half) RecordOf(p cdr.Proxied, resp *sipmsg.Message, now time.Time) cdr.Record {
+	if !p.Answer.IsZero() {
+		return p.Record()
+	}
+	end := cdr.Rejection(p.Status, resp, now)
+	if end.Outcome == cdr.Cancelled {
+		end.Reason = h.cancelReason()
+	}
+	return p.Record().Close(end)
 }

@@ -10,7 +10,6 @@ import (
 	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/pn/peers"
 	"bellwether/cscf/service/notifier"
-	"bellwether/cscf/service/notifier/document"
 	"bellwether/cscf/service/registration"
 	"bellwether/ha"
 	"bellwether/ha/chord"
@@ -113,16 +112,10 @@ func (o ownPhones) Registration(aor string) (reg notifier.Registration) {
 func (o ownPhones) Dialogs(aor, _ string) (all []notifier.Dialog) {
 	o.calls.sipMu.Lock()
 	defer o.calls.sipMu.Unlock()
+	st := o.calls.dir.State()
 	for _, h := range o.calls.halves.byUser[aor] {
-		d := notifier.Dialog{ID: h.ID, State: document.Early, Recipient: h.Side == CalleeSide, Remote: h.Remote}
-		if h.State == confirmed {
-			d.State, d.Remote = document.Confirmed, ""
-		}
-		if st := o.calls.dir.State(); d.Remote != "" {
-			d.LocalName, d.RemoteName = st.NameOf(aor), st.NameOf(d.Remote)
-		}
 		if !h.gone() {
-			all = append(all, d)
+			all = append(all, notifier.Lamp(st, h.ID, h.Side == CalleeSide, h.State == confirmed, h.Remote, st.NameOf(aor)))
 		}
 	}
 	return all

@@ -8,9 +8,6 @@ import (
 	"time"
 
 	"bellwether/cscf/report/cdr"
-	"bellwether/cscf/service/emergency"
-	"bellwether/cscf/sipmsg"
-	"bellwether/cscf/sipmsg/private"
 	"bellwether/ha"
 )
 
@@ -97,34 +94,7 @@ func DialogID(callID, callerTag, calleeTag string) string {
 	return cdr.Clip(callID) + " " + cdr.Clip(callerTag) + " " + cdr.Clip(calleeTag)
 }
 
-// RecordOf returns the record of a caller's half at the first final response. callee may be "".
-func RecordOf(invite, resp *sipmsg.Message, h *Half, callee, pn string, now time.Time) cdr.Record {
-	from, _ := invite.From()
-	r := cdr.Record{
-		ID: cdr.NewID(), CallID: cdr.Clip(invite.CallID()), From: cdr.Clip(from.URI), To: cdr.Clip(invite.RequestURI()), Caller: cdr.Clip(h.From),
-		Half: "orig", Start: h.Started, Status: resp.Status(), Workers: []string{pn}, TrunkOut: TrunkOf(resp),
-		Emergency: h.Emergency || emergency.IsAlternative(resp),
-	}
-	if name, transferred := strings.CutSuffix(TrunkOf(invite), private.Outgoing); h.User == "" && transferred {
-		r.TrunkOut = name
-	} else if h.User == "" {
-		r.TrunkIn = name
-	}
-	if r.TrunkIn != "" || r.TrunkOut != "" {
-		r.SetNumbers(cdr.NumbersOf(invite), cdr.NumbersOf(resp))
-	}
-	switch {
-	case r.Status == 487:
-		r.End, r.Outcome, r.Reason = now, cdr.Cancelled, h.cancelReason()
-	case r.Status >= 300:
-		r.End, r.Outcome = now, cdr.Refused
-	default:
-		r.Answer, r.Callee, r.AnsweredBy = now, cdr.Clip(callee), cmp.Or(cdr.AnsweredBy(resp), cdr.CalledBy(invite))
-	}
-	return r
-}
-
-// Add takes a record of recordOf.
+// Add takes a record of Half.RecordOf.
 func (c *Queue) Add(dialog string, r cdr.Record) {
 	if c == nil {
 		return
@@ -190,14 +160,11 @@ func (c *Queue) end(dialog string, e ending) {
 	if !ok {
 		return
 	}
-	if r.End.IsZero() {
-		r.End = r.Answer
+	end := cdr.Ending{At: e.At, By: e.By, Outcome: cdr.Answered, Reason: e.Reason}
+	if e.By == noBye.By && e.Reason == "" {
+		end.At, end.Outcome = cmp.Or(r.End, r.Answer), cdr.Expired
 	}
-	r.EndedBy, r.Reason, r.Outcome = e.By, e.Reason, cdr.Expired
-	if e.By != cdr.Network || e.Reason != "" {
-		r.Outcome, r.End = cdr.Answered, e.At
-	}
-	r.Duration = cdr.Seconds(r.End.Sub(r.Answer))
+	r = r.Close(end)
 	r.LossPercent, r.JitterMS, r.MOS, r.NoSoundFrom = e.audio.LossPercent, e.audio.JitterMS, e.audio.MOS, e.audio.NoSoundFrom
 	delete(c.open, dialog)
 	c.finish(r)

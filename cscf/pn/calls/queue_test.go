@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
+	"bellwether/ha/chord"
 )
 
 func request(method, callID, fromTag, toTag string) *sipmsg.Message {
@@ -43,7 +44,7 @@ func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
 	}
 	final := func(callID string, status int) {
 		invite := request("INVITE", callID, "a", "")
-		c.Add(DialogID(callID, "a", "b"), RecordOf(invite, invite.Response(status, "", "b"), &Half{User: "sip:alice@example.org", Started: start}, "sip:bob@example.org", "pn", start.Add(time.Second)))
+		c.Add(DialogID(callID, "a", "b"), recordOf(invite, invite.Response(status, "", "b"), &Half{User: "sip:alice@example.org", Started: start}, "sip:bob@example.org", "pn", start.Add(time.Second)))
 	}
 	want := func(want ...string) {
 		t.Helper()
@@ -97,4 +98,10 @@ func TestEachCallHasOneRecordOverRestarts(t *testing.T) {
 	restart()
 	c.bye(DialogID("8", "a", "b"), ending{At: end, By: cdr.Caller})
 	want("7 refused  0", "8 answered caller 60")
+}
+
+func recordOf(invite, resp *sipmsg.Message, h *Half, callee string, pn chord.Peer, now time.Time) cdr.Record {
+	p := h.Proxied(invite, resp, pn, now)
+	p.Callee = callee
+	return h.RecordOf(p, resp, now)
 }

@@ -26,7 +26,7 @@ type side struct {
 }
 
 func sides(key string, n int) (all []*side) {
-	clock := new(int64)
+	clock := new(int64(1))
 	for i := range n {
 		all = append(all, &side{key, uint32(i + 1), map[string]chord.Record{}, clock})
 	}

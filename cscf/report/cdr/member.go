@@ -1,7 +1,6 @@
 package cdr
 
 import (
-	"slices"
 	"strings"
 
 	"bellwether/cscf/sipmsg/private"
@@ -21,8 +20,7 @@ func (r Record) RungBy(identity string, l private.Leg) Record {
 // MemberMissed reports whether a member's response, after a CANCEL with a Reason or "", is due such a
 // leg. As in a phone's own list, a call that was completed elsewhere is not (RFC 3326 §3.1).
 func MemberMissed(status int, cancelReason string) bool {
-	again := slices.Contains([]int{401, 407, 422}, status)
-	return status >= 400 && !again && !strings.HasPrefix(cancelReason, "SIP;cause=200")
+	return status >= 400 && !Repeated(status) && !strings.HasPrefix(cancelReason, "SIP;cause=200")
 }
 
 // LacksCaller reports whether a call is only legs of RungBy: the caller's record follows when it ends.

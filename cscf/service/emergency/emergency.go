@@ -7,7 +7,6 @@
 package emergency
 
 import (
-	"strings"
 	"time"
 
 	"bellwether/controller/state"
@@ -45,15 +44,11 @@ func IsAlternative(resp *sipmsg.Message) bool {
 func RecordRefusal(st *state.State, records *charging.Spool, report func(cdr.Record), invite *sipmsg.Message, caller string, status int) {
 	g, _ := st.Group(records.Group)
 	now := time.Now()
-	clip := func(s string) string { return strings.Clone(strings.ToValidUTF8(s[:min(len(s), cdr.MaxText)], "?")) }
 	from, _ := invite.From()
-	r := cdr.Record{
-		ID: cdr.NewID(), CallID: clip(invite.CallID()), From: clip(from.URI), To: clip(invite.RequestURI()), Caller: clip(caller), Half: "orig",
-		Start: now, End: now, Status: status, Outcome: cdr.Refused, Workers: []string{g.Serving}, Epoch: g.Epoch, Emergency: true, ICID: cdr.NewICID(),
-	}
-	if status == 487 {
-		r.Outcome = cdr.Cancelled
-	}
+	r := cdr.Proxied{
+		ID: cdr.NewID(), CallID: cdr.Clip(invite.CallID()), From: cdr.Clip(from.URI), To: cdr.Clip(invite.RequestURI()), Caller: cdr.Clip(caller), Half: "orig",
+		Start: now, Status: status, Emergency: true, Leg: private.Leg{ICID: cdr.NewICID()}, Workers: []string{g.Serving}, Epoch: g.Epoch,
+	}.Record().Close(cdr.Rejection(status, nil, now))
 	if report != nil {
 		report(r)
 	}
