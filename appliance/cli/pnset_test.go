@@ -26,7 +26,7 @@ func TestCommandsTakeAndShowTheNameOfAPN(t *testing.T) {
 		shellStep{"pn set paris --name x", `no PN "paris"`, Failed},
 		shellStep{"pn join --name no_name --address 127.0.0.1 " + strings.TrimSpace(run(t, Hooks{}, "", "pn", "token", "--dir", dir).out), "--name: ", Usage},
 		shellStep{"pn list", "munich south up", OK},
-		shellStep{"trunk add own --pn munich --server " + pnAddress(3).String(), "own", OK},
+		shellStep{"trunk add own --pn munich --server " + pnAddress(3).String(), "emergency calls of PN berlin", OK},
 		shellStep{"trunk list", "own munich", OK},
 		shellStep{"trunk list --json", `"pn_name": "munich"`, OK},
 		shellStep{"trunk set own --pn " + pnAddress(1).String(), "own", OK},

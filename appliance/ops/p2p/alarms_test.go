@@ -137,7 +137,7 @@ func TestAPNThatIsDownIsSentOnce(t *testing.T) {
 		w.pns[3].stop()
 		w.hears(3*time.Minute, "raised node_down:10.4.0.1:7500 PN ship is down")
 		w.pns[0].change(t, w.pns[3].to(api.RemovePNOp))
-		w.hears(30*time.Second, "ended node_down:10.4.0.1")
+		w.hears(30*time.Second, "ended node_down:10.4.0.1:7500 PN ship is down")
 	})
 }
 

@@ -36,6 +36,14 @@ func (a *Admin) network() string {
 	return "cluster"
 }
 
+// withPNNames returns a text with the names of a ring's PNs in place of their addresses.
+func (a *Admin) withPNNames(text string) string {
+	if a.Ring == nil {
+		return text
+	}
+	return a.Ring.Names.In(text)
+}
+
 // setSite stages where a trunk runs and who shares it, and returns its words for the audit log.
 func (a *Admin) setSite(ctx context.Context, s api.TrunkSettings) (text string, err error) {
 	site := dialplan.Site{PN: s.PN, Share: s.Share, ShareEmergency: s.ShareEmergency}

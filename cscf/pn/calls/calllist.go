@@ -122,7 +122,7 @@ func (cs *Calls) Stats() Stats {
 	s.Emergency = slices.DeleteFunc(slices.Clone(cs.halves.emergencies), func(r cdr.Record) bool { return time.Since(r.Start) > 10*time.Minute })
 	for invite, pending := range cs.halves.pending {
 		if h := pending.Halves[CallerSide]; h != nil && h.Emergency && h.Invite != nil {
-			s.Emergency = append(s.Emergency, unanswered(invite, h))
+			s.Emergency = append(s.Emergency, h.unanswered(invite).Record())
 		}
 	}
 	return s

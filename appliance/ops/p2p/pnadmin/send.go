@@ -68,6 +68,7 @@ func (s *Source) sendTo(ctx context.Context, to targets) {
 	defer cancel()
 	sender := notify.New(s.cfg.Self, notify.Targets(s.cfg.Machine, s.cfg.Self, to.webhook, to.syslog), s.cfg.Log)
 	wg.Go(func() { sender.Run(ctx) })
+	known := api.PNNames{} // also of the PNs that are gone, for the ends of their alarms
 	for surveyed := ""; s.targets() == to && ctx.Err() == nil; cadence.Sleep(ctx, time.Second) {
 		now, names := time.Now(), s.pn.Directory.Names()
 		_, down := s.pn.Peers.SuperNodes()
@@ -75,7 +76,8 @@ func (s *Source) sendTo(ctx context.Context, to targets) {
 			surveyed = members
 			s.survey.ask()
 		}
+		maps.Copy(known, names)
 		alarms := slices.AppendSeq(s.ownAlarms(now), maps.Values(s.sending.dutyTo(to).sent))
-		sender.See(s.cfg.Domain, withNames(alarms, names), s.cfg.Self, nil, now)
+		sender.See(s.cfg.Domain, withNames(alarms, known), s.cfg.Self, nil, now)
 	}
 }
