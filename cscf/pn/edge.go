@@ -144,10 +144,11 @@ func (p *PN) deliver(m *sipmsg.Message, t flowtoken.Token) (transaction.Peer, bo
 	}
 	// A phone without a NAT takes the datagrams of another PN, and some NATs let them in.
 	flow := sipmsg.Flow{Transport: t.Transport, Remote: t.Remote, Conn: t.Conn}
-	if !t.Remote.IsValid() {
-		flow = transport.Inner(t.Conn)
-	} else if !p.sockets.Has(flow) {
+	switch inner := !t.Remote.IsValid(); {
+	case inner && t.PN != p.self && m.ToTag() != "", !inner && !p.sockets.Has(flow): // this PN's own agents do not know that dialog
 		return transaction.Peer{}, false
+	case inner:
+		flow = transport.Inner(t.Conn)
 	}
 	if hub, ok := p.detour(m, t); ok {
 		return hub, true

@@ -201,27 +201,24 @@ func (w *worker) charge(ctx context.Context, records []cdr.Record) error {
 	case w.charging.Load() >= maxCharging:
 		return errors.New("the node cannot write call records to disk")
 	}
-	var wg sync.WaitGroup
-	var lost atomic.Bool
+	written := make(chan bool, len(records))
 	for _, r := range records {
-		wg.Add(1)
 		w.charging.Add(1)
 		var attempted atomic.Bool // a full queue reports a record as written without asking for it
 		env.Charge(r, func() bool { attempted.Store(true); return true }, func() {
-			lost.CompareAndSwap(false, !attempted.Load())
 			w.charging.Add(-1)
-			wg.Done()
+			written <- attempted.Load()
 		})
 	}
-	written := make(chan struct{})
-	go func() { wg.Wait(); close(written) }()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-written:
-	}
-	if lost.Load() {
-		return errors.New("the node's call record queue is full")
+	for range records {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case ok := <-written:
+			if !ok {
+				return errors.New("the node's call record queue is full")
+			}
+		}
 	}
 	return nil
 }

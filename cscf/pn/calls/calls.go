@@ -62,7 +62,8 @@ type Calls struct {
 
 	sipMu  *sync.Mutex
 	halves halves
-	claims map[string]claim // by room
+	claims map[string]claim   // by room
+	owed   map[string]owedBye // by dialog
 }
 
 // Load reads what the journal has of calls and lamps, and has the other PNs' queries about them
@@ -70,7 +71,7 @@ type Calls struct {
 func Load(ctx context.Context, wg *sync.WaitGroup, cfg Config) *Calls {
 	cs := &Calls{
 		Records: cfg.Records, cfg: cfg, self: cfg.Self, ctx: ctx, wg: wg, peers: cfg.Peers, dir: cfg.Directory, sealer: cfg.Sealer, alg: cfg.ALG, sipMu: cfg.Lock,
-		claims: map[string]claim{},
+		claims: map[string]claim{}, owed: map[string]owedBye{},
 	}
 	cs.loadLamps()
 	cs.loadHalves()

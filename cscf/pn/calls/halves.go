@@ -255,6 +255,7 @@ func (cs *Calls) InCall(m *sipmsg.Message, from transaction.Peer) {
 			if transport.IsMedia(from.Flow) && m.IsRequest() { // the IBCF has ended the trunk's session already
 				e.audio = alg.Summary(m, side(requester) == CallerSide)
 			}
+			cs.noteBye(id, m, side(requester))
 			cs.endCall(id, e)
 			continue
 		}

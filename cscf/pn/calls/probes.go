@@ -85,6 +85,7 @@ func (cs *Calls) answerEnding(dialog []byte) (ending, error) {
 func (cs *Calls) sweepHalves() {
 	for cadence.Sleep(cs.ctx, sweepInterval) {
 		cs.cfg.Post(func() {
+			cs.repeatByes()
 			for invite, in := range cs.halves.pending {
 				if in.Request.Finished() { // without a response
 					cs.inviteEnded(invite)

@@ -223,17 +223,10 @@ func (dir *Directory) editsWith(key string, changes []chord.Record) []chord.Reco
 	// The records of a new holder have new names, and those of a former one are not read again.
 	succession := slices.ContainsFunc(changes, func(r chord.Record) bool { return isNamed(r.Name, holderName) || isNamed(r.Name, formerName) })
 	records := editsFor(key, dir.peers.Ring.Copy(key).Records, changes, dir.writer(), time.Now(), func(kind *recordKind) bool {
-		return succession || kind == routeKind && dir.reachesAll() // routes come by the thousand
+		return succession || kind == routeKind && dir.ReachesAll() // routes come by the thousand
 	})
 	if len(records) > 0 {
 		dir.plan.holders.Store(true)
 	}
 	return records
-}
-
-// reachesAll reports whether no PN of the ring is known to be down.
-func (dir *Directory) reachesAll() bool {
-	up, down := dir.peers.All()
-	return len(down) == 0 && !dir.peers.Ring.Copy("").CutOff &&
-		!slices.ContainsFunc(dir.ordinaryNodes(), func(pn chord.Peer) bool { return !slices.Contains(up, pn) })
 }

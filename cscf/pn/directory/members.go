@@ -120,3 +120,10 @@ func (dir *Directory) CheckTrunkPN(ctx context.Context, pn string) error {
 	}
 	return nil
 }
+
+// ReachesAll reports whether no PN of the ring is known to be down.
+func (dir *Directory) ReachesAll() bool {
+	up, down := dir.peers.All()
+	return len(down) == 0 && !dir.peers.Ring.Copy("").CutOff &&
+		!slices.ContainsFunc(dir.ordinaryNodes(), func(pn chord.Peer) bool { return !slices.Contains(up, pn) })
+}

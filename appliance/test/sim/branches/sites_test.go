@@ -18,6 +18,9 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
 	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/pn/peers"
+	"bellwether/ha/chord"
 )
 
 // addAt adds a user who belongs to a site.
@@ -239,5 +242,31 @@ func TestAHealKeepsBothSidesChangesAndListsAConflict(t *testing.T) {
 		if left := conflicts(); len(left) > 0 {
 			f.Errorf("the acknowledgement leaves %+v", left)
 		}
+	})
+}
+
+func TestAPNThatWasCutOffLearnsOfACallbackAndOfAByeAtTheHeal(t *testing.T) {
+	simulate(t, 2, 0, 1, func(f *firm) {
+		hq, south := f.branches[0], f.branches[1]
+		south.provider("own", munich)
+		f.must(hq.store(state.Extension{Number: "70", Room: &state.Room{}}.Put()))
+		time.Sleep(time.Second)
+		first, second := f.connect(hq.desks[0], &desk{user: "70"}), f.connect(south.desks[0], &desk{user: "70"})
+		first.hangUp()
+		f.cutOff(south)
+		second.hangUp()
+		f.must(failure(south.desks[0].call("sip:112@" + domain)))
+		f.net.Restore()
+		f.within(40*time.Second, func() error { // the media server itself waits for a minute, and on hold for ten
+			callbacks, mixer := hq.Trunks.Report(trunkstatus.Query{}).Callbacks, ""
+			reply, err := peers.AskOne[bool](f.Context(), hq.Peers, chord.Peer(hq.peer()), "room", "70")
+			if reply {
+				mixer = hq.String()
+			}
+			if len(callbacks) != 1 || mixer != "" || err != nil {
+				return fmt.Errorf("the callbacks are %v, and the room is mixed by %q, %v", callbacks, mixer, err)
+			}
+			return nil
+		})
 	})
 }
