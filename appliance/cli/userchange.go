@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -134,7 +135,7 @@ func (a *app) userAdd() *cobra.Command {
 			if err != nil {
 				return late(err, changeIn)
 			}
-			account := provisioning.AccountOf(st, impi, nil, password)
+			account := provisioning.AccountOf(st, impi, nil, password, f.details.Site)
 			return a.printChangedUser(changedUser{impi, u.Name, &account, provisioning.Notes(result)}, "is added")
 		}),
 	}
@@ -201,7 +202,7 @@ func (a *app) setUser(ctx context.Context, c *api.Client, name string, f *userFl
 		out.Name = *f.name
 	}
 	if newPassword {
-		account := provisioning.AccountOf(st, old.IMPI, old.Identities, provisioning.NewPassword())
+		account := provisioning.AccountOf(st, old.IMPI, old.Identities, provisioning.NewPassword(), cmp.Or(f.details.Site, old.Site))
 		out.Account = &account
 		algorithms.SetPassword(&u.NewSubscriber, account.Password)
 	}

@@ -28,16 +28,17 @@ type Account struct {
 }
 
 // AccountOf returns that of a subscriber. In a ring the server is the PN that has answered.
-func AccountOf(st api.Status, impi string, identities []api.Identity, password string) Account {
+func AccountOf(st api.Status, impi string, identities []api.Identity, password, site string) Account {
 	a := Account{User: api.ShortName(impi), Password: password, Domain: st.Domain, Servers: []string{}}
 	if i := slices.IndexFunc(identities, func(id api.Identity) bool { return !id.Barred && strings.HasPrefix(id.URI, "sip:") }); i >= 0 {
 		if user := api.ShortName(strings.TrimPrefix(identities[i].URI, "sip:")); user != a.User {
 			a.User, a.AuthName = user, a.User
 		}
 	}
+	pns := pnsOf(st, site)
 	for _, n := range st.Nodes {
 		switch {
-		case n.Service == "", n.Leaving, st.Ring != nil && n.Name != st.Node:
+		case n.Service == "", n.Leaving, st.Ring != nil && !slices.Contains(pns, n.Address):
 		case n.SIPPort == 0 || n.SIPPort == 5060:
 			a.Servers = append(a.Servers, n.Service)
 		default:
@@ -45,6 +46,20 @@ func AccountOf(st api.Status, impi string, identities []api.Identity, password s
 		}
 	}
 	return a
+}
+
+// pnsOf returns the addresses of the PNs of a site, which may be named by one of them. For "" that is the PN which answers.
+func pnsOf(st api.Status, site string) (pns []string) {
+	if st.Ring == nil || site == "" {
+		return []string{st.Node}
+	}
+	named := st.PNNames().Address(site)
+	for _, pn := range st.Ring.PNs {
+		if pn.Address == named || strings.EqualFold(pn.Site, site) {
+			pns = append(pns, pn.Address)
+		}
+	}
+	return pns
 }
 
 // Rows returns labels and values for people, without the empty ones.

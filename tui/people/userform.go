@@ -162,7 +162,7 @@ func add(st api.Status) form.Form {
 				return nil, err
 			}
 			said := slices.Concat([]string{provisioning.Label(s.IMPI, s.Name) + " is added"}, provisioning.Notes(result), remarks(ctx, c, s, domain))
-			return added{strings.Join(said, "; "), provisioning.AccountOf(st, s.IMPI, s.Identities, made)}, nil
+			return added{strings.Join(said, "; "), provisioning.AccountOf(st, s.IMPI, s.Identities, made, u.Details.Site)}, nil
 		},
 		Done: func(result any) []view.Ask {
 			a := result.(added)

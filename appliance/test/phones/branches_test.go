@@ -3,10 +3,12 @@
 package phones
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -80,6 +82,7 @@ func TestAFirmWithFiveBranches(t *testing.T) {
 	}
 	plant.operate(t, "settings set dial.country DE", "trunk add acme --server "+providerAddr+" --number "+staticNumber,
 		"route add any --trunk acme", "route add "+staticNumber+" --user "+plant.desks[0].user)
+	hq.operate(t, "pn set "+plant.Public.String()+" --name plant --area-code 030", "user add 1009 --site plant --password-stdin", "group set 60 --members 1001")
 	greeting := writeFile(t, t.TempDir(), "greeting.wav", toneFile(greetingHz, g711.Rate/2))
 	hq.operate(t, "voicemail set "+ship.desks[1].user+" --ring 5s --greeting "+greeting)
 	for _, b := range firm {
@@ -116,6 +119,12 @@ func TestAFirmWithFiveBranches(t *testing.T) {
 		caller.leaveMessage(t, away)
 		mediaSystem{flags: ship.socket()}.awaitMessages(t, away, 1)
 	})
+	step(t, "a new phone of a cut-off site calls, and both sides change a group", func(t *testing.T) {
+		ns, server := plant.NewHost(t, 29)
+		converse(t, speaker{listener: startListener(t, ns, account{"1009", e2e.Password, server.String(), "udp"}, 2500), hz: 2500}, plant.desks[0])
+		hq.operate(t, "group set 60 --members 1001,1002 --name Sales")
+		plant.operate(t, "group set 60 --ring 30s --name Shop")
+	})
 	step(t, "their PNs restart", func(t *testing.T) {
 		sites.Kill(plant.Site, ship.Site)
 		must(t, plant.Run())
@@ -131,5 +140,13 @@ func TestAFirmWithFiveBranches(t *testing.T) {
 		}
 		mediaSystem{flags: hq.socket()}.awaitMessages(t, ship.desks[1].user, 1)
 		acrossBranches(t)
+		eventually.NoError(t, timeout, func() error {
+			groups, _ := exec.Command(e2e.Binary(t), append(ship.socket(), "group", "list")...).CombinedOutput()
+			alarms, _ := exec.Command(e2e.Binary(t), append(hq.socket(), "alarm", "list")...).CombinedOutput()
+			if !regexp.MustCompile(`Shop.*1002`).Match(groups) || !bytes.Contains(groups, []byte("30s")) || !bytes.Contains(alarms, []byte(`"Shop" is in force, and not "Sales"`)) {
+				return fmt.Errorf("the groups are\n%s\nand the alarms\n%s", groups, alarms)
+			}
+			return nil
+		})
 	})
 }

@@ -145,9 +145,20 @@ func (dir *Directory) editedKeys() (keys []string) {
 	return slices.Compact(keys)
 }
 
-// Conflicts returns those of the keys that this PN owns.
+// conflictsMaxAge is how long a list of conflicts is used again, unless this PN stores an edit.
+const conflictsMaxAge = 10 * time.Second
+
+type conflictList struct {
+	all []Conflict
+	at  time.Time
+}
+
+// Conflicts returns those of the keys that this PN owns. The caller must not change them.
 func (dir *Directory) Conflicts() (all []Conflict) {
 	<-dir.peers.Entered
+	if last := dir.conflicts.Load(); last != nil && time.Since(last.at) < conflictsMaxAge {
+		return last.all
+	}
 	listed := func(user string) listing {
 		return listingIn(dir.State(), "sip:"+userPart(user)+"@"+dir.cfg.Home.Domain)
 	}
@@ -156,6 +167,7 @@ func (dir *Directory) Conflicts() (all []Conflict) {
 		all = append(all, conflictsOf(key, stored, listed)...)
 	}
 	slices.SortFunc(all, func(a, b Conflict) int { return cmp.Or(cmp.Compare(a.What, b.What), cmp.Compare(a.ID, b.ID)) })
+	dir.conflicts.Store(&conflictList{all, time.Now()})
 	return all
 }
 
@@ -201,6 +213,7 @@ func (dir *Directory) amend(key string, changes func(stored []chord.Record) []ch
 	stored, _ := dir.peers.Ring.Get(key) // it is for the next owner
 	if records := changes(stored); len(records) > 0 {
 		dir.peers.Ring.Put(key, records, func(err error) { done <- err })
+		dir.conflicts.Store(nil)
 	} else {
 		done <- nil
 	}

@@ -51,11 +51,12 @@ type Directory struct {
 	ctx   context.Context
 	peers *peers.Peers
 
-	st       atomic.Pointer[state.State]
-	plan     plan
-	unlisted unlisted
-	copies   copies
-	editing  sync.Mutex // held from the reading of a record's edits to the writing of the next
+	st        atomic.Pointer[state.State]
+	plan      plan
+	unlisted  unlisted
+	copies    copies
+	conflicts atomic.Pointer[conflictList]
+	editing   sync.Mutex // held from the reading of a record's edits to the writing of the next
 }
 
 // New returns a Directory that works until ctx ends. Load and Run must follow.

@@ -51,6 +51,7 @@ var (
 	trunkKind     = &recordKind{what: "the trunk %s", decoded: reflect.TypeFor[storedTrunk](), valid: validTrunk}
 	routeKind     = &recordKind{what: "the route %s", decoded: reflect.TypeFor[state.Route]()}
 	settingKind   = &recordKind{what: "the setting %s"}
+	webhookKind   = &recordKind{what: "the setting %s", secret: true}
 	locationKind  = &recordKind{what: "the PN %s"}
 
 	// userKinds are by the names of a user's records, without their holder.
@@ -81,6 +82,8 @@ func kindOf(key, stored string) *recordKind {
 		return trunkKind
 	case strings.HasPrefix(key, routesPrefix):
 		return routeKind
+	case key == dialSettingsKey && stored == "alarms.webhook":
+		return webhookKind
 	case key == dialSettingsKey:
 		return settingKind
 	case key == locationsKey:

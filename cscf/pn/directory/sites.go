@@ -89,6 +89,10 @@ func locationChanges(st *state.State, sites dialplan.Sites, members []string, pn
 	}
 	others := dialplan.Sites{PNs: maps.Clone(sites.PNs)}
 	delete(others.PNs, pn)
+	joined := func(l dialplan.Location) bool { return l.Site != "" && l.Site == was.Name }
+	if s.Site == nil && was.Site == "" && next.Name != was.Name && slices.ContainsFunc(slices.Collect(maps.Values(others.PNs)), joined) {
+		next.Site = was.Name // a new name does not split a site
+	}
 	site := cmp.Or(next.Site, next.Name, pn)
 	there := others.LocationOf(site)
 	area, callerID := cmp.Or(there.AreaCode, was.AreaCode), cmp.Or(there.EmergencyCallerID, was.EmergencyCallerID)

@@ -69,6 +69,7 @@ func (dir *Directory) writeStored(key string, records []chord.Record, done func(
 	if slices.ContainsFunc(records, func(r chord.Record) bool { return kindOf(key, r.Name) != nil }) {
 		dir.editing.Lock()
 		defer dir.editing.Unlock()
+		defer dir.conflicts.Store(nil)
 		records = append(records, dir.editsWith(key, records)...)
 	}
 	dir.peers.Ring.Put(key, records, func(err error) {

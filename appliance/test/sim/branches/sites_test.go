@@ -89,6 +89,7 @@ func TestASiteHasItsAreaCodeItsEmergencyCallerIDAndItsPNsTrunks(t *testing.T) {
 		if err := hq.Directory.SetPN(f.Context(), hq.peer(), api.PNSettings{Name: new("munich")}); err == nil {
 			f.Error("two PNs have one name")
 		}
+		f.must(hq.Directory.SetPN(f.Context(), south.peer(), api.PNSettings{Name: new("munich-1")}))
 		time.Sleep(time.Second)
 		hq.leaves(hq.desks[0], "23456789", "hq "+berlin+" +493023456789")
 		annex.leaves(annex.desks[0], "23456789", "own "+munich+" +498923456789")
