@@ -27,7 +27,7 @@ type Account struct {
 	Servers  []string `json:"servers"` // any of them will do
 }
 
-// AccountOf returns that of a subscriber. In a ring the server is the PN that has answered.
+// AccountOf returns that of a subscriber. In a ring the servers are the PNs of a site.
 func AccountOf(st api.Status, impi string, identities []api.Identity, password, site string) Account {
 	a := Account{User: api.ShortName(impi), Password: password, Domain: st.Domain, Servers: []string{}}
 	if i := slices.IndexFunc(identities, func(id api.Identity) bool { return !id.Barred && strings.HasPrefix(id.URI, "sip:") }); i >= 0 {
