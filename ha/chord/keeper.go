@@ -41,6 +41,7 @@ type copies struct {
 	count   int // at the last pass
 	since   int // the tick at which that began
 	ring    ringState
+	totals  totals
 	changed []Record // of keys that this peer serves, for their keepers
 }
 
@@ -50,12 +51,12 @@ type ringState struct {
 	super         Peer
 }
 
-func (n *Node) keeps(e *entry) bool {
-	if e == nil {
-		return false
-	}
-	i, ok := e.find(n.keeperName)
-	return ok && e.items[i].current(n.now)
+func (n *Node) keeps(e *entry) bool { return e != nil && e.names(n.keeperName, n.now) }
+
+// names reports whether a key has the current record of a keeper.
+func (e *entry) names(keeper string, now time.Time) bool {
+	i, ok := e.find(keeper)
+	return ok && e.items[i].current(now)
 }
 
 func (n *Node) detached() bool { return n.ordinary && n.Super() == "" }
@@ -154,13 +155,17 @@ func (n *Node) tickCopies() {
 	c := &n.copies
 	ring := ringState{n.changed, len(n.DownPeers()) + len(n.unreachable), n.Super()}
 	waited := n.ticks - c.since
-	if len(c.queue) == 0 && (ring != c.ring && waited >= RoundTicks/2 || waited >= RepublishTicks*(1+c.count/copiesPerPeriod)) {
+	each := ring != c.ring && waited >= RoundTicks/2 || c.totals.failed(waited)
+	if len(c.queue) == 0 && (each || waited >= RepublishTicks*(1+c.count/copiesPerPeriod)) {
 		for e := range n.store.all() {
 			if n.keeps(e) || n.ordinary {
 				c.queue = append(c.queue, e.id)
 			}
 		}
-		c.count, c.since, c.ring = len(c.queue), n.ticks, ring
+		c.count, c.since, c.ring, c.totals = len(c.queue), n.ticks, ring, totals{}
+		if !each {
+			c.queue = n.askTotals(c.queue)
+		}
 	}
 	n.compareCopies()
 }

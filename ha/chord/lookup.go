@@ -184,6 +184,9 @@ func (n *Node) fixFinger(v *vnode) {
 		if !known {
 			v.fingers = slices.Insert(v.fingers, i, Finger{})
 		}
+		if v.fingers[i].Node != r.Owner {
+			n.wake()
+		}
 		v.fingers[i] = Finger{exponent, r.Owner}
 	})
 }

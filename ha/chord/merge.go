@@ -69,6 +69,7 @@ func (n *Node) markDown(p Peer) *absence {
 func (n *Node) markUp(p Peer) {
 	delete(n.unreachable, p)
 	if a := n.absence(p); a != nil && a.down {
+		n.wake()
 		if !a.left {
 			n.awaitRecords(a)
 			n.merge(p)
@@ -110,7 +111,7 @@ func (n *Node) probe() {
 		}
 	}
 	n.absent = slices.DeleteFunc(n.absent, func(a *absence) bool { return !a.down && a.rounds >= mergeRounds })
-	if v := n.vnodes[n.ticks/RoundTicks%len(n.vnodes)]; len(v.successors) > 0 {
+	if v := n.vnodes[n.ticks/RoundTicks%len(n.vnodes)]; len(v.successors) > 0 && n.inRound() {
 		n.forward(Message{Type: MsgMerge, Key: v.ID, Node: v.VNode}, v.successor(), false)
 	}
 }

@@ -43,8 +43,8 @@ const (
 	MsgPayload // Payload, for the application; a Node only notes that the sender is up
 
 	// The tiers.
-	MsgAttach   // Seq, which changes when the sender has lost an attachment
-	MsgAttached // Peers and Down: the super nodes; no Peers: refused
+	MsgAttach   // Seq, which changes when the sender has lost an attachment; Lasting
+	MsgAttached // Peers and Down: the super nodes; no Peers: refused; Lasting
 	MsgDetach
 	MsgLoad    // travels towards Key, with Origin, Overload, Candidate, Joining
 	MsgPromote // Overload; from the coordinator to a super node, and from that to its candidate
@@ -54,7 +54,9 @@ const (
 	MsgFetch   // Seq, Offers
 	MsgFetched // Seq; the batches with the records came before
 
-	MsgCopy // Records of one key, from its owner to a keeper
+	MsgCopy     // Records of one key, from its owner to a keeper
+	MsgAskTotal // Seq; from a keeper
+	MsgTotal    // Seq, Digest of the keys that From serves and To keeps
 )
 
 // Message goes from one peer to another. Its CBOR keys are on the wire.
@@ -94,6 +96,8 @@ type Message struct {
 	LargeMatch  bool    `cbor:"25,keyasint,omitzero"`
 	Filling     bool    `cbor:"26,keyasint,omitzero"` // Src waits to serve the arc
 	Incomplete  bool    `cbor:"27,keyasint,omitzero"` // From has records yet to fetch or to write
+
+	Lasting bool `cbor:"28,keyasint,omitzero"` // the attachment is seldom renewed, and the super node tells of changes
 }
 
 // size returns about how many bytes the records and offers take.

@@ -13,8 +13,8 @@ const TickInterval = 250 * time.Millisecond
 
 // Periods and timeouts, in ticks.
 const (
-	// RoundTicks is the period of stabilization and of fixing a finger. A change of the
-	// ring does not wait for it.
+	// RoundTicks is the period of stabilization and of fixing a finger, unless the peer is
+	// Resting. A change of the ring does not wait for it.
 	RoundTicks = 8
 	// RepublishTicks is the period at which an owner compares its arc with its successors.
 	RepublishTicks = 15 * RoundTicks
@@ -112,6 +112,9 @@ type Node struct {
 	returning map[Peer]int // peers that are up again and whose records are awaited, with absence.since
 	changed   int          // the tick at which a successor list last changed
 	unsettled int          // the tick until which a peer that is up again may bring later versions
+
+	woken   int // the tick of the last change of the ring
+	resting bool
 
 	streams map[Peer]*stream
 	fetch   fetchState
@@ -212,9 +215,16 @@ func (n *Node) step(m Message) {
 		n.receiveFetched(m)
 	case MsgCopy:
 		n.receiveCopy(m)
+	case MsgAskTotal:
+		n.answerTotal(m)
+	case MsgTotal:
+		n.receiveTotal(m)
 	case MsgNotMember:
 		n.remove(func(x VNode) bool { return x == m.Src })
 	case MsgProbe:
+		if !m.Ordinary { // it has taken this peer out of its lists
+			n.wake()
+		}
 		n.send(Message{Type: MsgAlive, To: m.From})
 	case MsgLeave:
 		n.Forget(m.From)
@@ -299,6 +309,7 @@ func (n *Node) Tick(now time.Time) {
 	if n.tickAttachment(); n.ordinary {
 		return
 	}
+	n.tickRest()
 	n.tickAttached()
 	n.checkReturning()
 	n.round()
@@ -314,11 +325,12 @@ func (n *Node) Tick(now time.Time) {
 
 // round takes the virtual nodes in turns, since all at once would fill a slow link.
 func (n *Node) round() {
-	for i := n.ticks % RoundTicks; i < len(n.byIndex); i += RoundTicks {
+	for i := n.ticks % RoundTicks; i < len(n.byIndex) && n.inRound(); i += RoundTicks {
 		v := n.byIndex[i]
 		n.stabilize(v)
 		n.fixFinger(v)
-		v.sync.due = v.sync.due || (n.ticks-i)%RepublishTicks == 0 || n.leaving && v.sync.unconfirmed
+		periodic := n.resting || (n.ticks-i)%RepublishTicks == 0 || n.ticks-v.sync.since >= restTicks
+		v.sync.due = v.sync.due || periodic || n.leaving && v.sync.unconfirmed
 	}
 	if n.ticks%RoundTicks == 0 {
 		n.probe()

@@ -10,12 +10,15 @@ const (
 	// attachFanOut is how many super nodes are asked at once when the attachment is lost,
 	// so that one is up after any failure that the ring survives.
 	attachFanOut = Replicas + 1
+	// renewTicks is the period at which a lasting attachment is renewed; any other is in each round.
+	renewTicks = RepublishTicks
 )
 
 // attachment is the state of an ordinary node, until its promotion has ended.
 type attachment struct {
 	super     Peer   // "": none
 	heard     int    // the tick of its last MsgAttached
+	lasting   bool   // by that message
 	epoch     uint64 // changes when the attachment is lost
 	up, down  []Peer // the super nodes, as the last MsgAttached had them
 	bootstrap []Peer
@@ -57,11 +60,16 @@ func (n *Node) prefer(a, b Peer) int {
 	return Hash(string(n.cfg.Self + " " + a)).Compare(Hash(string(n.cfg.Self + " " + b)))
 }
 
-// askSupers sends MsgAttach to the most preferred super nodes that are up.
+// preferred returns the most preferred super nodes that are up.
+func (n *Node) preferred(count int) []Peer {
+	up := slices.DeleteFunc(slices.Clone(n.attachment.up), n.IsDown)
+	slices.SortFunc(up, n.prefer)
+	return up[:min(count, len(up))]
+}
+
+// askSupers sends MsgAttach to those.
 func (n *Node) askSupers(count int) (asked []Peer) {
-	asked = slices.DeleteFunc(slices.Clone(n.attachment.up), n.IsDown)
-	slices.SortFunc(asked, n.prefer)
-	asked = asked[:min(count, len(asked))]
+	asked = n.preferred(count)
 	for _, p := range asked {
 		n.sendAttach(p)
 	}
@@ -69,7 +77,7 @@ func (n *Node) askSupers(count int) (asked []Peer) {
 }
 
 func (n *Node) sendAttach(to Peer) {
-	n.send(Message{Type: MsgAttach, To: to, Seq: n.attachment.epoch})
+	n.send(Message{Type: MsgAttach, To: to, Seq: n.attachment.epoch, Lasting: n.ordinary})
 }
 
 // renewAttachment asks the current super node and the preferred one, or without a current one all.
@@ -79,11 +87,20 @@ func (n *Node) renewAttachment() {
 		for _, p := range n.otherPeers(slices.Concat(a.up, a.down, a.bootstrap)) {
 			n.sendAttach(p)
 		}
-	case n.ticks-a.heard > timeoutTicks:
+	case n.ticks-a.heard > timeoutTicks+renewal(a.lasting):
 		n.loseSuper(a.super)
+	case n.ordinary && n.ticks-a.heard < renewal(a.lasting) && slices.Contains(n.preferred(1), a.super):
 	case !slices.Contains(n.askSupers(1), a.super):
 		n.sendAttach(a.super)
 	}
+}
+
+// renewal returns for how many ticks an attachment need not be renewed.
+func renewal(lasting bool) int {
+	if lasting {
+		return renewTicks
+	}
+	return 0
 }
 
 func (n *Node) tickAttachment() {
@@ -106,7 +123,7 @@ func (n *Node) detach(from Peer) {
 // loseSuper attaches elsewhere if p is the current super node.
 func (n *Node) loseSuper(p Peer) {
 	if a := n.attachment; a != nil && a.super == p {
-		a.super, a.epoch = "", n.nextSeq()
+		a.super, a.lasting, a.epoch = "", false, n.nextSeq()
 		n.askSupers(attachFanOut)
 	}
 }
@@ -120,7 +137,7 @@ func (n *Node) receiveAttached(m Message) {
 		n.detach(m.From)
 	default:
 		former := a.super
-		a.super, a.heard = m.From, n.ticks
+		a.super, a.heard, a.lasting = m.From, n.ticks, m.Lasting
 		a.up, a.down = n.otherPeers(m.Peers[:min(len(m.Peers), maxSupers)]), n.otherPeers(m.Down[:min(len(m.Down), maxSupers)])
 		if former != a.super {
 			n.detach(former)

@@ -268,6 +268,7 @@ func (n *Node) setSuccessors(v *vnode, list []VNode) {
 	if !slices.Equal(next, v.successors) {
 		former := v.successor()
 		v.successors, v.sync.due, n.changed = next, true, n.ticks
+		n.wake()
 		v.confirmed = v.confirmed && v.successor() == former
 		n.prompt(v.predecessor, v)
 	}
@@ -287,6 +288,7 @@ func (n *Node) rectify(v *vnode, x VNode) {
 	case x == former:
 	case former.IsZero() || x.ID.Between(former.ID, v.ID):
 		v.predecessor, v.sync.due = x, true
+		n.wake()
 		if x.ID.Between(v.served, v.ID) {
 			v.served = x.ID
 		}
@@ -302,6 +304,7 @@ func (n *Node) rectify(v *vnode, x VNode) {
 
 // remove forgets the virtual nodes that have failed.
 func (n *Node) remove(failed func(VNode) bool) {
+	n.wake()
 	for _, v := range n.vnodes {
 		v.fingers = slices.DeleteFunc(v.fingers, func(f Finger) bool { return failed(f.Node) })
 		if !v.predecessor.IsZero() && failed(v.predecessor) {

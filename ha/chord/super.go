@@ -8,13 +8,13 @@ import (
 const (
 	// MaxAttached is how many ordinary nodes a super node keeps track of.
 	MaxAttached = 1024
-	// An attachment ends when it has not been renewed for attachTicks.
+	// An attachment ends when it is not renewed within attachTicks of when that is due.
 	attachTicks = 5 * RoundTicks
 	// An ordinary node may be promoted when it has been attached for stableTicks, and has
 	// not lost its attachment for flapTicks.
 	stableTicks = RepublishTicks
 	flapTicks   = 10 * RepublishTicks
-	// loadTicks is the period of MsgLoad.
+	// loadTicks is the period of MsgLoad. A peer at rest names its candidate once in restTicks.
 	loadTicks = 2 * RoundTicks
 	// holdOffTicks is the least time from the end of a promotion to the next.
 	holdOffTicks = RepublishTicks
@@ -38,6 +38,8 @@ type attached struct {
 	eligible int // the tick from which it may be promoted
 	lost     bool
 	joining  bool // it is being promoted
+	lasting  bool
+	up, down []Peer // as it was last told
 }
 
 // coordinator is the state of the owner of coordinatorKey, in ticks.
@@ -72,18 +74,38 @@ func (n *Node) receiveAttach(m Message) {
 		a.eligible = n.ticks + flapTicks
 	}
 	a.epoch, a.heard, a.lost, a.joining = m.Seq, n.ticks, false, !m.Ordinary
-	n.send(Message{Type: MsgAttached, To: m.From, Peers: append(n.Peers(), n.cfg.Self), Down: n.DownPeers()})
+	a.lasting = m.Lasting
+	n.sendAttached(m.From, append(n.Peers(), n.cfg.Self), n.DownPeers())
+}
+
+func (n *Node) sendAttached(to Peer, up, down []Peer) {
+	a := n.attached[to]
+	a.up, a.down = up, down
+	n.send(Message{Type: MsgAttached, To: to, Peers: up, Down: down, Lasting: a.lasting})
+}
+
+// tellAttached sends a change of the super nodes to the ordinary nodes that do not ask in each round.
+func (n *Node) tellAttached() {
+	up, down := append(n.Peers(), n.cfg.Self), n.DownPeers()
+	for _, p := range n.Attached() {
+		if a := n.attached[p]; a.lasting && (!slices.Equal(a.up, up) || !slices.Equal(a.down, down)) {
+			n.sendAttached(p, up, down)
+		}
+	}
 }
 
 func (n *Node) tickAttached() {
 	if _, v := n.around(coordinatorKey); v == nil || !v.owns(coordinatorKey) {
 		n.coordinator.holdOff = n.ticks
 	}
+	if n.ticks%RoundTicks == 0 && len(n.attached) > 0 && !n.handedOver {
+		n.tellAttached()
+	}
 	if n.ticks%loadTicks != 0 || n.attachment != nil {
 		return
 	}
 	maps.DeleteFunc(n.attached, func(_ Peer, a *attached) bool {
-		a.lost = a.lost || n.ticks-a.heard > attachTicks
+		a.lost = a.lost || n.ticks-a.heard > attachTicks+renewal(a.lasting)
 		return n.ticks-a.heard > flapTicks
 	})
 	n.reportLoad()
@@ -110,7 +132,7 @@ func (n *Node) reportLoad() {
 			m.Overload = Overload{n.cfg.Self, users, limit}
 		}
 	}
-	if m.Candidate || m.Joining || m.Overload.Peer != "" {
+	if m.Candidate && (!n.resting || n.ticks%restTicks == 0) || m.Joining || m.Overload.Peer != "" {
 		n.route(m)
 	}
 }

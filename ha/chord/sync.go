@@ -67,6 +67,9 @@ func (n *Node) startSync(v *vnode, end ID, filling bool) {
 	m := Message{Type: MsgSync, Src: v.VNode, Seq: s.seq, Key: s.start, End: end, Filling: filling, Incomplete: !filling && n.fetchesIn(s.start, end)}
 	m.Digest, m.LargeDigest = n.store.digests(s.start, end, n.now)
 	replicas := n.replicas(v)
+	if n.resting && !filling { // the others hand over what they have of the arc
+		s.waiting = slices.Clone(replicas)
+	}
 	n.claim(s.start, end)
 	for _, p := range s.waiting {
 		m.To, m.Replica = p, slices.Contains(replicas, p)

@@ -3,8 +3,8 @@
 //
 // A link keeps the order of its messages, and the seed decides which link delivers next.
 // A message to a peer that is dead or cut off is lost, and the sender is told that the
-// peer is down. Equal seeds and calls give equal runs. There is no disk, and no delay
-// but by the order of delivery.
+// peer is down; a peer at rest is told within a round. Equal seeds and calls give equal
+// runs. There is no disk, and no delay but by the order of delivery.
 package sim
 
 import (
@@ -195,7 +195,7 @@ func (w *Network) Step() bool {
 		w.busy = w.busy[:len(w.busy)-1]
 		delete(w.links, l.ends)
 	}
-	if from, to := w.byName[m.From], w.byName[m.To]; to != nil && !to.dead && to.Side == from.Side {
+	if from, to := w.byName[m.From], w.byName[m.To]; w.reaches(from, to) {
 		to.Step(w.Now(to), m)
 		w.Flush(to)
 	} else if !from.dead {
@@ -216,9 +216,27 @@ func (w *Network) Tick() {
 	w.now = w.now.Add(chord.TickInterval)
 	for _, p := range slices.Concat(w.live, w.ordinary) {
 		p.Tick(w.Now(p))
+		if w.now.UnixNano()%int64(chord.RoundTicks*chord.TickInterval) == 0 {
+			w.probeLinks(p)
+		}
 		w.Flush(p)
 	}
 }
+
+// probeLinks stands in for the heartbeats between peers that send each other little.
+func (w *Network) probeLinks(p *Peer) {
+	linked := p.Attached()
+	if p.Resting() {
+		linked = append(linked, p.Peers()...)
+	}
+	for _, name := range linked {
+		if !w.reaches(p, w.byName[name]) {
+			p.Down(name)
+		}
+	}
+}
+
+func (*Network) reaches(from, to *Peer) bool { return to != nil && !to.dead && to.Side == from.Side }
 
 // Run lets ticks pass, and delivers all messages after each.
 func (w *Network) Run(ticks int) {
