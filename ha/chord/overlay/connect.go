@@ -187,11 +187,12 @@ func (o *Overlay) serveInbound(handshake context.Context, end context.CancelFunc
 // After a restart the session of the earlier run falls silent, and ends.
 func (o *Overlay) addressInUse(ctx context.Context, remote hello) (inUse bool, err error) {
 	since := time.Now()
-	err = o.await(ctx, func(time.Time) (bool, error) {
+	err = o.await(ctx, func(now time.Time) (bool, error) {
 		s := o.sessions[remote.Self]
 		if s == nil || !s.linked || s.remote.Instance == remote.Instance {
 			return true, nil
 		}
+		o.watch(now.Add(WatchTime), s.peer)
 		if s.current != nil {
 			heard, rtt, _ := s.current.meter.state()
 			inUse = heard.Sub(since) > heartbeatTimeout/2+rtt

@@ -36,7 +36,10 @@ type link struct {
 	meter  meter
 	wake   chan struct{} // capacity 1
 
-	beatDue       bool
+	due           beat
+	owed          bool          // a frame or a probe has come since the last heartbeat has left
+	beaten, asked time.Time     // when the last heartbeat has left, and the last frame or probe
+	parsed        time.Time     // when the last whole frame has come
 	echo          time.Duration // Sent of the last heartbeat that came; 0: none has
 	echoed        time.Time     // when it came
 	sent, written uint64        // N of the last frame that the writer has taken, and has flushed
@@ -45,8 +48,9 @@ type link struct {
 func newLink(c connection) *link {
 	l := &link{
 		conn: c.Conn, via: tunnelOf(c).via, seen: c.remote.Seen,
-		opened: time.Now(), wake: make(chan struct{}, 1), beatDue: true,
+		opened: time.Now(), wake: make(chan struct{}, 1), due: plainBeat,
 	}
+	l.meter.answers = c.remote.Revision > 0
 	l.meter.start(c.Conn, c.rtt, l.via != "")
 	return l
 }
@@ -66,6 +70,12 @@ func (o *Overlay) serveLink(s *session, l *link) error {
 	defer cancel()
 	context.AfterFunc(ctx, l.close)
 	o.wg.Go(func() { o.write(ctx, s, l) })
+	l.meter.onLate = func() {
+		o.step(func(now time.Time) {
+			o.alert(now)
+			o.tendSession(now, s)
+		})
+	}
 	err := o.receive(s, l)
 	o.step(func(now time.Time) { o.removeLink(now, s, l, fmt.Errorf("wait for a heartbeat: %w", err)) })
 	return err
@@ -99,30 +109,28 @@ func (o *Overlay) write(ctx context.Context, s *session, l *link) {
 
 // dequeue returns what a link is to write next. Overlay.mu is held.
 func (s *session) dequeue(now time.Time, l *link) (batch []*frame) {
-	if l.beatDue {
-		beat := &heartbeat{Received: s.received, Sent: now.Sub(l.opened) + 1}
-		if l.echo != 0 {
-			beat.Echo = l.echo + now.Sub(l.echoed)
-		}
-		batch, l.beatDue = append(batch, &frame{Beat: beat}), false
+	if l.due != noBeat {
+		batch = append(batch, &frame{Beat: l.takeBeat(now, s.received)})
 	}
 	if unsent := s.queue[len(s.queue)-int(min(s.last-l.sent, uint64(len(s.queue)))):]; l == s.current && len(unsent) > 0 {
 		batch = append(batch, unsent[:min(len(unsent), maxBatch)]...)
-		l.sent = batch[len(batch)-1].N
+		l.sent, l.asked = batch[len(batch)-1].N, now
+		l.meter.expect(now)
 	}
 	return batch
 }
 
 // receiveFrame reports whether a frame has a message that is new. o.mu is held.
 func (o *Overlay) receiveFrame(now time.Time, s *session, l *link, f *frame) (bool, error) {
+	l.parsed = now
+	if f.Beat == nil {
+		l.answer(now)
+	}
 	switch {
 	case s.ctx.Err() != nil:
 		return false, s.ctx.Err()
 	case f.Beat != nil:
-		s.acknowledge(f.Beat.Received)
-		if l.echo, l.echoed = f.Beat.Sent, now; f.Beat.Echo != 0 {
-			l.meter.sample(now.Sub(l.opened) + 1 - f.Beat.Echo)
-		}
+		o.receiveBeat(now, s, l, f.Beat)
 		return false, nil
 	case f.N <= s.received: // it came on another link
 		return false, nil

@@ -13,9 +13,10 @@
 //   - A peer that has entered a ring always starts again, and waits only for the peers that it
 //     knew last: its bootstrap peers may have left.
 //
-// Failure modes: a peer is down when neither this one nor one that could forward has had its
-// heartbeat for a second, or on a long path for some round trips. While the journal
-// fails, a Put that needs this peer fails, and lookups go on.
+// Failure modes: a peer is down when neither this one nor one that could forward has had an
+// answer for a second, or on a long path for some round trips. While nothing waits on it, that
+// takes up to 7 s more. While the journal fails, a Put that needs this peer fails, and
+// lookups go on.
 //
 // No lock is held during a callback but IsUser, which must not block.
 package overlay
@@ -91,6 +92,7 @@ type Overlay struct {
 	joins   *rate.Limiter
 	refusal rate.Sometimes // bounds what strangers can log
 	gate    gate
+	volume  volume
 
 	mu      sync.Mutex
 	node    *chord.Node
@@ -254,6 +256,7 @@ func (o *Overlay) tick() {
 		o.step(func(now time.Time) {
 			o.node.Tick(o.cfg.Clock.Now())
 			o.tendLinks(now, ticks)
+			o.volume.tick()
 			o.reportPeers(now)
 			o.reportSuper()
 			if ticks%chord.RoundTicks == 0 {
@@ -347,6 +350,7 @@ type Status struct {
 	Peers, Down       []chord.Peer // super nodes
 	Owned, Replicated int          // users
 	Fetching          int          // keys whose large records are still to be copied to this peer
+	Traffic           int          // IP bytes a second on its links, both ways, in the last minute; the headers are estimated
 
 	Ordinary bool         // it has no VNodes then
 	Super    chord.Peer   // that an ordinary node is attached to; "": none answers
@@ -358,7 +362,7 @@ func (o *Overlay) Status() (s Status) {
 	o.step(func(now time.Time) {
 		s.Peers, s.Down, s.Attached = o.node.Peers(), o.node.DownPeers(), o.node.Attached()
 		s.Owned, s.Replicated = o.node.Users(o.cfg.Clock.Now())
-		s.Fetching = o.node.Fetching()
+		s.Fetching, s.Traffic = o.node.Fetching(), o.volume.perSecond()
 		if s.Ordinary = o.node.Ordinary(); s.Ordinary {
 			s.Super = o.node.Super()
 		} else {

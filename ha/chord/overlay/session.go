@@ -36,7 +36,8 @@ type session struct {
 	last, received uint64   // N of the last frame that was queued, and that has come
 	full           bool     // frames have been dropped
 	used           time.Time
-	idle           bool // Idle has been sent since
+	idle           bool      // Idle has been sent since
+	watched        time.Time // until which something waits on the peer
 
 	links   []*link
 	current *link     // which carries the frames to the peer
@@ -107,6 +108,7 @@ func (o *Overlay) flushed() bool {
 // addLink is to be followed by serveLink.
 func (o *Overlay) addLink(now time.Time, s *session, l *link, remote identity) {
 	first := !s.linked
+	s.probe(now, timedProbe) // the other end may have found that they fail
 	s.links, s.linked, s.remote = append(s.links, l), true, remote
 	if first {
 		o.sendReach(now, s)
@@ -215,6 +217,9 @@ func (o *Overlay) endSession(s *session, cause error) {
 			o.node.Expect(chord.Peer(other))
 		}
 	}
+	if s.linked {
+		o.alert(time.Now())
+	}
 	o.node.Down(s.peer)
 	o.reportDown(s.peer, cause)
 	if o.cfg.Down != nil {
@@ -228,12 +233,10 @@ func (o *Overlay) endSession(s *session, cause error) {
 
 // tendLinks is called at each tick.
 func (o *Overlay) tendLinks(now time.Time, ticks int) {
+	o.watch(now.Add(chord.TickInterval/2), o.node.Awaited()...)
 	for _, s := range o.sessions {
 		for _, l := range s.links {
-			if l.via == "" || ticks%forwardedBeatTicks == 0 {
-				l.beatDue = true
-				signal(l.wake)
-			}
+			l.sendBeat(now, s.beatDue(now, l, ticks))
 		}
 		if s.current != nil && !s.idle && len(s.queue) == 0 && !o.warmth.peers[s.peer] && now.Sub(cmp.Or(s.used, s.began)) >= idleTimeout {
 			s.enqueue(now, &frame{Idle: true})

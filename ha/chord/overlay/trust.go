@@ -107,7 +107,7 @@ func (c *gated) Close() error {
 }
 
 // gated returns what a link runs its TLS on, and closes in the end.
-func (o *Overlay) gated(raw net.Conn) net.Conn { return &gated{raw, &o.gate} }
+func (o *Overlay) gated(raw net.Conn) net.Conn { return &gated{o.volume.count(raw), &o.gate} }
 
 // letIn verifies a peer that has said who it is. Recheck does so again, if conn is on a gated connection.
 func (o *Overlay) letIn(conn *tls.Conn, peer chord.Peer) error {
