@@ -31,6 +31,14 @@ func (n *Node) Down(p Peer) {
 	n.loseSuper(p)
 }
 
+// ping has the shell find out whether a peer is down. One message in a tick does that.
+func (n *Node) ping(p Peer) {
+	if !slices.Contains(n.pinged, p) {
+		n.pinged = append(n.pinged, p)
+		n.send(Message{Type: MsgPing, To: p})
+	}
+}
+
 // Expect reports a super node that may be in another ring. It is down until it answers.
 func (n *Node) Expect(p Peer) {
 	switch a := n.attachment; {

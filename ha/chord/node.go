@@ -122,6 +122,7 @@ type Node struct {
 
 	contacted   map[Peer]int // members, with the tick of the last message to each
 	unreachable map[Peer]int // other peers that are down, with the rounds since
+	pinged      []Peer       // in this tick
 
 	keeperName string // of this peer's Keeper
 	copies     copies
@@ -294,7 +295,7 @@ func (n *Node) Tick(now time.Time) {
 	if n.now = now; n.left {
 		return
 	}
-	n.ticks++
+	n.ticks, n.pinged = n.ticks+1, nil
 	if n.finishLeaving(); n.left {
 		return
 	}

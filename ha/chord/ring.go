@@ -161,7 +161,7 @@ func (n *Node) watchQuery(v *vnode) {
 		n.remember(mute.Peer)
 		n.remove(func(x VNode) bool { return x == mute })
 	case waited > 1:
-		n.send(Message{Type: MsgPing, To: mute.Peer})
+		n.ping(mute.Peer)
 		for i, m := range v.delayed {
 			if m.Type == MsgQuery {
 				v.delayed[i] = n.refuse(v, m)

@@ -54,7 +54,7 @@ func (n *Node) syncIfDue(v *vnode) {
 	if waited := n.ticks - s.since; len(s.waiting) > 0 && waited > RepublishTicks {
 		s.waiting, s.due = nil, true
 	} else if len(s.waiting) > 0 && waited > 1 {
-		n.send(Message{Type: MsgPing, To: s.waiting[0]})
+		n.ping(s.waiting[0])
 	}
 	if n.syncToServe(v); s.due && len(s.waiting) == 0 && v.ready() && !v.predecessor.IsZero() && !n.copying(v) {
 		n.startSync(v, v.ID, false)
