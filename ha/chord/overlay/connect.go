@@ -34,7 +34,10 @@ type links struct {
 	lastSession uint64
 	handshakes  []handshake
 	warmth      warmth
-	declined    bool // a super node has refused to attach this peer
+	forwarding  bool      // this peer offers to forward
+	forwarded   time.Time // when it last did so
+	changes     uint64    // see LinkStatus
+	declined    bool      // a super node has refused to attach this peer
 }
 
 func newLinks() links {

@@ -11,9 +11,9 @@ import (
 	"bellwether/ha/chord"
 )
 
-// A peer forwards between any two to which it has direct links. It carries the bytes of their
-// own TLS connection, so it reads nothing, and keeps no state. There are never two forwarders
-// in a row. Overlay.mu is held in this file, but for the goroutines of a tunnel.
+// A peer that may forward does so between any two to which it has direct links. It carries the bytes
+// of their own TLS connection, so it reads nothing, and keeps no state. There are never two
+// forwarders in a row. Overlay.mu is held in this file, but for the goroutines of a tunnel.
 const (
 	maxTries   = 3        // peers through which a link is opened at one time
 	maxReach   = 4096     // peers that another is known to reach, and tunnels through it
@@ -46,7 +46,7 @@ func (g *segment) size() int {
 
 // forwarder is the part of a session by which its peer forwards for this one, and is forwarded to.
 type forwarder struct {
-	direct   bool // the other peers have been told that this one forwards to it
+	direct   bool // its current link is
 	reaches  map[chord.Peer]bool
 	tunnels  map[tunnelAddr]*tunnel
 	carried  int // bytes of segments in the queue
@@ -74,9 +74,35 @@ func (o *Overlay) setDirect(now time.Time, s *session, direct bool) {
 			t.end(s)
 		}
 	}
+	if o.forwarding {
+		o.announce(now, s, change)
+	}
+}
+
+// announce tells the other peers of a change that concerns one.
+func (o *Overlay) announce(now time.Time, s *session, change *reach) {
 	for _, other := range o.sessions {
 		if other != s && other.remote.Instance != 0 {
 			other.enqueue(now, &frame{Reach: change})
+		}
+	}
+}
+
+func (o *Overlay) mayForward() bool {
+	return !o.node.Ordinary() || o.cfg.MayForward != nil && o.cfg.MayForward()
+}
+
+// tendForwarding follows a promotion, and Config.MayForward.
+func (o *Overlay) tendForwarding(now time.Time) {
+	if o.forwarding == o.mayForward() {
+		return
+	}
+	o.forwarding = !o.forwarding
+	for _, s := range o.sessions {
+		if s.direct && o.forwarding {
+			o.announce(now, s, &reach{Add: []chord.Peer{s.peer}})
+		} else if s.direct {
+			o.announce(now, s, &reach{Drop: s.peer})
 		}
 	}
 }
@@ -85,7 +111,7 @@ func (o *Overlay) setDirect(now time.Time, s *session, direct bool) {
 func (o *Overlay) sendReach(now time.Time, s *session) {
 	var all reach
 	for p, other := range o.sessions {
-		if other.direct {
+		if other.direct && o.forwarding {
 			all.Add = append(all.Add, p)
 		}
 	}
@@ -93,6 +119,7 @@ func (o *Overlay) sendReach(now time.Time, s *session) {
 }
 
 func (o *Overlay) receiveReach(s *session, r *reach) {
+	o.changes++
 	if s.reaches == nil {
 		s.reaches = map[chord.Peer]bool{}
 	}
@@ -143,8 +170,8 @@ func (o *Overlay) receiveSegment(now time.Time, s *session, g *segment) {
 	at := tunnelAddr{g.Peer, s.peer, g.ID}
 	switch t, to := s.tunnels[at], o.sessions[g.Peer]; {
 	case len(g.Peer) > maxAddress:
-	case !g.Forwarded && to != nil && to != s && to.direct && (to.carried+g.size() <= maxCarried || len(g.Data) == 0):
-		g.Peer, g.Forwarded = s.peer, true
+	case !g.Forwarded && o.forwarding && to != nil && to != s && to.direct && (to.carried+g.size() <= maxCarried || len(g.Data) == 0):
+		g.Peer, g.Forwarded, o.forwarded = s.peer, true, now
 		to.enqueue(now, &frame{Segment: g})
 	case g.Forwarded && t == nil && g.Open && s.direct && len(s.tunnels) < maxReach:
 		o.serve(o.openTunnel(s, at))

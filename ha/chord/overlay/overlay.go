@@ -18,7 +18,7 @@
 // takes up to 7 s more. While the journal fails, a Put that needs this peer fails, and
 // lookups go on.
 //
-// No lock is held during a callback but IsUser, which must not block.
+// No lock is held during a callback but IsUser and MayForward, which must not block.
 package overlay
 
 import (
@@ -56,6 +56,9 @@ type Config struct {
 	// Ordinary has the peer attach to a super node and take no place on the circle, unless
 	// Store says that it has been a super node. An ordinary node founds no ring.
 	Ordinary bool
+	// MayForward reports whether this peer forwards for others while it is an ordinary node; nil: it
+	// does not. It is called at each tick, with a lock held.
+	MayForward func() bool
 	// PromoteAbove is how many users this peer may own before it has an ordinary node of
 	// the ring promoted; 0: any number.
 	PromoteAbove int
@@ -132,6 +135,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		if cfg.Ordinary && !last.super {
 			o.node.Attach()
 		}
+		o.forwarding = o.mayForward()
 		if cfg.Entering != nil {
 			cfg.Entering(o)
 		}
@@ -255,6 +259,7 @@ func (o *Overlay) tick() {
 		}
 		o.step(func(now time.Time) {
 			o.node.Tick(o.cfg.Clock.Now())
+			o.tendForwarding(now)
 			o.tendLinks(now, ticks)
 			o.volume.tick()
 			o.reportPeers(now)

@@ -73,3 +73,16 @@ func (o *Overlay) Routes() map[chord.Peer]Route {
 	}
 	return routes
 }
+
+// LinkStatus is what a peer knows of its links without asking.
+type LinkStatus struct {
+	Changes  uint64 // rises when a link of this peer, or of one that may forward, comes or goes
+	Forwards bool   // it is an ordinary node, and carries a link of two others
+}
+
+// Links is cheap.
+func (o *Overlay) Links() LinkStatus {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return LinkStatus{o.changes, o.node.Ordinary() && time.Since(o.forwarded) < forwardedTimeout}
+}

@@ -149,6 +149,7 @@ func (o *Overlay) tendSession(now time.Time, s *session) {
 		return
 	}
 	if l := s.choose(now); l != s.current {
+		o.changes++
 		o.reportRoute(s, l)
 		if s.current = l; l != nil {
 			signal(l.wake)
@@ -202,6 +203,9 @@ func (o *Overlay) dialIfDue(now time.Time, s *session) {
 // closeSession ends a session in which nothing is lost.
 func (o *Overlay) closeSession(s *session) {
 	s.cancel()
+	if s.linked {
+		o.changes++
+	}
 	delete(o.sessions, s.peer)
 	o.setDirect(time.Now(), s, false)
 }
