@@ -98,6 +98,8 @@ type PN struct {
 	Users       int            `json:"users"`                // that it owns
 	Replicas    int            `json:"replicas"`             // users of other owners
 	CallRecords int            `json:"waiting_call_records"` // on its disk, for the cluster
+	// Traffic is in IP bytes a second on its links, both ways, in the last minute; 0: not known.
+	Traffic int `json:"traffic_bytes_per_second,omitempty"`
 
 	Trunks  []string          `json:"trunks,omitempty"` // that it runs
 	Storage *VoicemailStorage `json:"voicemail_storage,omitempty"`
@@ -114,6 +116,14 @@ type PNSettings struct {
 	Site              *string `json:"site,omitempty"`
 	AreaCode          *string `json:"area_code,omitempty"`
 	EmergencyCallerID *string `json:"emergency_caller_id,omitempty"`
+}
+
+// TrafficText returns Traffic as an operator reads it, or "".
+func (p PN) TrafficText() string {
+	if p.Traffic == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.1f kB/s", float64(p.Traffic)/1000)
 }
 
 // VirtualNode is one place of a PN on the circle.
