@@ -151,6 +151,7 @@ func Start(ctx context.Context, cfg Config) (*PN, error) {
 		p.Directory.Load(&p.wg)
 		p.startTrunks()
 		p.wg.Go(p.run)
+		p.wg.Go(p.watchAwaited)
 		p.Audio.Enter()
 		p.Calls.Start()
 		if kept := o.Kept(); len(kept) > 0 { // after a restart its own phones do not wait for the ring

@@ -53,7 +53,7 @@ func (p *PN) describe() (api.PN, []chord.Peer) {
 	s := p.Peers.Ring.Status()
 	m := api.PN{
 		Address: string(p.self), Up: true, Tier: api.SuperNode, Cluster: p.cfg.Records.Charge != nil, SIP: p.cfg.reached(), TLS: p.cfg.TLS != nil,
-		Users: s.Owned, Replicas: s.Replicated, Storage: new(p.Audio.Usage()),
+		Users: s.Owned, Replicas: s.Replicated, Storage: new(p.Audio.Usage()), Traffic: s.Traffic,
 	}
 	if p.cfg.besideCluster() {
 		_, m.CallRecords = p.Calls.Records.Queue.Count()

@@ -90,6 +90,7 @@ type Half struct {
 	key    halfKey              // once it is confirmed
 	Invite *transaction.Request // until then
 	Remote string               // the caller whom a ringing lamp names
+	far    chord.Peer           // the other party's PN, once FarPNs has read it
 	probed time.Time
 	alive  time.Time // when the phone last answered a probe
 }
@@ -325,6 +326,19 @@ func (cs *Calls) EndMusic(far chord.Peer) {
 			cs.alg.EndMusic(d.CallID)
 		}
 	}
+}
+
+// FarPNs returns the other party's PN of each answered call.
+func (cs *Calls) FarPNs() (pns []chord.Peer) {
+	for _, h := range cs.halves.answered {
+		if routes := h.Dialogs[h.Side].Routes; h.far == "" && len(routes) >= 2 {
+			h.far = flowtoken.Read(routes[1]).PN
+		}
+		if !h.gone() {
+			pns = append(pns, h.far)
+		}
+	}
+	return pns
 }
 
 // OwnHalf returns the half of the party with the local tag in an answered call, or nil.

@@ -89,6 +89,16 @@ type waitingQuery struct {
 	replied chan Reply // capacity 1
 }
 
+// Asked returns the PN of each query that waits for its reply.
+func (p *Peers) Asked() (pns []chord.Peer) {
+	p.queries.mu.Lock()
+	defer p.queries.mu.Unlock()
+	for _, w := range p.queries.waiting {
+		pns = append(pns, w.to)
+	}
+	return pns
+}
+
 func (qs *queries) add(id uint64, to chord.Peer) (replied <-chan Reply, remove func()) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
