@@ -73,7 +73,7 @@ func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, erro
 	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Directory.Complete(), Calls: s.pn.Calls.Begun(), NoPhones: !s.pn.HasPhones()}
 	r.Backlog = monitor.DescribeBacklog(s.pn.Backlog())
 	r.Subscribers, r.Registered = s.pn.Directory.CountUsers()
-	r.Alarms = s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.certificateAlarms(r.Clock)), r.Clock)
+	r.Alarms = s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.forwardingAlarms(), s.certificateAlarms(r.Clock)), r.Clock)
 	return json.Marshal(r)
 }
 
@@ -102,9 +102,9 @@ func (s *Source) reports(ctx context.Context, pns []api.PN) map[string]report {
 	return all
 }
 
-func (s *Source) surveyRing(ctx context.Context) api.Status {
-	ring, _ := s.pn.Directory.Ring(ctx) // fails only with ctx
-	st, reports := s.statusOf(ring), s.reports(ctx, ring.PNs)
+func (s *Source) surveyRing(ctx context.Context, wanted bool) api.Status {
+	ring, reports := s.gather(ctx, wanted)
+	st := s.statusOf(ring)
 	complete, ahead := true, map[string]time.Duration{}
 	for i, m := range ring.PNs {
 		r, answered := reports[m.Address]
@@ -130,7 +130,7 @@ func (s *Source) surveyRing(ctx context.Context) api.Status {
 	})
 	s.alarms.mu.Lock()
 	defer s.alarms.mu.Unlock()
-	maps.DeleteFunc(s.alarms.acks, func(key, _ string) bool { return !hasAlarm(st, key) })
+	maps.DeleteFunc(s.alarms.acks, func(key, _ string) bool { return !s.survey.lasts(st, key) })
 	return st
 }
 

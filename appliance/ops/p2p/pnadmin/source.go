@@ -4,7 +4,7 @@
 // It does not speak HTTP (package admin does), and keeps nothing of the ring but the last
 // report of each PN. A route that a ring lacks fails with api.Unsupported, and says so.
 //
-// The status never waits for a PN that does not answer. What needs every PN, such as an
+// The status waits at most 5 s for a PN that does not answer. What needs every PN, such as an
 // export or a backup, fails or says that it is incomplete.
 package pnadmin
 
@@ -39,6 +39,7 @@ type Config struct {
 
 	Metrics    netip.AddrPort // zero: no port is opened
 	BackupHook string         // the program that copies each backup; "": none
+	MayForward bool           // the operator has allowed that to this ordinary node
 }
 
 // Source is the admin.Source of a PN.
@@ -46,8 +47,10 @@ type Source struct {
 	pn      *pn.PN
 	cfg     Config
 	survey  survey
+	answers answers
 	alarms  alarms
 	backups *backup.Keeper
+	telling sync.WaitGroup // see tellChange
 
 	phones atomic.Pointer[map[string]bool] // whether each PN of the last survey has any
 
@@ -64,6 +67,7 @@ func New(p *pn.PN, cfg Config) *Source {
 	}
 	s.backups = s.newKeeper()
 	p.Peers.Handle(reportService, s.answerReport)
+	p.Peers.Handle(changeService, s.receiveChange)
 	return s
 }
 
@@ -71,6 +75,7 @@ func New(p *pn.PN, cfg Config) *Source {
 func (s *Source) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	defer s.telling.Wait()
 	wg.Go(func() { s.backups.Run(ctx) })
 	if s.cfg.Metrics.IsValid() {
 		wg.Go(func() { s.serveMetrics(ctx) })

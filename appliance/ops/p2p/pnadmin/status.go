@@ -2,6 +2,7 @@ package pnadmin
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,11 +12,13 @@ import (
 )
 
 const (
-	// surveyInterval is how often the PNs are asked while nobody looks.
+	// surveyInterval is how often the alarms are checked while nobody looks; see answers.
 	surveyInterval = 10 * time.Second
 	// statusMaxAge is the age from which a status is renewed for a caller, who waits statusTimeout for that.
 	statusMaxAge  = 500 * time.Millisecond
 	statusTimeout = time.Second
+	// staleTimeout replaces statusTimeout if the status is older than surveyInterval.
+	staleTimeout = 5 * time.Second
 )
 
 // survey has the last status. One goroutine renews it for all callers.
@@ -24,32 +27,56 @@ type survey struct {
 
 	mu      sync.Mutex
 	last    api.Status
-	at      time.Time     // when the survey of last began
+	at      time.Time     // when the last survey began that a caller wanted
 	renewed chan struct{} // closed with the next
 }
 
 func newSurvey() survey { return survey{due: make(chan struct{}, 1), renewed: make(chan struct{})} }
 
-func (v *survey) run(ctx context.Context, query func(context.Context) api.Status) {
-	for {
+// run renews the status by query, which need not ask the other PNs unless a caller waits.
+func (v *survey) run(ctx context.Context, query func(ctx context.Context, wanted bool) api.Status) {
+	for wanted := true; ; {
 		began := time.Now()
-		status := query(ctx)
+		status := query(ctx, wanted)
 		v.mu.Lock()
-		v.last, v.at = status, began
-		close(v.renewed)
-		v.renewed = make(chan struct{})
+		if v.last = status; wanted {
+			v.at = began
+			close(v.renewed)
+			v.renewed = make(chan struct{})
+		}
 		v.mu.Unlock()
 		select {
 		case <-ctx.Done():
 			return
 		case <-v.due:
+			wanted = true
 		case <-time.After(surveyInterval):
+			wanted = false
 		}
 	}
 }
 
+// lasts reports whether an alarm of the last status is in the next one, and has not ended in between.
+func (v *survey) lasts(next api.Status, key string) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return slices.ContainsFunc(next.Alarms, func(a api.Alarm) bool {
+		return a.Key == key && slices.ContainsFunc(v.last.Alarms, func(b api.Alarm) bool { return b.Key == key && b.Since.Equal(a.Since) })
+	})
+}
+
+// patience returns how long a caller waits for a new status.
+func (v *survey) patience() time.Duration {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !v.at.IsZero() && time.Since(v.at) > surveyInterval {
+		return staleTimeout
+	}
+	return statusTimeout
+}
+
 func (v *survey) status(ctx context.Context) api.Status {
-	for oldest, timeout := time.Now().Add(-statusMaxAge), time.After(statusTimeout); ; {
+	for oldest, timeout := time.Now().Add(-statusMaxAge), time.After(v.patience()); ; {
 		v.mu.Lock()
 		last, at, renewed := v.last, v.at, v.renewed
 		v.mu.Unlock()
