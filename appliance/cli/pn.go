@@ -81,9 +81,10 @@ func (a *app) pnList(dir *string) *cobra.Command {
 		Long: "List the PNs that this one knows. SHARE is a PN's part of the identifier space, USERS are those that it owns,\n" +
 			"and REPLICAS those that it stores for other PNs. CALL RECORDS are queued on its disk for the cluster.\n" +
 			"AUDIO is that of mailboxes and attendants, and how much its disk has room for.\n" +
+			"TRAFFIC is that of its links to the other PNs, both ways, in the last minute; the audio of calls is not in it.\n" +
 			"A second table lists the pairs of PNs without a direct link, and the PN that forwards between them.",
 	}, listPNs, func(l api.Ring) error {
-		t := a.table(a.out, "PN", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS", "AUDIO")
+		t := a.table(a.out, "PN", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS", "AUDIO", "TRAFFIC")
 		for _, m := range l.PNs {
 			tier := m.Tier
 			if m.AttachedTo != "" {
@@ -99,9 +100,9 @@ func (a *app) pnList(dir *string) *cobra.Command {
 				}
 			}
 			if m.Up {
-				t.add(m.Address, "up", tier, m.SIP.String(), fmt.Sprintf("%.0f%%", 100*m.Share), m.Users, m.Replicas, m.CallRecords, audio)
+				t.add(m.Address, "up", tier, m.SIP.String(), fmt.Sprintf("%.0f%%", 100*m.Share), m.Users, m.Replicas, m.CallRecords, audio, m.TrafficText())
 			} else {
-				t.add(m.Address, "down", "", "", "", "", "", "", "")
+				t.add(m.Address, "down", "", "", "", "", "", "", "", "")
 			}
 		}
 		if err := t.end(); err != nil {

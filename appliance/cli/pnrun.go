@@ -144,6 +144,7 @@ func (a *app) pnJoin(dir *string) *cobra.Command {
 	c.Flags().StringVar(&s.Bootstrap, "bootstrap", "", "bootstrap `PNS`, as space-separated host:port (default: those in the token)")
 	c.Flags().BoolVar(&s.NewRing, "new-ring", false, "with a token that begins with bwpn1, start alone if no PN answers, and merge when one does")
 	c.Flags().BoolVar(&s.Ordinary, "ordinary", false, "serve phones but keep no users, until this PN is promoted")
+	s.Forward = c.Flags().Bool("forward", false, "with --ordinary, forward between PNs that cannot reach each other, as a super node does")
 	c.MarkFlagsMutuallyExclusive("ordinary", "new-ring")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		token := append(args, os.Getenv(pnTokenVariable))[0]

@@ -211,6 +211,9 @@ func (m model) describe(p api.PN, w int) []string {
 		records = draw.Warn.In(fmt.Sprint(p.CallRecords, " queued for the cluster"))
 	}
 	lines := []string{field("Tier", tier), field("SIP", draw.Clean(sip)), field("Stores", keeps), field("CDRs", records)}
+	if p.Traffic > 0 {
+		lines = append(lines, field("Traffic", p.TrafficText()))
+	}
 	if p.Storage != nil {
 		lines = append(lines, field("Audio", audio(*p.Storage)))
 	}

@@ -69,6 +69,8 @@ type Settings struct {
 	Bootstrap string     `json:"bootstrap,omitempty"`
 	NewRing   bool       `json:"new_ring,omitempty"` // found a ring if no bootstrap peer answers
 	Ordinary  bool       `json:"ordinary,omitempty"` // the PN joins as an ordinary node
+	// Forward says whether the PN forwards for others while it is an ordinary node; nil: see forwarding.go.
+	Forward *bool `json:"forward,omitempty"`
 	// Former is the address that a worker had by default in version 0.2.0: see keepingAddress.
 	Former netip.Addr `json:"-"`
 	// CA says that the ring has a CA of its own, so that its secret admits no PN. For a new PN
@@ -168,7 +170,7 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 	if err := os.Mkdir(journal, 0o700); err != nil {
 		return fmt.Errorf("%w; if no PN is joining there, remove it or choose another --dir", err)
 	}
-	s.Version = settingsVersion
+	s.Version, s.Forward = settingsVersion, s.forwardAtJoin()
 	stored := false
 	s, err := n.enrol(ctx, s, s.dial(n.Machine))
 	if err == nil {
@@ -314,6 +316,7 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	served, stopAdmin := n.attachAdmin(ctx, socket, s, &cfg)
 	defer stopAdmin()
 	defer t.attach(&cfg)()
+	defer n.attachForwarding(s, &cfg)()
 	p, err := n.startPN(ctx, s, cfg)
 	if err != nil {
 		return err
