@@ -132,11 +132,11 @@ bench-peer: build $(if $(PEER),,bench-janus bench-rtpengine) ## compare CPU with
 	@packaging/deps.sh sipp:sip-tester kamailio:kamailio $(KAMAILIO)/ims_auth.so:kamailio-ims-modules $(KAMAILIO)/presence.so:kamailio-presence-modules
 	$(GO) run ./appliance/lab/bench/peer $(PEER)
 
-bench-ring: build ## measure CPU, memory and outage of a ring of five PNs; needs root
+bench-ring: build ## measure CPU, memory, outage and traffic of a ring of five PNs; needs root
 	@packaging/deps.sh sipp:sip-tester ip:iproute2 nft:nftables
 	$(GO) run ./appliance/lab/bench/peer -ring cpu
 	$(GO) run ./appliance/lab/bench/peer -ring memory
-	E2E_BINARY="$(CURDIR)/bin/bellwether" $(GO) test -tags soak -count=1 -v -run TestEverybodyIsCalledSoon ./appliance/test/ring
+	E2E_BINARY="$(CURDIR)/bin/bellwether" $(GO) test -tags soak -count=1 -v -timeout 0 -run 'TestEverybodyIsCalledSoon|TestTrafficAtRest' ./appliance/test/ring
 
 # Janus offers no candidate on loopback, so it gets a network namespace with an address.
 bench-janus: build ## compare CPU of web calls with Janus's (JANUS="-calls 50")
