@@ -5458,6 +5458,9 @@ components:
           type: string
         tls:
           type: boolean
+        traffic_bytes_per_second:
+          format: int64
+          type: integer
         trunks:
           items:
             type: string
