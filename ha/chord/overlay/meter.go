@@ -53,6 +53,9 @@ func (m *meter) sample(rtt time.Duration) {
 	defer m.mu.Unlock()
 	m.lastRTT = min(max(rtt, 0), maxRTT)
 	m.rtt = min(m.lastRTT, m.rtt+(m.lastRTT-m.rtt)/8)
+	if m.answers { // its delay would have been a gap between the heartbeats of two ticks
+		m.gap = max(m.gap, m.lastRTT-m.rtt+chord.TickInterval)
+	}
 }
 
 func (m *meter) state() (heard time.Time, rtt, timeout time.Duration) {

@@ -72,7 +72,7 @@ func TestALinkThatIsCutAtRestIsForwardedAndLosesNothing(t *testing.T) {
 		time.Sleep(70 * time.Second)
 		cut(ring[1], ring[2])
 		f.send(ring[1], ring[2], 0)
-		f.intact(heartbeatTimeout)
+		f.intact(heartbeatTimeout + chord.TickInterval)
 		f.intact(time.Minute)
 		w.routed(ring[0], ring[1], ring[2])
 	})
@@ -93,5 +93,20 @@ func TestAnOrdinaryNodeForwardsOnlyWhileItMay(t *testing.T) {
 				t.Fatalf("allowed: %v; linked: %v by way of %q; it says %+v", want, linked, r.Via, ship.Links())
 			}
 		}
+	})
+}
+
+//test:long
+func TestLinksAtRestHoldOverASatelliteWithLoss(t *testing.T) {
+	inNetwork(t, func(t *testing.T, w *network) {
+		w.latency, w.loss = 300*time.Millisecond, 0.05
+		f := newTraffic(w)
+		super, ship := f.ring(1)[0], w.hosts[1]
+		w.start(ship, string(super.name), ordinary, f.watch)
+		for range 20 {
+			time.Sleep(43 * time.Second)
+			f.send(ship, super, 0)
+		}
+		f.intact(10 * time.Second)
 	})
 }
