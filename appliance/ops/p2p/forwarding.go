@@ -9,7 +9,7 @@ import (
 	"bellwether/cscf/pn"
 )
 
-// An ordinary node of version 0.2.0 forwarded without leave, and its ring may depend on that. Its
+// An ordinary node of version 0.2.0 forwarded without permission, and its ring may depend on that. Its
 // settings have no Forward. It goes on until a whole ring has done without it for forwardingGrace.
 const (
 	forwardingGrace = 10 * time.Minute
@@ -56,8 +56,8 @@ func awaitNoForwarding(ctx context.Context, p *pn.PN) {
 			return
 		case <-time.After(forwardingCheck):
 		}
-		up, down := p.Peers()
-		if p.Links().Forwards || len(up) == 0 || len(down) > 0 {
+		up, down := p.Peers.SuperNodes()
+		if p.Peers.Ring.Links().Forwards || len(up) == 0 || len(down) > 0 {
 			needed = time.Now()
 		}
 	}

@@ -22,7 +22,7 @@ func TestACallHasItsOtherPNWatched(t *testing.T) {
 				time.Sleep(12500 * time.Millisecond)
 				f.cutOff(b)
 				time.Sleep(1100 * time.Millisecond)
-				if _, down := a.Peers(); !slices.Contains(down, chord.Peer(b.peer())) {
+				if _, down := a.Peers.SuperNodes(); !slices.Contains(down, chord.Peer(b.peer())) {
 					t.Error("the callee's PN is not down after a second")
 				}
 			})
