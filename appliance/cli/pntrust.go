@@ -16,7 +16,7 @@ import (
 	"bellwether/tui/ringtrust"
 )
 
-const pnArg = "a PN as pn ca show shows it"
+const pnArg = "the name or address of a PN"
 
 func validityFlag(c *cobra.Command, good *time.Duration) {
 	c.Flags().DurationVar(good, "for", 0, "how long the token is valid, a `TIME` such as 30m or 2h, at most 168h (default 24h)")
@@ -76,17 +76,19 @@ func (a *app) pnTrustChange(dir *string, c *cobra.Command, change *api.RingTrust
 	if f != nil {
 		f.flags(c)
 	}
+	var names api.PNNames // before the change
 	return askPN(a, dir, c, func(ctx context.Context, client p2p.Client, args []string) (api.RingTrust, error) {
 		r, err := client.Trust(ctx)
 		if err != nil {
 			return r, err
 		}
+		names = r.Names()
 		if change.Op == api.InstallCAOp {
 			if change.Token = append(args, os.Getenv(pnTokenVariable))[0]; change.Token == "" {
 				return r, usagef("%s needs a token; set %s to what 'bellwether pn ca replace' has printed", c.CommandPath(), pnTokenVariable)
 			}
 		} else if len(args) > 0 {
-			change.PN = ringtrust.Named(r, args[0])
+			change.PN = names.Address(args[0])
 		}
 		if f != nil {
 			effects, err := ringtrust.Effects(r, *change)
@@ -111,7 +113,7 @@ func (a *app) pnTrustChange(dir *string, c *cobra.Command, change *api.RingTrust
 			return nil
 		}
 		defer a.warnLines(ringtrust.Advice(r))
-		return a.printLine("%s", cmp.Or(r.Token, clean(ringtrust.Done(r, *change))))
+		return a.printLine("%s", cmp.Or(r.Token, clean(names.In(ringtrust.Done(r, *change)))))
 	})
 }
 
@@ -123,14 +125,22 @@ func (a *app) warnLines(lines []string) {
 }
 
 func (a *app) pnRemove(dir *string) *cobra.Command {
-	return a.pnTrustChange(dir, &cobra.Command{
-		Use: "remove PN", Short: "Revoke a PN's certificate, so that every PN refuses it", Args: exactly(pnArg), SuggestFor: []string{"revoke", "stolen"},
+	change := &api.RingTrustChange{Op: api.RemovePNOp}
+	c := a.pnTrustChange(dir, &cobra.Command{
+		Use: "remove PN", Short: "Lock out a PN that is lost or stolen", Args: exactly(pnArg), SuggestFor: []string{"revoke", "stolen", "lost"},
 		Annotations: runs(onPN),
-		Long: "Lock a PN out, whether it is up or down, and forget it. Run this at a PN that holds the CA's key. It also revokes\n" +
-			"every token. A PN that is cut off refuses the removed one as soon as it reaches another PN again. To take a\n" +
-			"working PN out of the ring, run 'bellwether pn leave' first. See docs/guides/ring-security.md.",
-		Example: "  bellwether pn remove 198.51.100.1:7500",
-	}, &api.RingTrustChange{Op: api.RemovePNOp}, &consent{})
+		Long: "Lock a PN out, whether it is up or down, so that the ring stops waiting for it. Run this at a PN that holds the CA's\n" +
+			"key. It also revokes every token. A PN that is cut off refuses the removed one as soon as it reaches another PN\n" +
+			"again. The PN is not asked; 'bellwether pn leave' has one that works hand over and stop. See docs/guides/ring.md.",
+		Example: "  bellwether pn remove munich",
+	}, change, &consent{})
+	former := c.Flags().Bool("former", false, "lock out only the other machines that have had the PN's address")
+	c.PreRun = func(*cobra.Command, []string) {
+		if *former {
+			change.Op = api.RemoveFormerOp
+		}
+	}
+	return c
 }
 
 func (a *app) pnCA(dir *string) *cobra.Command {
@@ -149,6 +159,7 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 		Annotations: runs(onPN),
 		Long:        "Have every PN trust only the new CA. Run this at a PN that holds its key. It is refused while a PN lacks the new CA.",
 	}, finish, nil)
+	finishing.Flags().BoolP("yes", "y", false, "as for pn ca replace; this command never asks")
 	finishing.Flags().BoolVar(&finish.Force, "force", false, "even though PNs lack the new CA, which locks them out until it is installed there")
 	return group("ca", "Show and replace the ring's CA, and name who holds its key", []string{"holder", "trust", "certificate"},
 		a.pnCAShow(dir), replacing, finishing,
@@ -176,16 +187,19 @@ func (a *app) pnCAShow(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "show", Short: "Show the CA, who holds its key, and which PNs lack it", Args: exactly(), SuggestFor: []string{"list", "status"},
 		Annotations: runs(onPN),
-		Long: "Show the CA's fingerprint, and each PN that is in the ring or has been given a certificate. An absent PN has left,\n" +
-			"is forgotten, or is an ordinary node that is down. TOKEN is the one that admitted the PN.",
+		Long: "Show the CA's fingerprint, and each PN that is in the ring or has been given a certificate. An absent PN has left\n" +
+			"or is removed. A former one is a machine whose address another has now. TOKEN is the one that admitted the PN.",
 	}, func(ctx context.Context, c p2p.Client, _ []string) (api.RingTrust, error) { return c.Trust(ctx) }, func(r api.RingTrust) error {
 		defer a.warnLines(ringtrust.Advice(r))
 		if _, err := fmt.Fprintf(a.out, "CA  %s\n\n", ringtrust.CA(r)); err != nil {
 			return err
 		}
-		t := a.table(a.out, "PN", "STATE", "CERTIFICATE", "CA'S KEY", "TOKEN", "ADMITTED")
+		t := a.table(a.out, "PN", "NAME", "STATE", "CERTIFICATE", "CA'S KEY", "TOKEN", "ADMITTED").optional("NAME")
 		for _, m := range r.PNs {
-			t.add(m.Address, m.State, m.Certificate, ringtrust.Holds(m), m.Token, m.Admitted)
+			t.add(m.Address, m.Name, m.State, m.Certificate, ringtrust.Holds(m), m.Token, m.Admitted)
+			for _, f := range m.Former {
+				t.add(m.Address, "", "former", api.CertificateValid, ringtrust.Holds(api.RingMember{Holder: f.Holder}), f.Token, f.Admitted)
+			}
 		}
 		return t.end()
 	})

@@ -1,16 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
 	"bellwether/controller/monitor/alarm"
 )
@@ -23,34 +19,6 @@ func (a *app) lookTimeout() time.Duration {
 		return ringTimeout
 	}
 	return lookIn
-}
-
-// onlyPN returns the directory of this machine's PN, if there is no node and no flag names one.
-func (a *app) onlyPN(c *cobra.Command) string {
-	if c.Flags().Changed("config") {
-		return ""
-	}
-	return a.localPN()
-}
-
-// pnHome is the directory of the PN that --socket names, or else localPN.
-func (a *app) pnHome() string {
-	if dir := filepath.Dir(a.socket); a.socket != "" && p2p.HasJournal(dir) {
-		return dir
-	} else if a.socket != "" {
-		return ""
-	}
-	return a.localPN()
-}
-
-func (a *app) localPN() string {
-	if a.config != DefaultConfig || exists(DefaultConfig) || exists(defaultSocket) {
-		return ""
-	}
-	if _, err := p2p.Load(pnDir()); errors.Is(err, p2p.ErrNoPN) {
-		return ""
-	}
-	return pnDir()
 }
 
 // warnIfPartial says after the last page of a list that a PN may lack users of its ring.
@@ -67,6 +35,14 @@ func (a *app) warnIfPartial(ctx context.Context, c *api.Client, next string, err
 	}
 }
 
+// learnPNNames has a table at a PN show names in place of addresses.
+func (a *app) learnPNNames(ctx context.Context, c *api.Client) {
+	if a.atPN && !a.json && a.pnNames == nil {
+		s, _ := c.Status(ctx) // the table stands without it
+		a.pnNames = s.PNNames()
+	}
+}
+
 func countUp(s api.Status) (up int) {
 	for _, n := range s.Nodes {
 		if n.Connected {
@@ -79,7 +55,7 @@ func countUp(s api.Status) (up int) {
 // ringHead is head for a ring.
 func ringHead(w io.Writer, s api.Status) {
 	_, _ = fmt.Fprintf(w, "Ring         %s, %d of %d PNs up\nAnswered by  PN %s, version %s\nUsers        %d registered, %d subscriber%s\nCalls        %d\n",
-		clean(s.Domain), countUp(s), len(s.Nodes), clean(s.Node), clean(s.Version), s.Users, s.Subscribers, ending(s.Subscribers), s.Calls)
+		clean(s.Domain), countUp(s), len(s.Nodes), clean(s.Ring.Names().Of(s.Node)), clean(s.Version), s.Users, s.Subscribers, ending(s.Subscribers), s.Calls)
 	printBacklog(w, s.Backlog)
 }
 
@@ -96,7 +72,7 @@ func (a *app) printPNs(w io.Writer, s api.Status) error {
 		if m.Up {
 			sip = m.SIP.String()
 		}
-		t.add(m.Address, s.NodeState(s.Nodes[i]), m.Tier, sip, s.Nodes[i].Version)
+		t.add(cmp.Or(m.Name, m.Address), s.NodeState(s.Nodes[i]), m.Tier, sip, s.Nodes[i].Version)
 	}
 	return t.end()
 }

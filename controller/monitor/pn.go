@@ -120,7 +120,7 @@ func RingAlarms(r api.Ring, complete bool, ahead map[string]time.Duration) (out 
 	for _, m := range r.PNs {
 		if !m.Up {
 			a := alarm.NodeDown.Alarm(m.Address, m.Address, "PN "+m.Address+" is down")
-			a.WhatToDo = "start the PN or restore connectivity; if it is permanently lost, run 'bellwether pn forget " + m.Address + "'"
+			a.WhatToDo = "start the PN or restore connectivity; if it is permanently lost, run 'bellwether pn remove " + m.Address + "' at a holder of the CA's key"
 			consequence(a)
 		}
 	}
@@ -135,6 +135,14 @@ func RingAlarms(r api.Ring, complete bool, ahead map[string]time.Duration) (out 
 		}
 	}
 	return out
+}
+
+// CAAlarms returns the condition of a trusted CA whose key a removed PN has held; "" is none.
+func CAAlarms(exposed string) []api.Alarm {
+	if exposed == "" {
+		return nil
+	}
+	return []api.Alarm{alarm.CAExposed.Alarm(exposed, "", "a removed PN has held the key of the CA "+exposed+", and can get back in while that is trusted")}
 }
 
 // The metrics of a machine, which is a node or a PN.

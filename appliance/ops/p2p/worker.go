@@ -150,7 +150,7 @@ func (w *worker) serve(ctx context.Context, process role.Process) error {
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return fmt.Errorf("make the PN's directory: %w", err)
 	}
-	n := Node{Dir: w.dir, Log: process.Log, worker: w, process: process, Machine: process.Machine}
+	n := Node{Dir: w.dir, DefaultName: w.node, Log: process.Log, worker: w, process: process, Machine: process.Machine}
 	n.Ready = func(s Settings) { process.Log.Info("PN is serving", "sip", s.SIP()) }
 	return n.serve(ctx, s, func() error { return nil })
 }
@@ -201,27 +201,24 @@ func (w *worker) charge(ctx context.Context, records []cdr.Record) error {
 	case w.charging.Load() >= maxCharging:
 		return errors.New("the node cannot write call records to disk")
 	}
-	var wg sync.WaitGroup
-	var lost atomic.Bool
+	written := make(chan bool, len(records))
 	for _, r := range records {
-		wg.Add(1)
 		w.charging.Add(1)
 		var attempted atomic.Bool // a full queue reports a record as written without asking for it
 		env.Charge(r, func() bool { attempted.Store(true); return true }, func() {
-			lost.CompareAndSwap(false, !attempted.Load())
 			w.charging.Add(-1)
-			wg.Done()
+			written <- attempted.Load()
 		})
 	}
-	written := make(chan struct{})
-	go func() { wg.Wait(); close(written) }()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-written:
-	}
-	if lost.Load() {
-		return errors.New("the node's call record queue is full")
+	for range records {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case ok := <-written:
+			if !ok {
+				return errors.New("the node's call record queue is full")
+			}
+		}
 	}
 	return nil
 }
@@ -238,6 +235,7 @@ func (w *worker) askRing(_ context.Context, q api.RingQuery) (reply api.RingRepl
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), respondTimeout)
 	defer cancel()
+	q.PN = p.Directory.Resolve(q.PN)
 	if result, err := q.Ask(ctx, p.RingSource()); err != nil {
 		reply.Refusal = err.Error()
 	} else {

@@ -61,16 +61,16 @@ func (l *life) ring(t *testing.T) {
 	l.n2.do(t, `systemctl stop taken.socket; test -z "$(ls -A /var/lib/bellwether-pn)"; `+answers, `"192.0.2.2:7500"`)
 	l.n2.refuses(t, answers, "is already a PN")
 	l.n3.do(t, `printf '4\n`+token+`\n\n\n\n2\n\n' | bellwether setup --plain`, "4) join-ring", "serves the phones of "+domain)
-	t.Log("\n" + tty.at("└ C 192.0.2.3:7500", ": 'pn promote 192.0.2.3:7500' Enter"))
+	t.Log("\n" + tty.at("└ C "+l.n3.name, ": 'pn promote "+l.n3.name+"' Enter"))
 	tty.at("becomes a super node", "Right Enter")
-	tty.at("192.0.2.3:7500 is a super node", "q")
+	tty.at(l.n3.name+" is a super node", "q")
 	tty.at("exit 0", "")
 
 	const pid = "$(" + mainPID + "-pn)"
 	l.n2.do(t, `test -z "$(find /var/lib/bellwether-pn ! -user bellwether-pn)"; stat --format %U /proc/`+pid+"; cat /proc/"+pid+"/status", "bellwether-pn\n", "CapEff:\t0000000000000000")
 	l.n2.do(t, "! runuser -u nobody bellwether pn token", "permission denied")
 	l.n2.do(t, "bellwether pn srv", "_sips._tcp")
-	l.n3.do(t, "for u in alice bob; do echo pw | bellwether pn subscriber add $u --password-stdin; done; bellwether voicemail set bob")
+	l.n3.do(t, "for u in alice bob; do echo pw | bellwether subscriber add $u --password-stdin; done; bellwether voicemail set bob")
 	shell(t, `printf 'SEQUENTIAL\nalice;%[1]s;5090;[authentication username=alice password=pw];bob\n' >%[2]s/fields
 		sipp -sf ../../lab/bench/peer/files/register.xml -inf %[2]s/fields -i %[1]s -p 5090 -m 1 -timeout 60s -timeout_error -nostdin %[3]s`, host(phonesAt), t.TempDir(), host(machinesAt+2))
 	alice, err := phone.New(phone.Config{AOR: "sip:alice@" + domain, Password: "pw", Domain: domain, Proxy: netip.AddrPortFrom(host(machinesAt+1), 5060), LocalIP: host(phonesAt)})
@@ -81,7 +81,7 @@ func (l *life) ring(t *testing.T) {
 		t.Errorf("a call to bob's mailbox gives %+v, %v", call, err)
 	}
 	_, see := l.n3.console(t)
-	see("PN 192.0.2.3:7500 of the ring " + domain)
+	see("PN " + l.n3.name + " of the ring " + domain)
 
 	l.n1.do(t, "systemctl kill --signal KILL bellwether-pn")
 	l.n2.do(t, "before="+pid+"; dpkg --install /srv/this.deb; test "+pid+" != $before", "the PN was restarted")

@@ -44,7 +44,7 @@ func (a *Admin) EmergencyAccess(ctx context.Context) (api.EmergencyAccess, error
 		}
 	}
 	for _, p := range slices.Concat(access.Problems, access.Stranded(down)) {
-		out.Problems = append(out.Problems, api.EmergencyProblem{Kind: string(p.Kind), PN: p.PN, Text: p.Text, WhatToDo: p.Remedy})
+		out.Problems = append(out.Problems, api.EmergencyProblem{Kind: string(p.Kind), PN: p.PN, Text: a.withPNNames(p.Text), WhatToDo: a.withPNNames(p.Remedy)})
 	}
 	return out, nil
 }
@@ -97,6 +97,9 @@ func (a *Admin) changeWarnings(ctx context.Context) []string {
 			}
 		}
 	}
+	for i, warning := range warnings {
+		warnings[i] = a.withPNNames(warning)
+	}
 	return append(warnings, a.overrides()...)
 }
 
@@ -110,7 +113,7 @@ func changesRouting(cmd state.Command) bool {
 func (a *Admin) SettingNotes(ctx context.Context, name string, before *state.State) (notes []string) {
 	n := a.sites(ctx)
 	for _, warning := range n.Access(a.State).Since(n.Access(before)) {
-		notes = append(notes, "warning: "+warning)
+		notes = append(notes, "warning: "+a.withPNNames(warning))
 	}
 	return append(notes, dialplan.Notes(a.State, name)...)
 }
@@ -119,7 +122,7 @@ func (a *Admin) SettingNotes(ctx context.Context, name string, before *state.Sta
 func (a *Admin) problems(ctx context.Context, wanted func(dialplan.Problem) bool) (warnings []string) {
 	for _, p := range a.sites(ctx).Access(a.State).Problems {
 		if wanted(p) {
-			warnings = append(warnings, p.String())
+			warnings = append(warnings, a.withPNNames(p.String()))
 		}
 	}
 	return warnings

@@ -47,7 +47,7 @@ func (dir *Directory) keepLaterServices(ctx context.Context, edited *state.MMTel
 // PNs have answered holdersService, which a record of that name under indexKey then says.
 const holdersService = "holders"
 
-var errEarlierPN = errors.New("a PN of version 0.2.0 could not serve this subscriber; upgrade every PN, and forget those that are gone")
+var errEarlierPN = errors.New("a PN of version 0.2.0 could not serve this subscriber; upgrade every PN, and remove those that are gone")
 
 func (dir *Directory) answerForHolders() {
 	peers.HandleAll(dir.peers, holdersService, func(struct{}) (struct{}, error) { return struct{}{}, nil })
@@ -111,6 +111,17 @@ func (dir *Directory) vacate(ctx context.Context, aor string) error {
 		return err
 	}
 	return dir.setMailboxAside(ctx, aor)
+}
+
+// unlistReturned deletes the record of a departed PN that is up, since one of 0.2.0 does not do
+// that itself. One that is still leaving writes it again.
+func (dir *Directory) unlistReturned() {
+	up, _ := dir.peers.SuperNodes()
+	for _, pn := range dir.listedPNs(departedPrefix) {
+		if pn != dir.self && slices.Contains(up, pn) {
+			_ = dir.setListed(dir.ctx, departedPrefix, pn, false) // the next audit repeats it
+		}
+	}
 }
 
 // mergesFields reports whether no PN of version 0.2.0 writes records without their edits.

@@ -23,6 +23,7 @@ func Position(id chord.ID) float64 {
 // Ring is that of api.RingSource. It lists the super nodes that this PN knows, in a ring of
 // up to some dozens all, and the ordinary nodes.
 func (dir *Directory) Ring(ctx context.Context) (api.Ring, error) {
+	dir.forgetDeparted()
 	s := dir.peers.Ring.Status()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -110,7 +111,7 @@ func (dir *Directory) Forget(ctx context.Context, pn string) error {
 			err = errors.Join(err, errAsk)
 		}
 	}
-	return errors.Join(err, dir.listOrdinary(ctx, chord.Peer(pn), false))
+	return errors.Join(err, dir.listDeparted(ctx, chord.Peer(pn)))
 }
 
 // CheckTrunkPN returns an error unless a PN can be given a trunk.
@@ -119,4 +120,11 @@ func (dir *Directory) CheckTrunkPN(ctx context.Context, pn string) error {
 		return errors.Join(ctx.Err(), fmt.Errorf("%.100q is not a PN that is up; see bellwether pn list", pn))
 	}
 	return nil
+}
+
+// ReachesAll reports whether no PN of the ring is known to be down.
+func (dir *Directory) ReachesAll() bool {
+	up, down := dir.peers.All()
+	return len(down) == 0 && !dir.peers.Ring.Copy("").CutOff &&
+		!slices.ContainsFunc(dir.ordinaryNodes(), func(pn chord.Peer) bool { return !slices.Contains(up, pn) })
 }

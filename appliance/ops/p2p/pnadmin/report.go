@@ -38,6 +38,10 @@ type report struct {
 	Alarms      []api.Alarm  `json:"alarms"`
 	Backlog     *api.Backlog `json:"backlog,omitempty"`
 
+	// Sends says that the PN sends its own alarms to the targets. Sent are the others that it has sent.
+	Sends bool     `json:"sends,omitempty"`
+	Sent  []string `json:"sent,omitempty"`
+
 	received time.Time
 }
 
@@ -73,8 +77,12 @@ func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, erro
 	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Directory.Complete(), Calls: s.pn.Calls.Begun(), NoPhones: !s.pn.HasPhones()}
 	r.Backlog = monitor.DescribeBacklog(s.pn.Backlog())
 	r.Subscribers, r.Registered = s.pn.Directory.CountUsers()
-	r.Alarms = s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.forwardingAlarms(), s.certificateAlarms(r.Clock)), r.Clock)
+	r.Alarms, r.Sends, r.Sent = s.ownAlarms(r.Clock), true, s.sending.dutyTo(s.targets()).names()
 	return json.Marshal(r)
+}
+
+func (s *Source) ownAlarms(now time.Time) []api.Alarm {
+	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.forwardingAlarms(), s.certificateAlarms(now)), now)
 }
 
 // reports returns those of the PNs that answer, by address.
@@ -121,7 +129,10 @@ func (s *Source) surveyRing(ctx context.Context, wanted bool) api.Status {
 	phones, conditions := withPhones(ring.PNs, reports), monitor.RingAlarms(ring, complete, ahead)
 	s.phones.Store(&phones)
 	conditions = append(conditions, s.accessAlarms(phones, slices.Concat(st.Alarms, conditions))...)
-	st.Alarms = append(st.Alarms, s.alarms.ring.Update(conditions, time.Now())...)
+	conditions = append(conditions, monitor.CAAlarms(s.cfg.ExposedCA())...)
+	ofRing := s.alarms.ring.Update(conditions, time.Now())
+	s.renewDuty(ring, ofRing, reports)
+	st.Alarms = withNames(append(st.Alarms, ofRing...), ring.Names())
 	for i, a := range st.Alarms {
 		st.Alarms[i].Key = alarm.Key(a)
 	}
@@ -132,6 +143,15 @@ func (s *Source) surveyRing(ctx context.Context, wanted bool) api.Status {
 	defer s.alarms.mu.Unlock()
 	maps.DeleteFunc(s.alarms.acks, func(key, _ string) bool { return !s.survey.lasts(st, key) })
 	return st
+}
+
+// withNames puts the names of PNs into the texts of alarms. Their codes and keys keep the addresses.
+func withNames(all []api.Alarm, names api.PNNames) []api.Alarm {
+	for i, a := range all {
+		all[i].Text, all[i].WhatToDo = names.In(a.Text), names.In(a.WhatToDo)
+		all[i].CauseText, all[i].CauseWhatToDo = names.In(a.CauseText), names.In(a.CauseWhatToDo)
+	}
+	return all
 }
 
 func hasAlarm(st api.Status, key string) bool {

@@ -36,6 +36,8 @@ type Config struct {
 	Version string // of the program
 	Log     *slog.Logger
 	Machine machine.Machine
+	// ExposedCA returns the fingerprint of a trusted CA whose key a removed PN has held, or "".
+	ExposedCA func() string
 
 	Metrics    netip.AddrPort // zero: no port is opened
 	BackupHook string         // the program that copies each backup; "": none
@@ -49,6 +51,7 @@ type Source struct {
 	survey  survey
 	answers answers
 	alarms  alarms
+	sending sending
 	backups *backup.Keeper
 	telling sync.WaitGroup // see tellChange
 
@@ -71,12 +74,13 @@ func New(p *pn.PN, cfg Config) *Source {
 	return s
 }
 
-// Run keeps the status up to date, makes the nightly backups and serves the metrics, until ctx ends.
+// Run keeps the status up to date, sends the alarms, makes the nightly backups and serves the metrics, until ctx ends.
 func (s *Source) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer s.telling.Wait()
 	wg.Go(func() { s.backups.Run(ctx) })
+	wg.Go(func() { s.sendAlarms(ctx) })
 	if s.cfg.Metrics.IsValid() {
 		wg.Go(func() { s.serveMetrics(ctx) })
 	}
@@ -100,9 +104,16 @@ func (s *Source) Version(context.Context) (api.Version, error) {
 
 // AskRing is that of admin.Source.
 func (s *Source) AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage, error) {
+	q.PN = s.pn.Directory.Resolve(q.PN)
 	result, err := q.Ask(ctx, s.pn.RingSource())
-	if err != nil {
+	if _, coded := errors.AsType[*api.Error](err); coded && q.Op == api.SetPNOp {
+		return nil, err
+	} else if err != nil {
 		return nil, api.Errorf(api.Conflict, "%v", err)
+	}
+	if q.Op == api.SetPNOp {
+		settings, _ := json.Marshal(q.Settings) // its types always encode
+		s.Record(ctx, "pn set", q.PN, string(settings))
 	}
 	return json.Marshal(result)
 }
