@@ -129,7 +129,9 @@ func (s *Source) surveyRing(ctx context.Context, wanted bool) api.Status {
 	phones, conditions := withPhones(ring.PNs, reports), monitor.RingAlarms(ring, complete, ahead)
 	s.phones.Store(&phones)
 	conditions = append(conditions, s.accessAlarms(phones, slices.Concat(st.Alarms, conditions))...)
-	conditions = append(conditions, monitor.CAAlarms(s.cfg.ExposedCA())...)
+	if s.cfg.ExposedCA != nil {
+		conditions = append(conditions, monitor.CAAlarms(s.cfg.ExposedCA())...)
+	}
 	ofRing := s.alarms.ring.Update(conditions, time.Now())
 	s.renewDuty(ring, ofRing, reports)
 	st.Alarms = withNames(append(st.Alarms, ofRing...), ring.Names())

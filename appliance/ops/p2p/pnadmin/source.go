@@ -36,7 +36,7 @@ type Config struct {
 	Version string // of the program
 	Log     *slog.Logger
 	Machine machine.Machine
-	// ExposedCA returns the fingerprint of a trusted CA whose key a removed PN has held, or "".
+	// ExposedCA, if not nil, returns the fingerprint of a trusted CA whose key a removed PN has held, or "".
 	ExposedCA func() string
 
 	Metrics    netip.AddrPort // zero: no port is opened
