@@ -54,7 +54,7 @@ func (n *Node) syncIfDue(v *vnode) {
 	if waited := n.ticks - s.since; len(s.waiting) > 0 && waited > RepublishTicks {
 		s.waiting, s.due = nil, true
 	} else if len(s.waiting) > 0 && waited > 1 {
-		n.send(Message{Type: MsgPing, To: s.waiting[0]})
+		n.ping(s.waiting[0])
 	}
 	if n.syncToServe(v); s.due && len(s.waiting) == 0 && v.ready() && !v.predecessor.IsZero() && !n.copying(v) {
 		n.startSync(v, v.ID, false)
@@ -67,6 +67,9 @@ func (n *Node) startSync(v *vnode, end ID, filling bool) {
 	m := Message{Type: MsgSync, Src: v.VNode, Seq: s.seq, Key: s.start, End: end, Filling: filling, Incomplete: !filling && n.fetchesIn(s.start, end)}
 	m.Digest, m.LargeDigest = n.store.digests(s.start, end, n.now)
 	replicas := n.replicas(v)
+	if n.resting && !filling { // the others hand over what they have of the arc
+		s.waiting = slices.Clone(replicas)
+	}
 	n.claim(s.start, end)
 	for _, p := range s.waiting {
 		m.To, m.Replica = p, slices.Contains(replicas, p)

@@ -220,6 +220,9 @@ func (m model) describe(p api.PN, w int) []string {
 	if site := describeSite(p); site != "" {
 		lines = slices.Insert(lines, 0, field("Site", draw.Clean(site)))
 	}
+	if p.Traffic > 0 {
+		lines = append(lines, field("Traffic", p.TrafficText()))
+	}
 	if p.Storage != nil {
 		lines = append(lines, field("Audio", audio(*p.Storage)))
 	}

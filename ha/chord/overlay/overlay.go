@@ -13,11 +13,12 @@
 //   - A peer that has entered a ring always starts again, and waits only for the peers that it
 //     knew last: its bootstrap peers may have left.
 //
-// Failure modes: a peer is down when neither this one nor one that could forward has had its
-// heartbeat for a second, or on a long path for some round trips. While the journal
-// fails, a Put that needs this peer fails, and lookups go on.
+// Failure modes: a peer is down when neither this one nor one that could forward has had an
+// answer for a second, or on a long path for some round trips. While nothing waits on it, that
+// takes up to 7 s more. While the journal fails, a Put that needs this peer fails, and
+// lookups go on.
 //
-// No lock is held during a callback but IsUser, which must not block.
+// No lock is held during a callback but IsUser and MayForward, which must not block.
 package overlay
 
 import (
@@ -55,6 +56,9 @@ type Config struct {
 	// Ordinary has the peer attach to a super node and take no place on the circle, unless
 	// Store says that it has been a super node. An ordinary node founds no ring.
 	Ordinary bool
+	// MayForward reports whether this peer forwards for others while it is an ordinary node; nil: it
+	// does not. It is called at each tick, with a lock held.
+	MayForward func() bool
 	// PromoteAbove is how many users this peer may own before it has an ordinary node of
 	// the ring promoted; 0: any number.
 	PromoteAbove int
@@ -91,6 +95,7 @@ type Overlay struct {
 	joins   *rate.Limiter
 	refusal rate.Sometimes // bounds what strangers can log
 	gate    gate
+	volume  volume
 
 	mu      sync.Mutex
 	node    *chord.Node
@@ -130,6 +135,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		if cfg.Ordinary && !last.super {
 			o.node.Attach()
 		}
+		o.forwarding = o.mayForward()
 		if cfg.Entering != nil {
 			cfg.Entering(o)
 		}
@@ -253,7 +259,9 @@ func (o *Overlay) tick() {
 		}
 		o.step(func(now time.Time) {
 			o.node.Tick(o.cfg.Clock.Now())
+			o.tendForwarding(now)
 			o.tendLinks(now, ticks)
+			o.volume.tick()
 			o.reportPeers(now)
 			o.reportSuper()
 			if ticks%chord.RoundTicks == 0 {
@@ -347,6 +355,7 @@ type Status struct {
 	Peers, Down       []chord.Peer // super nodes
 	Owned, Replicated int          // users
 	Fetching          int          // keys whose large records are still to be copied to this peer
+	Traffic           int          // IP bytes a second on its links, both ways, in the last minute; the headers are estimated
 
 	Ordinary bool         // it has no VNodes then
 	Super    chord.Peer   // that an ordinary node is attached to; "": none answers
@@ -358,7 +367,7 @@ func (o *Overlay) Status() (s Status) {
 	o.step(func(now time.Time) {
 		s.Peers, s.Down, s.Attached = o.node.Peers(), o.node.DownPeers(), o.node.Attached()
 		s.Owned, s.Replicated = o.node.Users(o.cfg.Clock.Now())
-		s.Fetching = o.node.Fetching()
+		s.Fetching, s.Traffic = o.node.Fetching(), o.volume.perSecond()
 		if s.Ordinary = o.node.Ordinary(); s.Ordinary {
 			s.Super = o.node.Super()
 		} else {

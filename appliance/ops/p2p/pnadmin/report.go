@@ -82,7 +82,7 @@ func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, erro
 }
 
 func (s *Source) ownAlarms(now time.Time) []api.Alarm {
-	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.certificateAlarms(now)), now)
+	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.forwardingAlarms(), s.certificateAlarms(now)), now)
 }
 
 // reports returns those of the PNs that answer, by address.
@@ -110,9 +110,9 @@ func (s *Source) reports(ctx context.Context, pns []api.PN) map[string]report {
 	return all
 }
 
-func (s *Source) surveyRing(ctx context.Context) api.Status {
-	ring, _ := s.pn.Directory.Ring(ctx) // fails only with ctx
-	st, reports := s.statusOf(ring), s.reports(ctx, ring.PNs)
+func (s *Source) surveyRing(ctx context.Context, wanted bool) api.Status {
+	ring, reports := s.gather(ctx, wanted)
+	st := s.statusOf(ring)
 	complete, ahead := true, map[string]time.Duration{}
 	for i, m := range ring.PNs {
 		r, answered := reports[m.Address]
@@ -129,7 +129,9 @@ func (s *Source) surveyRing(ctx context.Context) api.Status {
 	phones, conditions := withPhones(ring.PNs, reports), monitor.RingAlarms(ring, complete, ahead)
 	s.phones.Store(&phones)
 	conditions = append(conditions, s.accessAlarms(phones, slices.Concat(st.Alarms, conditions))...)
-	conditions = append(conditions, monitor.CAAlarms(s.cfg.ExposedCA())...)
+	if s.cfg.ExposedCA != nil {
+		conditions = append(conditions, monitor.CAAlarms(s.cfg.ExposedCA())...)
+	}
 	ofRing := s.alarms.ring.Update(conditions, time.Now())
 	s.renewDuty(ring, ofRing, reports)
 	st.Alarms = withNames(append(st.Alarms, ofRing...), ring.Names())
@@ -141,7 +143,7 @@ func (s *Source) surveyRing(ctx context.Context) api.Status {
 	})
 	s.alarms.mu.Lock()
 	defer s.alarms.mu.Unlock()
-	maps.DeleteFunc(s.alarms.acks, func(key, _ string) bool { return !hasAlarm(st, key) })
+	maps.DeleteFunc(s.alarms.acks, func(key, _ string) bool { return !s.survey.lasts(st, key) })
 	return st
 }
 
