@@ -17,18 +17,7 @@ func (p *PN) gateways(m *sipmsg.Message) []flowtoken.Token {
 	if cameFromCluster(m) || m.Method() != "INVITE" && m.Method() != "MESSAGE" {
 		return nil
 	}
-	return p.gatewaysUp()
-}
-
-func (p *PN) gatewaysUp() (flows []flowtoken.Token) {
-	for _, pn := range p.Directory.Gateways() {
-		if t := (flowtoken.Token{PN: pn, Transport: sipmsg.UDP, Conn: transport.ClusterConn}); pn == p.self {
-			flows = slices.Insert(flows, 0, t)
-		} else if !p.Peers.Ring.IsDown(pn) {
-			flows = append(flows, t)
-		}
-	}
-	return flows
+	return p.Directory.GatewaysUp()
 }
 
 // phonesInCluster returns the way to a user's phones in the cluster; nil if there is none.

@@ -11,16 +11,16 @@ import (
 // connectionService takes the Conn of a flow in decimal, and answers "true" while that is open.
 const connectionService = "connection"
 
-func (p *PN) answerConnection(_ context.Context, _ chord.Peer, request []byte) ([]byte, error) {
+func (rp *Reports) answerConnection(_ context.Context, _ chord.Peer, request []byte) ([]byte, error) {
 	conn, err := strconv.ParseUint(string(request), 10, 64)
-	return strconv.AppendBool(nil, p.sockets.IsOpen(conn)), err
+	return strconv.AppendBool(nil, rp.sockets.IsOpen(conn)), err
 }
 
 // Disconnected reports whether a phone's PN says that the connection of its registration has closed.
-func (p *PN) Disconnected(ctx context.Context, phone directory.Phone) bool {
-	if phone.Conn == 0 || p.Peers.Ring.IsDown(phone.PN) {
+func (rp *Reports) Disconnected(ctx context.Context, phone directory.Phone) bool {
+	if phone.Conn == 0 || rp.peers.Ring.IsDown(phone.PN) {
 		return false
 	}
-	open, err := p.Peers.Ask(ctx, phone.PN, connectionService, strconv.AppendUint(nil, phone.Conn, 10))
+	open, err := rp.peers.Ask(ctx, phone.PN, connectionService, strconv.AppendUint(nil, phone.Conn, 10))
 	return err == nil && string(open) != "true"
 }

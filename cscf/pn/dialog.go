@@ -5,7 +5,6 @@ import (
 
 	"bellwether/cscf/pn/directory"
 	"bellwether/cscf/pn/flowtoken"
-	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -28,7 +27,7 @@ func (p *PN) bypassOwner(j *job, m *sipmsg.Message, to string) bool {
 	switch {
 	case !ok || p.Peers.Ring.IsDown(t.PN) && t.Remote.IsValid():
 		return false
-	case !t.Remote.IsValid() || t.PN == p.self && (p.Peers.Ring.Copy("").CutOff || p.namesNoUser(to)): // no registration can replace it
+	case !t.Remote.IsValid() || t.PN == p.self && (p.Peers.Ring.Copy("").CutOff || p.Directory.NamesNoUser(to)): // no registration can replace it
 		p.toFlow(j, m, t)
 	case t.PN != p.self && fromPhone:
 		p.forward(j, m, [][]transaction.Target{{{Message: m.Clone(), To: p.hops.of(t.PN)}}})
@@ -36,12 +35,6 @@ func (p *PN) bypassOwner(j *job, m *sipmsg.Message, to string) bool {
 		return false
 	}
 	return true
-}
-
-// namesNoUser reports whether the identity of a dialog's party is anonymous, or a number of the dial plan.
-func (p *PN) namesNoUser(aor string) bool {
-	st := p.Directory.State()
-	return directory.Anonymous(aor) || (st.RouteCount() > 0 || st.HasExtensions()) && !dialplan.HasUser(st, aor)
 }
 
 // continueDialog passes a request of a dialog on, at a PN that has the records of To. A phone that has

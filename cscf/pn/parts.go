@@ -47,7 +47,6 @@ func (p *PN) load() error {
 	p.events = newUserEvents(p.ctx, p.Directory, p.Peers, p.notifierConfig())
 	p.Calls = p.loadCalls()
 	p.loadReports()
-	p.Peers.Handle(connectionService, p.answerConnection)
 	peers.HandleAll(p.Peers, pickupService, p.answerPickup)
 	p.layer = transaction.New(transaction.Config{
 		SentBy: func(to transaction.Peer) string {

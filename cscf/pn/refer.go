@@ -100,7 +100,7 @@ func (p *PN) judgeRefer(j *job, m *sipmsg.Message, author string, known bool, jo
 			next()
 		}
 	}
-	gateways := p.gatewaysUp()
+	gateways := p.Directory.GatewaysUp()
 	if verdict != reach.NoRoute || len(gateways) == 0 || transport.IsMedia(j.r.From.Flow) {
 		conclude(verdict == reach.Forbidden || verdict == reach.Allowed && !known)
 		return

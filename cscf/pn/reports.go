@@ -28,10 +28,11 @@ const (
 
 // Reports are the last messages of a PN, and its error responses. sipMu guards the counters.
 type Reports struct {
-	cfg   *Config
-	peers *peers.Peers
-	dir   *directory.Directory
-	hops  *hops
+	cfg     *Config
+	peers   *peers.Peers
+	dir     *directory.Directory
+	hops    *hops
+	sockets *transport.Sockets
 
 	trace    *trace.Log
 	retained *trace.Retained
@@ -42,8 +43,9 @@ type Reports struct {
 }
 
 func (p *PN) loadReports() {
-	p.Reports = Reports{cfg: &p.cfg, peers: p.Peers, dir: p.Directory, hops: &p.hops, trace: trace.New(traceMB)}
+	p.Reports = Reports{cfg: &p.cfg, peers: p.Peers, dir: p.Directory, hops: &p.hops, sockets: p.sockets, trace: trace.New(traceMB)}
 	p.Reports.retained = trace.NewRetained(p.Reports.trace)
+	p.Peers.Handle(connectionService, p.Reports.answerConnection)
 	peers.HandleAll(p.Peers, traceService, p.Reports.answerTrace)
 	peers.HandleAll(p.Peers, failuresService, func(q failure.Query) (failure.Page, error) { return p.Reports.failures.Find(q), nil })
 }

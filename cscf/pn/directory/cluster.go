@@ -10,7 +10,9 @@ import (
 
 	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
+	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/pn/peers"
+	"bellwether/cscf/pn/transport"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
@@ -153,3 +155,15 @@ func (dir *Directory) DecideAt(st *state.State, sites dialplan.Sites, caller, re
 
 // Gateways returns the PNs that are workers of the cluster; nil if the ring is beside none.
 func (dir *Directory) Gateways() []chord.Peer { return sharedRecord[[]chord.Peer](dir, gatewaysKey) }
+
+// GatewaysUp returns the flows to those that are up, this PN's own first.
+func (dir *Directory) GatewaysUp() (flows []flowtoken.Token) {
+	for _, pn := range dir.Gateways() {
+		if t := (flowtoken.Token{PN: pn, Transport: sipmsg.UDP, Conn: transport.ClusterConn}); pn == dir.self {
+			flows = slices.Insert(flows, 0, t)
+		} else if !dir.peers.Ring.IsDown(pn) {
+			flows = append(flows, t)
+		}
+	}
+	return flows
+}

@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -86,4 +87,10 @@ func (dir *Directory) AOR(name string) (string, error) {
 		return "", fmt.Errorf("%.100q %w %s", name, ErrNoUser, dir.cfg.Home.Domain)
 	}
 	return aor, nil
+}
+
+// NamesNoUser reports whether the identity of a dialog's party is anonymous, or a number of the dial plan.
+func (dir *Directory) NamesNoUser(aor string) bool {
+	st := dir.State()
+	return Anonymous(aor) || (st.RouteCount() > 0 || st.HasExtensions()) && !dialplan.HasUser(st, aor)
 }

@@ -28,7 +28,7 @@ func (s *Source) User(ctx context.Context, identity string) (api.User, error) {
 	defer cancel()
 	for _, c := range u.Phones {
 		contact := api.Contact{URI: c.URI, Flow: c.Flow + " at " + string(c.PN), Q: float64(c.Q) / 1000, Expires: time.Now().Add(c.TTL).Round(time.Second)}
-		if s.pn.Disconnected(ctx, c) {
+		if s.pn.Reports.Disconnected(ctx, c) {
 			contact.Flow += " (closed, so it gets no calls)"
 		}
 		if out.Contacts = append(out.Contacts, contact); contact.Expires.After(out.Expires) {
