@@ -14,6 +14,8 @@ import (
 //test:long
 func TestFixedChainsOfTenBranches(t *testing.T) { playChains(t, 1, 2) }
 
+const chainSteps = 8
+
 func playChains(t *testing.T, first, n uint64) {
 	for seed := first; seed < first+n; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

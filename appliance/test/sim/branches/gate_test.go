@@ -4,6 +4,6 @@ package branches
 
 import "time"
 
-const desksOfTen, chainSteps = 3, 8
+const desksOfTen = 3
 
 const partitionTime = 2 * time.Second

@@ -4,6 +4,6 @@ package branches
 
 import "time"
 
-const desksOfTen, chainSteps = 10, 12
+const desksOfTen = 10
 
 const partitionTime = 20 * time.Second
