@@ -256,7 +256,7 @@ func (cs *Calls) InCall(m *sipmsg.Message, from transaction.Peer) {
 			if transport.IsMedia(from.Flow) && m.IsRequest() { // the IBCF has ended the trunk's session already
 				e.audio = alg.Summary(m, side(requester) == CallerSide)
 			}
-			cs.noteBye(id, m, side(requester))
+			cs.noteBye(id, side(requester))
 			cs.endCall(id, e)
 			continue
 		}
@@ -374,6 +374,9 @@ func (cs *Calls) Answered(a transaction.Answer) {
 		cs.halves.failed++
 	}
 	cs.inviteEnded(a.Request)
+	if len(cs.owed) > 0 && a.Request.Method() == "BYE" {
+		cs.byeAnswered(a.Request, a.Status)
+	}
 }
 
 // Record keeps the record of a caller's half, as at its final response.

@@ -11,7 +11,7 @@ import (
 // A media server or an IBCF has no user who would hang up. So a phone's BYE that has not reached
 // the one of another PN is sent again when that PN is up.
 
-// owedBye is a BYE without a 2xx.
+// owedBye is a BYE that has not been answered.
 type owedBye struct {
 	half *Half
 	sent time.Time
@@ -20,18 +20,22 @@ type owedBye struct {
 // byeTimeout is how long a BYE may take before it counts as lost.
 const byeTimeout = 5 * time.Second
 
-// noteBye takes a BYE in a dialog, or its 2xx, before the halves end.
-func (cs *Calls) noteBye(dialog string, m *sipmsg.Message, sender side) {
-	if !m.IsRequest() {
-		delete(cs.owed, dialog)
-		return
-	}
+// noteBye takes a BYE in a dialog, before the halves end.
+func (cs *Calls) noteBye(dialog string, sender side) {
 	h := cs.halves.answered[halfKey{dialog, sender}]
 	if h == nil || len(h.Dialogs[sender].Routes) < 2 || len(cs.owed) >= maxEndings {
 		return
 	}
 	if far := flowtoken.Read(h.Dialogs[sender].Routes[1]); far.PN != cs.self && !far.Remote.IsValid() {
 		cs.owed[dialog] = owedBye{h, time.Now()}
+	}
+}
+
+// byeAnswered takes the final response to a BYE, which a PN gives in place of one that it does not reach.
+func (cs *Calls) byeAnswered(bye *sipmsg.Message, status int) {
+	if status < 500 && status != 408 && status != 480 {
+		delete(cs.owed, DialogID(bye.CallID(), bye.FromTag(), bye.ToTag()))
+		delete(cs.owed, DialogID(bye.CallID(), bye.ToTag(), bye.FromTag()))
 	}
 }
 
@@ -46,11 +50,7 @@ func (cs *Calls) repeatByes() {
 			delete(cs.owed, dialog)
 		case time.Since(b.sent) >= byeTimeout && !cs.peers.Unreachable(far):
 			cs.owed[dialog] = owedBye{h, time.Now()}
-			cs.cfg.Send(h.request(h.Side, "BYE", release.ByeCSeq(d.CSeq)), func(status int) {
-				if status < 500 && status != 408 && status != 480 {
-					delete(cs.owed, dialog)
-				}
-			})
+			cs.cfg.Send(h.request(h.Side, "BYE", release.ByeCSeq(d.CSeq)), func(int) {}) // see Answered
 		}
 	}
 }
