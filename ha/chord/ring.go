@@ -163,7 +163,7 @@ func (n *Node) watchQuery(v *vnode) {
 	case waited > 1:
 		n.ping(mute.Peer)
 		for i, m := range v.delayed {
-			if m.Type == MsgQuery {
+			if m.Type == MsgQuery && waited > RoundTicks { // sooner, a long path would refuse a joining node again and again
 				v.delayed[i] = n.refuse(v, m)
 			}
 		}

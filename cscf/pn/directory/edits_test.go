@@ -91,16 +91,16 @@ func group(members ...state.Target) *state.RingGroup {
 func TestWhatAHealMakesOfTwoEdits(t *testing.T) {
 	type edit = func(*state.Extension)
 	var (
-		remove  edit = func(e *state.Extension) { *e = state.Extension{Number: "60"} }
-		longer  edit = func(e *state.Extension) { e.Group.RingSeconds = 30 }
-		shorter edit = func(e *state.Extension) { e.Group.RingSeconds = 10 }
-		larger  edit = func(e *state.Extension) { e.Group.Members = []state.Target{"21", "22"} }
-		unnamed edit = func(e *state.Extension) { e.Name = "" }
-		renamed edit = func(e *state.Extension) { e.Name = "Shop" }
-		room    edit = func(e *state.Extension) { e.Room = &state.Room{PIN: "1234"} }
-		anew    edit = func(e *state.Extension) { e.Group = group("25") }
-		hours   edit = func(e *state.Extension) { e.Hours = &state.OpeningHours{Closed: "21"} }
-		mark         = func(name string) edit { return func(e *state.Extension) { e.Internal = state.NamesOf(name) } }
+		remove  = func(e *state.Extension) { *e = state.Extension{Number: "60"} }
+		longer  = func(e *state.Extension) { e.Group.RingSeconds = 30 }
+		shorter = func(e *state.Extension) { e.Group.RingSeconds = 10 }
+		larger  = func(e *state.Extension) { e.Group.Members = []state.Target{"21", "22"} }
+		unnamed = func(e *state.Extension) { e.Name = "" }
+		renamed = func(e *state.Extension) { e.Name = "Shop" }
+		room    = func(e *state.Extension) { e.Room = &state.Room{PIN: "1234"} }
+		anew    = func(e *state.Extension) { e.Group = group("25") }
+		hours   = func(e *state.Extension) { e.Hours = &state.OpeningHours{Closed: "21"} }
+		mark    = func(name string) edit { return func(e *state.Extension) { e.Internal = state.NamesOf(name) } }
 	)
 	for name, tt := range map[string]struct {
 		first, second, want []edit

@@ -43,9 +43,10 @@ func TestMain(m *testing.M) {
 // firm is a ring with a PN in each branch.
 type firm struct {
 	*testing.T
-	net      *virtual.Network
-	branches []*branch
-	ca       tls.Certificate
+	net       *virtual.Network
+	branches  []*branch
+	ca        tls.Certificate
+	roundTrip time.Duration // between branches, if not 0
 }
 
 type branch struct {
@@ -98,6 +99,9 @@ func (f *firm) addBranch(ordinary bool) *branch {
 	b.host = f.net.AddHost(b.address())
 	b.lan = machine.Machine{Virtual: b.host.Start("phones")}
 	f.branches = append(f.branches, b)
+	if f.roundTrip != 0 {
+		f.setRoundTrip(f.roundTrip)
+	}
 	b.start()
 	<-b.joined
 	return b

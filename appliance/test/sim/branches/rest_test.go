@@ -29,3 +29,16 @@ func TestACallHasItsOtherPNWatched(t *testing.T) {
 		})
 	}
 }
+
+func TestSuperNodesJoinOverASatellite(t *testing.T) {
+	simulate(t, 1, 0, 0, func(f *firm) {
+		f.roundTrip = 600 * time.Millisecond
+		for range 3 {
+			began := time.Now()
+			f.addBranch(false)
+			if took := time.Since(began); took > time.Minute {
+				f.Errorf("a join takes %v", took)
+			}
+		}
+	})
+}
