@@ -213,7 +213,7 @@ func (b *branch) setPassword(user, password string) {
 }
 
 func (b *branch) voicemail() mediaserver.Admin {
-	return mediaserver.Admin{Store: b.PN.Directory, Domain: domain}
+	return mediaserver.Admin{Store: b.Directory, Domain: domain}
 }
 
 func (b *branch) newDesk(user, password string) *desk {
