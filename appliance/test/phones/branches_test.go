@@ -82,7 +82,7 @@ func TestAFirmWithFiveBranches(t *testing.T) {
 	}
 	plant.operate(t, "settings set dial.country DE", "trunk add acme --server "+providerAddr+" --number "+staticNumber,
 		"route add any --trunk acme", "route add "+staticNumber+" --user "+plant.desks[0].user)
-	hq.operate(t, "pn set "+plant.Public.String()+" --name plant --area-code 030", "user add 1009 --site plant --password-stdin", "group set 60 --members 1001")
+	hq.operate(t, "pn set "+plant.Public.String()+" --dir "+hq.Dir+" --name plant --area-code 030", "user add 1009 --site plant --password-stdin", "group set 60 --members 1001")
 	greeting := writeFile(t, t.TempDir(), "greeting.wav", toneFile(greetingHz, g711.Rate/2))
 	hq.operate(t, "voicemail set "+ship.desks[1].user+" --ring 5s --greeting "+greeting)
 	for _, b := range firm {

@@ -100,6 +100,7 @@ func (dir *Directory) Answer(ctx context.Context, q peers.Query) (r peers.Reply,
 	case peers.GetOp:
 		r.PN.SIP = dir.cfg.SIP
 		r.Records, err = dir.Owned(q.Key)
+		r.Incomplete = !dir.peers.Ring.Complete()
 	case peers.PutOp, peers.SharedOp:
 		err = dir.put(ctx, q.Key, q.Records)
 	case peers.MergeOp:

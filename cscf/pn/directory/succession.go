@@ -8,6 +8,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/controller/api"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/kv"
@@ -66,6 +67,10 @@ func (dir *Directory) answerSuccession(ctx context.Context, q peers.Query) error
 		return err
 	}
 	stored, err := dir.ofAllHolders(q.Key)
+	other := s.Next != nil && *s.Next != listingIn(dir.State(), q.Key).Since
+	if h := holdersOf(stored); err == nil && other && h.present == 0 && len(h.ended) == 0 && !dir.peers.Ring.Complete() {
+		err = dir.checkVacant(q.Key)
+	}
 	if err == nil {
 		err = dir.put(ctx, q.Key, append(s.changes(q.Key, stored, time.Now()), q.Records...))
 	}
@@ -104,4 +109,13 @@ func (dir *Directory) dropLeftovers(ctx context.Context, key string) error {
 		return nil
 	}
 	return dir.commit(ctx, key, changes, dir.writeStored)
+}
+
+// checkVacant fails for an identity that the directory lists, and whose owner lacks its records in an incomplete ring.
+func (dir *Directory) checkVacant(aor string) error {
+	if listingIn(dir.State(), aor).Subscriber {
+		return api.Errorf(api.Unavailable, "%s is a subscriber, but is stored at PNs that are not reached now", numberIn(aor)).
+			Advise("use a PN of the user's site, or try again when 'bellwether status' shows the ring whole")
+	}
+	return nil
 }

@@ -163,7 +163,7 @@ func (dir *Directory) User(ctx context.Context, name string) (User, error) {
 	}
 	r, found, err := dir.peers.AskOwner(ctx, peers.Query{Op: peers.GetOp, Key: aor})
 	u := readUser(aor, found.Owner.Peer, r.Records, false)
-	if err == nil && u.Password == nil {
+	if err == nil && u.Password == nil && r.Incomplete {
 		err = dir.checkVacant(aor)
 	}
 	return u, err

@@ -121,9 +121,6 @@ func (dir *Directory) AddHolder(ctx context.Context, u User) error {
 	if dir.peers.ServesAlone(u.AOR) {
 		return errAlone
 	}
-	if err := dir.checkVacant(u.AOR); err != nil {
-		return err
-	}
 	records := []kv.Record{passwordRecord(u.Since, u.Password)}
 	if u.Site != "" {
 		records = append(records, textRecord(heldName(siteName, u.Since), u.Site))
@@ -135,15 +132,6 @@ func (dir *Directory) AddHolder(ctx context.Context, u User) error {
 		records = append(records, nameRecord(u.Since, u.Name))
 	}
 	return dir.succeed(ctx, u.AOR, succession{Next: &u.Since}, records...)
-}
-
-// checkVacant fails for an identity without records here whose subscriber may be with the PNs that are down.
-func (dir *Directory) checkVacant(aor string) error {
-	if listingIn(dir.State(), aor).Subscriber && !dir.peers.Ring.Complete() {
-		return api.Errorf(api.Unavailable, "%s is a subscriber, but is stored at PNs that this one does not reach now", numberIn(aor)).
-			Advise("use a PN of the user's site, or try again when 'bellwether status' shows the ring whole")
-	}
-	return nil
 }
 
 func passwordRecord(since uint64, password Password) kv.Record {

@@ -76,6 +76,7 @@ type Reply struct {
 	Reach        LinkReport        `cbor:"40,keyasint,omitzero"`
 	Audio        []byte            `cbor:"23,keyasint,omitempty"`
 	Body         []byte            `cbor:"24,keyasint,omitempty"`
+	Incomplete   bool              `cbor:"41,keyasint,omitzero"` // the owner may lack the records of a GetOp
 }
 
 // queries are those that wait for their replies.

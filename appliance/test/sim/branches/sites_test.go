@@ -122,21 +122,21 @@ func TestASitesNewPhonesCall112InACut(t *testing.T) {
 }
 
 func TestACutOffPNGivesAwayNoNumberThatIsTaken(t *testing.T) {
-	simulate(t, 5, 0, 0, func(f *firm) {
-		hq, south := f.branches[0], f.branches[4]
+	simulate(t, 5, 1, 0, func(f *firm) {
+		hq, south, ship := f.branches[0], f.branches[4], f.branches[5]
 		for i := range 12 {
 			f.must(hq.putUser(fmt.Sprint(200+i), "", password))
 		}
 		time.Sleep(time.Second)
-		f.cutOff(south)
+		f.cutOff(south, ship)
 		time.Sleep(20 * time.Second)
 		for i := range 12 {
-			user := fmt.Sprint(200 + i)
-			_, err := south.admin().Subscriber(f.Context(), user)
+			user, at := fmt.Sprint(200+i), []*branch{south, ship}[i%2]
+			_, err := at.admin().Subscriber(f.Context(), user)
 			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.NotFound {
 				f.Error(err)
 			}
-			if south.admin().AddSubscriber(f.Context(), newSubscriber(user, "", "other"), false) == nil {
+			if at.admin().AddSubscriber(f.Context(), newSubscriber(user, "", "other"), false) == nil {
 				f.Errorf("%s is added once more", user)
 			}
 		}
