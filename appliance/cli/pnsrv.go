@@ -13,10 +13,10 @@ import (
 	"bellwether/controller/api"
 )
 
-// maxFallbacks is how many other PNs the records of a site name.
+// maxFallbacks is how many PNs of other sites the records of a site name.
 const maxFallbacks = 2
 
-const fallbackWarning = "a phone that falls back to another PN sends its emergency calls over that PN's trunks, so they show that site's " +
+const fallbackWarning = "a phone that falls back to another site sends its emergency calls over that site's trunks, so they show that site's " +
 	"location, or fail if it has none; leave out the records of priority 20 where that is worse than no service"
 
 func (a *app) pnSRV(dir *string) *cobra.Command {
@@ -24,7 +24,7 @@ func (a *app) pnSRV(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "srv", Short: "Print the DNS records by which phones find the PNs", Args: exactly(), SuggestFor: []string{"dns", "zone"},
 		Annotations: runs(onPN),
-		Long: "Print SRV records for each site, with its own PN first and two super nodes as the fallback. Give a site's\n" +
+		Long: "Print SRV records for each site, with its own PNs first and two super nodes as the fallback. Give a site's\n" +
 			"phones its name as their outbound proxy. The records of the domain itself are those of this PN's site.",
 	}, func(ctx context.Context, c p2p.Client, _ []string) ([]string, error) {
 		ring, err := c.Ring(ctx)
@@ -44,10 +44,12 @@ func ringZone(ring api.Ring) (lines, warnings []string) {
 			warnings = append(warnings, "PN "+cmp.Or(m.Name, m.Address)+" is down, so its site has no records; run this again when it is up")
 			continue
 		}
+		others := slices.DeleteFunc(slices.Concat(ring.PNs[i+1:], ring.PNs[:i]), func(o api.PN) bool { return !o.Up })
+		beside := slices.DeleteFunc(slices.Clone(others), func(o api.PN) bool { return !sameSite(m, o) })
 		// Phones elsewhere may not reach an ordinary node.
-		others := slices.DeleteFunc(slices.Concat(ring.PNs[i+1:], ring.PNs[:i]), func(o api.PN) bool { return !o.Up || o.Tier != api.SuperNode })
-		site := append([]api.PN{m}, others[:min(len(others), maxFallbacks)]...)
-		if len(site) > 1 && !slices.Contains(warnings, fallbackWarning) {
+		others = slices.DeleteFunc(others, func(o api.PN) bool { return sameSite(m, o) || o.Tier != api.SuperNode })
+		site := slices.Concat([]api.PN{m}, beside, others[:min(len(others), maxFallbacks)])
+		if len(others) > 0 && !slices.Contains(warnings, fallbackWarning) {
 			warnings = append(warnings, fallbackWarning)
 		}
 		host, kind := pnHost(m, ring.Domain), "A"
@@ -68,14 +70,21 @@ func ringZone(ring api.Ring) (lines, warnings []string) {
 	return lines, warnings
 }
 
+func sameSite(a, b api.PN) bool { return a.Site != "" && a.Site == b.Site }
+
 func pnHost(m api.PN, domain string) string {
 	return fmt.Sprintf("pn-%s.%s.", strings.NewReplacer(".", "-", ":", "-").Replace(m.SIP.Addr().StringExpanded()), domain)
 }
 
 // siteRecords returns the SRV records of a name. The first PN is the site's own.
 func siteRecords(name, domain string, pns []api.PN) (lines []string) {
-	priority := 10
-	for _, m := range pns {
+	for i, m := range pns {
+		priority := 20
+		if i == 0 {
+			priority = 10
+		} else if sameSite(pns[0], m) {
+			priority = 15
+		}
 		srv := func(service string, port uint16) {
 			lines = append(lines, fmt.Sprintf("%s.%s 300 IN SRV %d 10 %d %s", service, name, priority, port, pnHost(m, domain)))
 		}
@@ -84,7 +93,6 @@ func siteRecords(name, domain string, pns []api.PN) (lines []string) {
 		if m.TLS && pns[0].TLS { // else a phone that prefers TLS would begin at another site
 			srv("_sips._tcp", m.SIP.Port()+1)
 		}
-		priority = 20
 	}
 	return lines
 }
