@@ -42,6 +42,7 @@ func (s Settings) problems() (all []config.KeyProblem) {
 	refuse(!s.Address.IsValid(), "address", "is missing", "write the IP address with which this PN has joined")
 	refuse(s.SIPPort == 0 || s.SIPPort == 65535, "sip_port", fmt.Sprint("is ", s.SIPPort), "write a port from 1 to 65534, such as 5060")
 	refuse(s.RingPort == 0, "ring_port", "is 0", "write the port with which this PN has joined, by default 7500")
+	refuse(s.RingPort != 0 && s.RingPort == s.SIPPort, "ring_port", "is also sip_port", "write the ports with which this PN has joined, by default 7500 and 5060")
 	refuse(s.keepDays() < 0 || s.keepDays() > maxKeepDays, "cdr_keep_days", fmt.Sprint("is ", s.keepDays()), fmt.Sprintf("write up to %d days, or 0 for no call records", maxKeepDays))
 	refuse(s.Certificate != "" && s.Key == "", "tls_certificate", "needs tls_key", "write there the path of the key's PEM file")
 	refuse(s.BackupHook != "" && !filepath.IsAbs(s.BackupHook), "backup_hook", "is not an absolute path", `write one such as "/usr/local/bin/copy-backup"`)

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
+	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -60,7 +60,7 @@ func (h *history) conflictID(key string, e fieldEdit) string {
 func (h *history) describe(key string, e fieldEdit) (c Conflict, ok bool) {
 	value := h.inForce()
 	field, ok := h.kind.fieldAt(e.Path)
-	if !ok || field.Type == reflect.TypeFor[state.Names]() && e.Path == marksPath {
+	if !ok || slices.Contains(h.kind.derived, e.Path) {
 		return c, false
 	}
 	c.ID, c.What = h.conflictID(key, e), fmt.Sprintf(h.kind.what, h.subject(key, value))
@@ -79,6 +79,8 @@ func (h *history) subject(key string, value []byte) string {
 		return route.Match + " to " + route.Target()
 	case isUserKey(key):
 		return numberIn(key)
+	case h.kind == optionsKind:
+		return "voicemail"
 	case h.kind == trunkKind:
 		return key[len(trunkPrefix):]
 	}
@@ -119,7 +121,7 @@ func (k *recordKind) show(field reflect.StructField, value []byte) string {
 	switch {
 	case value == nil:
 		return "none"
-	case k.secret || field.Tag.Get("json") == "-":
+	case k.secret || field.Tag.Get("json") == "-" || field.Type == reflect.TypeFor[email.Server]():
 		return "a secret"
 	case bytes.Equal(value, hasParts):
 		return "one that exists"

@@ -15,6 +15,8 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/pn/peers"
+	"bellwether/media/mediaserver/kv"
+	"bellwether/media/mediaserver/options"
 	"bellwether/media/mediaserver/voicemail"
 )
 
@@ -38,6 +40,7 @@ type recordKind struct {
 	decoded reflect.Type // nil: the record is one field
 	inJSON  bool         // else CBOR
 	secret  bool
+	derived []string // the paths of fields that nobody sets by themselves
 	// idPath, if not "", marks a record that exists while it has another field than this. Its
 	// deletion only clears fields.
 	idPath string
@@ -46,23 +49,26 @@ type recordKind struct {
 
 var (
 	callerKind    = &recordKind{what: "the caller %s", decoded: reflect.TypeFor[state.Caller](), idPath: "/i"}
-	mmtelKind     = &recordKind{what: "the services of %s", decoded: reflect.TypeFor[state.MMTel](), idPath: "/i"}
-	extensionKind = &recordKind{what: "the number %s", decoded: reflect.TypeFor[state.Extension](), idPath: "/e", valid: validExtension}
+	mmtelKind     = &recordKind{what: "the services of %s", decoded: reflect.TypeFor[state.MMTel](), idPath: "/i", derived: []string{marksPath}}
+	extensionKind = &recordKind{what: "the number %s", decoded: reflect.TypeFor[state.Extension](), idPath: "/e", derived: []string{marksPath}, valid: validExtension}
 	trunkKind     = &recordKind{what: "the trunk %s", decoded: reflect.TypeFor[storedTrunk](), valid: validTrunk}
 	routeKind     = &recordKind{what: "the route %s", decoded: reflect.TypeFor[state.Route]()}
 	settingKind   = &recordKind{what: "the setting %s"}
 	webhookKind   = &recordKind{what: "the setting %s", secret: true}
+	optionsKind   = &recordKind{what: "the %s settings", decoded: reflect.TypeFor[options.Options](), inJSON: true, derived: []string{"/changed", "/marks"}}
 	locationKind  = &recordKind{what: "the PN %s"}
 
 	// userKinds are by the names of a user's records, without their holder.
 	userKinds = map[string]*recordKind{
-		passwordName:          {what: "the password of %s", secret: true},
-		displayNameName:       {what: "the name of %s"},
-		siteName:              {what: "the site of %s"},
-		mailboxName:           {what: "the mailbox %s", decoded: reflect.TypeFor[voicemail.Settings](), inJSON: true},
-		"voicemail/pin":       {what: "the PIN of the mailbox %s", secret: true},
-		"voicemail/addresses": {what: "the e-mail addresses of the mailbox %s"},
-		"attendant/menu":      {what: "the menu of the attendant %s"},
+		passwordName:           {what: "the password of %s", secret: true},
+		displayNameName:        {what: "the name of %s"},
+		siteName:               {what: "the site of %s"},
+		mailboxName:            {what: "the mailbox %s", decoded: reflect.TypeFor[voicemail.Settings](), inJSON: true},
+		"voicemail/pin":        {what: "the PIN of the mailbox %s", secret: true},
+		"voicemail/addresses":  {what: "the e-mail address list of the mailbox %s"},
+		"voicemail/email-only": {what: "the e-mail-only setting of the mailbox %s"},
+		voicemail.MembersName:  {what: "the member list of the mailbox %s"},
+		"attendant/menu":       {what: "the menu of the attendant %s"},
 	}
 )
 
@@ -86,6 +92,8 @@ func kindOf(key, stored string) *recordKind {
 		return webhookKind
 	case key == dialSettingsKey:
 		return settingKind
+	case key == options.Key && stored == kv.OptionsName:
+		return optionsKind
 	case key == locationsKey:
 		return locationKind
 	}

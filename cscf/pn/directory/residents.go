@@ -3,6 +3,7 @@ package directory
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -66,6 +67,26 @@ func (dir *Directory) MoveUser(ctx context.Context, aor, site string, dryRun boo
 		return false, api.Errorf(api.NotFound, "there is no subscriber %q", numberIn(aor))
 	}
 	return true, dir.Put(ctx, aor, textRecord(heldName(siteName, u.Since), reference))
+}
+
+// moveResidents gives the users with one value of siteName another.
+func (dir *Directory) moveResidents(ctx context.Context, from, to string) error {
+	dir.plan.mu.Lock()
+	users := maps.Clone(dir.plan.userSites)
+	dir.plan.mu.Unlock()
+	maps.DeleteFunc(users, func(_, site string) bool { return site != from })
+	moves, ctx := errgroup.WithContext(ctx)
+	moves.SetLimit(keepWidth)
+	for impi := range users {
+		moves.Go(func() error {
+			u, err := dir.User(ctx, impi)
+			if err != nil || u.Site != from {
+				return err
+			}
+			return dir.Put(ctx, u.AOR, textRecord(heldName(siteName, u.Since), to))
+		})
+	}
+	return moves.Wait()
 }
 
 // missingResidents returns the users of this PN's site that it does not keep, or not for long.

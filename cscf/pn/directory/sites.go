@@ -77,6 +77,13 @@ func (dir *Directory) SetPN(ctx context.Context, pn string, s api.PNSettings) er
 	if err != nil || len(records) == 0 {
 		return err
 	}
+	site := sites.PNs[pn].Site
+	leaves := slices.ContainsFunc(records, func(r kv.Record) bool { return r.Name == pn+" "+siteField })
+	if leaves && site != "" && !slices.ContainsFunc(members, func(other string) bool { return other != pn && sites.SiteOf(other) == site }) {
+		if err := dir.moveResidents(ctx, site, pn); err != nil { // they follow the last PN of their site
+			return err
+		}
+	}
 	return dir.storePlan(ctx, changeSet{locationsKey: records})
 }
 
@@ -142,6 +149,11 @@ func renamed(sites dialplan.Sites, members []string, pn string, s api.PNSettings
 		if s.Name != nil && l.Name != "" && other != pn && sites.PNs[other].Name == l.Name {
 			return l, api.Errorf(api.Conflict, "the PN %s has the name %s", other, l.Name).Advise("choose another, or remove that PN first")
 		}
+	}
+	// A name alone brings a PN to another's site only as the successor of a PN with that name.
+	successor := slices.ContainsFunc(slices.Collect(maps.Values(sites.PNs)), func(o dialplan.Location) bool { return o.Name == l.Name })
+	if s.Site == nil && l.Site == "" && l.Name != "" && !successor && slices.ContainsFunc(members, func(other string) bool { return sites.PNs[other].Site == l.Name }) {
+		return l, api.Errorf(api.Conflict, "another PN is at the site %s", l.Name).Advise("choose another name, or join that site with 'bellwether pn set PN --site " + l.Name + "'")
 	}
 	return l, nil
 }

@@ -3,6 +3,8 @@ package pnadmin
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"bellwether/controller/api"
@@ -14,6 +16,17 @@ func (s *Source) conflictAlarms() (all []api.Alarm) {
 		all = append(all, alarm.EditConflict.Alarm(c.ID, s.cfg.Self, fmt.Sprintf("%s was changed on both sides of a cut: %s is in force, and not %s", c.What, c.InForce, c.Other)))
 	}
 	return all[:min(len(all), maxConflicts)]
+}
+
+// nameAlarms reports a name that this PN has in common with one that it precedes.
+func (s *Source) nameAlarms() []api.Alarm {
+	names := s.pn.Directory.Names()
+	for _, pn := range slices.Sorted(maps.Keys(names)) {
+		if name := names[pn]; name != "" && name == names[s.cfg.Self] && pn > s.cfg.Self {
+			return []api.Alarm{alarm.DuplicateName.Alarm(name, s.cfg.Self, fmt.Sprintf("the PNs %s and %s are both named %s", s.cfg.Self, pn, name))}
+		}
+	}
+	return nil
 }
 
 // maxConflicts is how many a PN lists at a time.

@@ -22,10 +22,20 @@ type stored struct {
 	plan   *state.State
 }
 
-func (s *Source) readStored(ctx context.Context) (stored, error) {
-	users, whole := s.pn.Directory.Users(ctx, directory.UserQuery{Secrets: true})
-	if !whole {
-		return stored{}, errPartial
+// readStored reads all users, or only one, which a PN that is cut off can do too.
+func (s *Source) readStored(ctx context.Context, only string) (stored, error) {
+	var users []directory.User
+	if only == "" {
+		var whole bool
+		if users, whole = s.pn.Directory.Users(ctx, directory.UserQuery{Secrets: true}); !whole {
+			return stored{}, errPartial
+		}
+	} else if _, err := s.pn.Directory.AOR(only); err == nil { // else checkAll names the cause
+		u, err := s.pn.Directory.User(ctx, only)
+		if err != nil {
+			return stored{}, unavailable(err)
+		}
+		users = append(users, u)
 	}
 	plan, _ := s.pn.Directory.DialPlan()
 	all := stored{s.cfg.Domain, make(map[string]directory.User, len(users)), plan}
@@ -93,7 +103,7 @@ func (s *Source) store(ctx context.Context, have stored, all []api.NewSubscriber
 
 // ImportSubscribers is that of admin.Source.
 func (s *Source) ImportSubscribers(ctx context.Context, all []api.NewSubscriber) (res api.ImportResult, _ error) {
-	have, err := s.readStored(ctx)
+	have, err := s.readStored(ctx, "")
 	if err == nil {
 		err = s.checkAll(have, all)
 	}
@@ -116,7 +126,11 @@ func (s *Source) MergeSubscribers(ctx context.Context, all []api.SubscriberUpdat
 	if len(all) == 0 { // a client asks whether the route is there
 		return m.Result, nil
 	}
-	have, err := s.readStored(ctx)
+	only := ""
+	if len(all) == 1 {
+		only = all[0].IMPI
+	}
+	have, err := s.readStored(ctx, only)
 	if err != nil {
 		return api.MergeResult{}, err
 	}

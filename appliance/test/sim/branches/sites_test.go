@@ -209,11 +209,13 @@ func TestAHealKeepsBothSidesChangesAndListsAConflict(t *testing.T) {
 		f.must(failure(plan(hq).SetUserServices(f.Context(), api.ServicesChange{User: user, ForwardBusy: new("1101"), AlsoRing: new("1102")})))
 		f.must(failure(plan(hq).SetRingGroup(f.Context(), api.RingGroupChange{Number: "60", Members: []string{"1101", "1102"}})))
 		f.must(failure(hq.voicemail().SetMailbox(f.Context(), user, api.MailboxChange{RingSeconds: 33})))
+		f.must(failure(hq.voicemail().SetVoicemailSettings(f.Context(), api.VoicemailSettingsChange{Language: new("it")})))
 		time.Sleep(time.Second)
 		f.must(failure(plan(far).SetCaller(f.Context(), api.CallerChange{User: user, CallerID: munich})))
 		f.must(failure(plan(far).SetUserServices(f.Context(), api.ServicesChange{User: user, Withhold: new(true), AlsoRing: new("1202")})))
 		f.must(failure(plan(far).SetRingGroup(f.Context(), api.RingGroupChange{Number: "60", RingSeconds: new(30)})))
 		f.must(failure(far.voicemail().SetMailbox(f.Context(), user, api.MailboxChange{MaxMessages: 44})))
+		f.must(failure(far.voicemail().SetVoicemailSettings(f.Context(), api.VoicemailSettingsChange{Operator: new("1202")})))
 		f.net.Restore()
 
 		f.agree(state.MMTel{IMPI: user + "@" + domain, ForwardBusy: "1101", Withhold: true, AlsoRing: "1202"},
@@ -224,6 +226,9 @@ func TestAHealKeepsBothSidesChangesAndListsAConflict(t *testing.T) {
 		}
 		if box, err := hq.voicemail().Mailbox(f.Context(), user); box.RingSeconds != 33 || box.MaxMessages != 44 {
 			f.Errorf("the mailbox is %+v, %v", box, err)
+		}
+		if s, err := hq.voicemail().VoicemailSettings(f.Context()); s.Language != "it" || s.Operator != "1202" {
+			f.Errorf("the voicemail settings are %+v, %v", s, err)
 		}
 
 		sources := []*pnadmin.Source{hq.admin(), far.admin()}
@@ -269,5 +274,57 @@ func TestAPNThatWasCutOffLearnsOfACallbackAndOfAByeAtTheHeal(t *testing.T) {
 			}
 			return nil
 		})
+	})
+}
+
+func TestACutOffSuperNodeAddsAndChangesUsers(t *testing.T) {
+	simulate(t, 5, 0, 1, func(f *firm) {
+		far := f.branches[4]
+		f.cutOff(far)
+		time.Sleep(20 * time.Second)
+		f.must(far.merge(api.SetUser, newSubscriber(far.desks[0].user, "Anna", password)))
+		f.must(far.merge(api.AddUser, newSubscriber("700", "Ben", password)))
+		f.net.Restore()
+		f.holder(far.desks[0].user, "Anna")
+		f.holder("700", "Ben")
+	})
+}
+
+func TestNoNameJoinsOrEmptiesASiteUnnoticed(t *testing.T) {
+	simulate(t, 2, 0, 1, func(f *firm) {
+		hq, far := f.branches[0], f.branches[1]
+		set := func(b *branch, s api.PNSettings) error {
+			defer time.Sleep(time.Second)
+			return b.Directory.SetPN(f.Context(), b.peer(), s)
+		}
+		f.must(set(far, api.PNSettings{Site: new("north")}))
+		f.must(hq.addAt("710", "north"))
+		if err := set(hq, api.PNSettings{Name: new("north")}); err == nil {
+			f.Error("a name has brought a PN to the site of another")
+		}
+		f.must(set(far, api.PNSettings{Site: new("nord")}))
+		if site := hq.Directory.SiteOf("sip:710@" + domain); site != "nord" {
+			f.Errorf("the user of a renamed site is at %q", site)
+		}
+
+		f.cutOff(far)
+		time.Sleep(20 * time.Second)
+		for i, b := range f.branches {
+			f.must(set(b, api.PNSettings{Name: new("twin")}))
+			f.must(failure(b.voicemail().SetMailbox(f.Context(), hq.desks[0].user, api.MailboxChange{Members: []string{[]string{"710", far.desks[0].user}[i]}})))
+		}
+		f.net.Restore()
+		time.Sleep(time.Minute)
+		source, _ := hq.admin(), far.admin()
+		ctx, stop := context.WithCancel(f.Context())
+		defer stop()
+		go source.Run(ctx)
+		time.Sleep(2 * time.Second)
+		st, _ := source.Status(ctx)
+		for _, want := range []string{"are both named twin", "the member list of the mailbox"} {
+			if !slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return strings.Contains(a.Text, want) }) {
+				f.Errorf("no alarm says %q: %+v", want, st.Alarms)
+			}
+		}
 	})
 }
