@@ -18,7 +18,7 @@ var (
 		Do:    "set the other value again if it is the right one; or keep this one with 'bellwether alarm ack edit_conflict:SUBJECT'"})
 	DuplicateName = define(Definition{Code: "duplicate_pn_name", About: "name", Severity: Critical,
 		Means: "two PNs were given one name while the ring was split, so they count as one site and make emergency calls over each other's trunks",
-		Do:    "rename one with 'bellwether pn set ADDRESS --name NAME'"})
+		Do:    "find their addresses with 'bellwether pn list', and rename one with 'bellwether pn set ADDRESS --name NAME'"})
 	PairUnreachable = define(Definition{Code: "pair_unreachable", About: "PN/PN", Severity: Critical, After: 10 * time.Second,
 		Means: "two PNs are up, but reach each other neither directly nor by way of a third, so some users and calls are not served",
 		Do:    "open the ring port between PNs SUBJECT, or from both to a third PN"})

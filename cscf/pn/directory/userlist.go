@@ -157,12 +157,21 @@ func readUser(aor string, owner chord.Peer, records []kv.Record, secrets bool) U
 
 // User returns a user without its hashes, by any name that LookupUser takes.
 func (dir *Directory) User(ctx context.Context, name string) (User, error) {
+	return dir.user(ctx, name, false)
+}
+
+// UserWithSecrets is User with the hashes of the password.
+func (dir *Directory) UserWithSecrets(ctx context.Context, name string) (User, error) {
+	return dir.user(ctx, name, true)
+}
+
+func (dir *Directory) user(ctx context.Context, name string, secrets bool) (User, error) {
 	aor, err := dir.AOR(name)
 	if err != nil {
 		return User{}, err
 	}
 	r, found, err := dir.peers.AskOwner(ctx, peers.Query{Op: peers.GetOp, Key: aor})
-	u := readUser(aor, found.Owner.Peer, r.Records, false)
+	u := readUser(aor, found.Owner.Peer, r.Records, secrets)
 	if err == nil && u.Password == nil && r.Incomplete {
 		err = dir.checkVacant(aor)
 	}

@@ -3,8 +3,6 @@ package pnadmin
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"bellwether/controller/api"
@@ -21,9 +19,9 @@ func (s *Source) conflictAlarms() (all []api.Alarm) {
 // nameAlarms reports a name that this PN has in common with one that it precedes.
 func (s *Source) nameAlarms() []api.Alarm {
 	names := s.pn.Directory.Names()
-	for _, pn := range slices.Sorted(maps.Keys(names)) {
-		if name := names[pn]; name != "" && name == names[s.cfg.Self] && pn > s.cfg.Self {
-			return []api.Alarm{alarm.DuplicateName.Alarm(name, s.cfg.Self, fmt.Sprintf("the PNs %s and %s are both named %s", s.cfg.Self, pn, name))}
+	for pn, name := range names {
+		if name != "" && name == names[s.cfg.Self] && pn > s.cfg.Self {
+			return []api.Alarm{alarm.DuplicateName.Alarm(name, s.cfg.Self, "two PNs are both named "+name)}
 		}
 	}
 	return nil

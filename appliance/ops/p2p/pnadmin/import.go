@@ -31,7 +31,7 @@ func (s *Source) readStored(ctx context.Context, only string) (stored, error) {
 			return stored{}, errPartial
 		}
 	} else if _, err := s.pn.Directory.AOR(only); err == nil { // else checkAll names the cause
-		u, err := s.pn.Directory.User(ctx, only)
+		u, err := s.pn.Directory.UserWithSecrets(ctx, only)
 		if err != nil {
 			return stored{}, unavailable(err)
 		}

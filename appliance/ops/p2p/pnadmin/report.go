@@ -58,10 +58,12 @@ func (s *Source) figures() monitor.PN {
 	f := monitor.PN{Self: s.cfg.Self, Version: s.cfg.Version, Disk: diskspace.Of(s.cfg.Machine, s.cfg.Dir), Storage: s.pn.Audio.Usage(), Backlog: s.pn.Backlog()}
 	calls := s.pn.CallStats()
 	f.Started, f.Failures, f.Responses, f.RecordsError, f.RecordsOneCopy = calls.Started, calls.FailedRequests, calls.Responses, calls.RecordsError, calls.RecordsOneCopy
+	plan, sites := s.pn.Directory.DialPlan()
 	for _, r := range calls.Emergency {
-		f.Emergencies = append(f.Emergencies, rpc.EmergencyCall(emergencycall.Describe(r)))
+		call := emergencycall.Describe(r)
+		call.Text += "; dialled at the site " + sites.SiteOf(s.cfg.Self)
+		f.Emergencies = append(f.Emergencies, rpc.EmergencyCall(call))
 	}
-	plan, _ := s.pn.Directory.DialPlan()
 	f.Trunks, f.BurstLimit = s.pn.Trunks.Report(trunkstatus.Query{}), plan.Number(state.BurstSetting, state.DefaultBurst)
 	if relay := s.pn.Relay(); relay != nil {
 		f.Relay = relay

@@ -283,6 +283,9 @@ func TestACutOffSuperNodeAddsAndChangesUsers(t *testing.T) {
 		f.cutOff(far)
 		time.Sleep(20 * time.Second)
 		f.must(far.merge(api.SetUser, newSubscriber(far.desks[0].user, "Anna", password)))
+		locked := newSubscriber("700", "Ben", password)
+		locked.HA1, locked.ShortHA1 = api.LockedCredentials(), api.Credentials{}
+		f.must(far.merge(api.AddUser, locked)) // as 'user add' does before it makes a password
 		f.must(far.merge(api.AddUser, newSubscriber("700", "Ben", password)))
 		f.net.Restore()
 		f.holder(far.desks[0].user, "Anna")
