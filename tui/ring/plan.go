@@ -126,7 +126,7 @@ func PlanPromote(r api.Ring, pn string) (Plan, error) {
 		return Plan{}, err
 	}
 	if isSuper(promoted) {
-		return Plan{}, fmt.Errorf("%s is a super node already", pn)
+		return Plan{}, fmt.Errorf("%s is a super node already", r.Names().Of(promoted.Address))
 	}
 	supers := filter(r.PNs, isSuper)
 	plan := newPlan(r, Promote, promoted, len(supers)+1)

@@ -19,7 +19,14 @@ func emergency(ctx context.Context, c *api.Client) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	access, _ := c.EmergencyAccess(ctx)
-	return emergencyFindings(access)
+	all := emergencyFindings(access)
+	if len(access.Sites) > 0 && access.Sites[0].PN != "" {
+		status, _ := c.Status(ctx) // else the addresses stay
+		for i, f := range all {
+			all[i].Text = status.PNNames().In(f.Text)
+		}
+	}
+	return all
 }
 
 func emergencyFindings(access api.EmergencyAccess) (all []Finding) {

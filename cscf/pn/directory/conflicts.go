@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -41,7 +42,7 @@ func conflictsOf(key string, stored []chord.Record, listed func(impi string) lis
 			}
 		}
 	}
-	return all
+	return slices.AppendSeq(all, maps.Values(rivalsOf(key, stored)))
 }
 
 func (h *history) isOfPresentHolder(key string, listed func(impi string) listing) bool {
@@ -116,6 +117,9 @@ var wordStart = regexp.MustCompile(`([a-z])([A-Z])`)
 
 func inWords(name string) string { return strings.ToLower(wordStart.ReplaceAllString(name, "$1 $2")) }
 
+// withoutJSON leaves the items of a list of texts.
+var withoutJSON = strings.NewReplacer(`["`, "", `"]`, "", `","`, " ")
+
 // show returns a field's value for people.
 func (k *recordKind) show(field reflect.StructField, value []byte) string {
 	switch {
@@ -126,19 +130,19 @@ func (k *recordKind) show(field reflect.StructField, value []byte) string {
 	case bytes.Equal(value, hasParts):
 		return "one that exists"
 	case field.Type == nil || k.inJSON:
-		return fmt.Sprintf("%.*q", maxShown, value)
+		return fmt.Sprintf("%.*q", maxShown, withoutJSON.Replace(string(value)))
 	}
 	decoded := reflect.New(field.Type)
 	_ = peers.Decoding.Unmarshal(value, decoded.Interface()) // a damaged one shows as zero
 	return fmt.Sprintf("%.*q", maxShown, strings.Trim(fmt.Sprint(decoded.Elem()), "[]"))
 }
 
-// editedKeys returns the keys that this PN owns, and in which a record has the edits of several writers.
+// editedKeys returns the keys that this PN owns, and in which a record has the edits of several writers, or a user has had a rival.
 func (dir *Directory) editedKeys() (keys []string) {
 	seen := map[[2]string]bool{}
-	for _, r := range dir.peers.Ring.Select(func(_, name string) bool { return editedName(name) != "" }) {
+	for _, r := range dir.peers.Ring.Select(func(_, name string) bool { return editedName(name) != "" || isNamed(name, rivalName) }) {
 		record := [2]string{r.Key, editedName(r.Name)}
-		if seen[record] {
+		if seen[record] || !isEdit(r) {
 			keys = append(keys, r.Key)
 		}
 		seen[record] = true
@@ -186,6 +190,11 @@ func (dir *Directory) Settle(ctx context.Context, id string) error {
 func (dir *Directory) answerSettle(id string) (settled bool, err error) {
 	for _, key := range dir.editedKeys() {
 		err = errors.Join(err, dir.amend(key, func(stored []chord.Record) (records []chord.Record) {
+			for name, c := range rivalsOf(key, stored) {
+				if c.ID == id {
+					settled, records = true, append(records, chord.Record{Name: name})
+				}
+			}
 			for _, h := range historiesOf(key, stored) {
 				all := h.overruled()
 				if i := slices.IndexFunc(all, func(e fieldEdit) bool { return h.conflictID(key, e) == id }); i >= 0 {

@@ -25,6 +25,7 @@ import (
 const (
 	holderName      = "holder" // when the holder was added, in Unix microseconds
 	formerName      = "former" // the holder has ended; a storedFormer
+	rivalName       = "rival"  // the holder has lost to one who was added earlier; in words, until the conflict is settled
 	displayNameName = "name"   // as text
 
 	// vacant is the Since of nobody, once the holder 0 has ended. A ring group's mailbox has it.
@@ -124,7 +125,7 @@ func visible(key string, stored []chord.Record) []chord.Record {
 	for _, r := range stored {
 		name, since := cutHolder(r.Name)
 		belonging := isBelonging(name)
-		if name == formerName || since != present && (belonging || isIdentifying(name)) {
+		if name == formerName || name == rivalName || since != present && (belonging || isIdentifying(name)) {
 			continue
 		}
 		if belonging {

@@ -99,7 +99,7 @@ func (dir *Directory) dropLeftovers(ctx context.Context, key string) error {
 			return err
 		}
 		if slices.Contains(h.rivals, since) {
-			changes = append(changes, formerRecord(since, box.ID))
+			changes = append(changes, formerRecord(since, box.ID), rivalRecord(since, records))
 		}
 		for _, r := range records {
 			changes = append(changes, kv.Record{Name: heldName(r.Name, since)})

@@ -19,6 +19,7 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/pn/directory"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
 )
@@ -287,9 +288,27 @@ func TestACutOffSuperNodeAddsAndChangesUsers(t *testing.T) {
 		locked.HA1, locked.ShortHA1 = api.LockedCredentials(), api.Credentials{}
 		f.must(far.merge(api.AddUser, locked)) // as 'user add' does before it makes a password
 		f.must(far.merge(api.AddUser, newSubscriber("700", "Ben", password)))
+		time.Sleep(time.Second)
+		f.must(f.branches[0].merge(api.AddUser, newSubscriber("700", "Carl", password)))
 		f.net.Restore()
 		f.holder(far.desks[0].user, "Anna")
 		f.holder("700", "Ben")
+
+		conflicts := func() (all []directory.Conflict) {
+			time.Sleep(2 * time.Minute)
+			for _, b := range f.branches {
+				all = append(all, b.Directory.Conflicts()...)
+			}
+			return all
+		}
+		listed := conflicts()
+		if len(listed) != 1 || listed[0].InForce != "the one added first (Ben)" || listed[0].Other != "the one added later (Carl)" {
+			f.Fatalf("the conflicts are %+v", listed)
+		}
+		f.must(far.Directory.Settle(f.Context(), listed[0].ID))
+		if left := conflicts(); len(left) > 0 {
+			f.Errorf("settling leaves %+v", left)
+		}
 	})
 }
 
