@@ -194,7 +194,7 @@ func TestAnEmergencyCallInARingIsSent(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if len(w.got) != 1 || !strings.Contains(w.got[0].Alarm.Text, "from sip:101@example.org to ") || !strings.Contains(w.got[0].Alarm.Text, "failed with 486; dialled at the site "+string(ring[2].Peer())) {
+		if len(w.got) != 1 || !strings.Contains(w.got[0].Alarm.Text, "from sip:101@example.org to ") || !strings.Contains(w.got[0].Alarm.Text, "failed with 486 Busy Here over trunk own; dialled at the site "+string(ring[2].Peer())) {
 			t.Errorf("the webhook gets %+v", w.got)
 		}
 	})
