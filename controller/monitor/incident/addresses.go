@@ -25,7 +25,9 @@ func (l *ledger) gaps() (all []interruption) {
 			continue
 		}
 		faulty := slices.ContainsFunc(l.Faults, func(f Span) bool { return f.Node == was.Node && f.overlaps(start, next.Start) })
-		if length := next.Start.Sub(start); length >= lease.Length || faulty {
+		// A front that has started since may lack the span of a holder in between. The leader of that time had it.
+		forgotten := l.Lead.Previous == "" && next.Start.Before(l.Lead.Vacant)
+		if length := next.Start.Sub(start); length >= lease.Length && !forgotten || faulty {
 			all = append(all, interruption{
 				Outage: state.Outage{Process: next.ID, InSync: true, Micros: length.Microseconds()},
 				node:   was.Node, start: start, end: next.Start, address: true, heldSince: was.Start,

@@ -134,3 +134,20 @@ func TestALeaseThatEndsBeforeTheLeaderIsSeenDownBelongsToItsFailure(t *testing.T
 		t.Errorf("got %+v, want one incident of n2 with the address of n1", got)
 	}
 }
+
+// n2 held its address in between, which both n2 and the leader have forgotten in a restart.
+func TestARestartedLeaderTakesNoUnknownHolderForAnOutage(t *testing.T) {
+	at := func(s int) time.Time { return time.Date(2026, 5, 4, 12, 0, s, 0, time.UTC) }
+	st, _ := state.New().Apply(1, []state.Command{
+		{PutNode: &state.Node{Name: "n2", Service: netip.MustParseAddr("192.0.2.2")}},
+		{PutNode: &state.Node{Name: "n3", Service: netip.MustParseAddr("192.0.2.3")}},
+	})
+	held := Spans{{1, "n3", "n2", at(0), at(3)}, {2, "n3", "n2", at(7), at(20)}, {3, "n3", "n2", at(30), at(35)}}
+	got := new(Tracker).Step(View{
+		Past: Past{Held: held}, Now: at(35), State: st, Lead: &Lead{Vacant: at(19), Elected: at(30)},
+		Nodes: map[string]Node{"n2": {Up: true, Started: at(29)}, "n3": {Up: true, Started: at(0)}},
+	})
+	if len(got) != 1 || describe(got[0]).Title() != "quorum was lost" {
+		t.Errorf("got %+v, want only the loss of the quorum", got)
+	}
+}
