@@ -9,10 +9,9 @@ type circle struct {
 	ticks  int // one more than the tick at which peers were compared
 }
 
-// LikelyOwner returns the peer that owns a key if the ring has no peers but those that this one
-// knows; "" if that is this peer. It sends nothing. In a ring of some dozen peers it is nearly always
-// right, but only the peer itself can tell.
-func (n *Node) LikelyOwner(key ID) Peer {
+// likelyHolders returns the first peers at or after a key if the ring has no peers but those that
+// this one knows. In a ring of some dozen peers it is nearly always right.
+func (n *Node) likelyHolders(key ID, count int) (holders []Peer) {
 	c := &n.circle
 	if c.ticks != n.ticks+1 {
 		c.ticks = n.ticks + 1
@@ -30,12 +29,20 @@ func (n *Node) LikelyOwner(key ID) Peer {
 			slices.SortFunc(c.vnodes, func(a, b VNode) int { return a.ID.Compare(b.ID) })
 		}
 	}
-	if len(c.vnodes) == 0 {
-		return ""
-	}
 	at, _ := slices.BinarySearchFunc(c.vnodes, key, func(v VNode, key ID) int { return v.ID.Compare(key) })
-	if p := c.vnodes[at%len(c.vnodes)].Peer; p != n.cfg.Self && !n.IsDown(p) {
-		return p
+	for ; len(holders) < min(count, len(c.peers)); at++ {
+		if p := c.vnodes[at%len(c.vnodes)].Peer; !slices.Contains(holders, p) {
+			holders = append(holders, p)
+		}
+	}
+	return holders
+}
+
+// LikelyOwner returns the peer that owns a key, as far as this one knows the ring; "" if that is
+// this peer. It sends nothing, so only the peer itself can tell.
+func (n *Node) LikelyOwner(key ID) Peer {
+	if first := n.likelyHolders(key, 1); len(first) > 0 && first[0] != n.cfg.Self && !n.IsDown(first[0]) {
+		return first[0]
 	}
 	return ""
 }

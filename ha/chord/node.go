@@ -319,6 +319,9 @@ func (n *Node) Tick(now time.Time) {
 		n.syncIfDue(v)
 	}
 	n.join()
+	if n.ticks-n.changed == RoundTicks {
+		n.releaseDisplaced()
+	}
 	n.handOverStrays()
 	n.tickStreams()
 	n.tickFetch()

@@ -192,6 +192,27 @@ func TestCopiesThatAreNoLongerNeededGo(t *testing.T) {
 	}
 }
 
+// A former replica gets no changes, so it must be gone before the next partition can make it the owner.
+func TestASecondPartitionServesNoRecordThatWasReplacedBeforeIt(t *testing.T) {
+	w := ring(t, 8, 16, 8, 1)
+	put(t, w, "password", "old", 0)
+	cut := func(first, second, rounds int) {
+		w.Live()[0].Side, w.Live()[1].Side = first, second
+		w.Run(rounds * chord.RoundTicks)
+	}
+	cut(1, 1, 3)
+	cut(0, 0, 5)
+	put(t, w, "password", "new", 0)
+	cut(1, 0, 3)
+	for i := range keys {
+		for _, p := range w.Live() {
+			if records, _ := p.Get(w.Now(p), key(i)); show(records) == "password=old" {
+				t.Fatalf("%s has its old password", key(i))
+			}
+		}
+	}
+}
+
 func TestBothSidesOfAPartitionKeepTheirWrites(t *testing.T) {
 	for _, c := range []struct{ peers, vnodes, r, ticks int }{{5, 64, 8, 2 * chord.RoundTicks}, {30, 1, 3, 5 * chord.RepublishTicks}} {
 		w := ring(t, c.peers, c.vnodes, c.r, 1)

@@ -141,6 +141,18 @@ func (n *Node) endSync(v *vnode) {
 	n.syncToServe(v)
 }
 
+// releaseDisplaced begins to hand over the keys that other peers hold since the ring has changed.
+// This peer gets none of their changes, and a partition would have it serve what has been replaced.
+// If it is a replica after all, the owner's answer claims the key again.
+func (n *Node) releaseDisplaced() {
+	for e := range n.store.all() {
+		if !slices.Contains(n.likelyHolders(e.id, 1+Replicas), n.cfg.Self) {
+			e.claimed = n.ticks - strayTicks
+		}
+	}
+	n.sweep()
+}
+
 // sweep forgets the records whose time is over, and notes the keys that no owner has asked
 // this peer to keep.
 func (n *Node) sweep() {
