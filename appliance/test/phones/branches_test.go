@@ -52,6 +52,18 @@ func (b branch) awaitPNs(t *testing.T, want int) {
 	})
 }
 
+// awaitAudio waits until the PN has an audio file on its own disk.
+func (b branch) awaitAudio(t *testing.T) {
+	t.Helper()
+	eventually.NoError(t, timeout, func() error {
+		ring, err := b.Ring(t.Context())
+		if err == nil && !slices.ContainsFunc(ring.PNs, func(p api.PN) bool { return p.Address == ring.Self && p.Storage != nil && p.Storage.Bytes > 0 }) {
+			err = fmt.Errorf("%v has no audio", b.Site)
+		}
+		return err
+	})
+}
+
 // converse has one phone call another, hear it and be heard, and hang up.
 func converse(t *testing.T, caller, callee speaker) {
 	t.Helper()
@@ -85,6 +97,7 @@ func TestAFirmWithFiveBranches(t *testing.T) {
 	hq.operate(t, "pn set "+plant.Public.String()+" --dir "+hq.Dir+" --name plant --area-code 030", "user add 1009 --site plant --password-stdin", "group set 60 --members 1001")
 	greeting := writeFile(t, t.TempDir(), "greeting.wav", toneFile(greetingHz, g711.Rate/2))
 	hq.operate(t, "voicemail set "+ship.desks[1].user+" --ring 5s --greeting "+greeting)
+	ship.awaitAudio(t)
 	for _, b := range firm {
 		r.Impair(t, b.Site, 40*time.Millisecond, 100)
 	}

@@ -37,6 +37,9 @@ func (p *Peers) AskOwner(ctx context.Context, q Query) (Reply, chord.Result, err
 		case <-ctx.Done():
 			found.Err = ctx.Err()
 		}
+		if found.Err != nil && ctx.Err() == nil && time.Now().Before(deadline) && p.ServesAlone(q.Key) { // since the lookup began
+			continue
+		}
 		if found.Err != nil {
 			return Reply{}, found, fmt.Errorf("find the owner of %s: %w", q.Key, found.Err)
 		}

@@ -64,10 +64,9 @@ func TestMailboxesAndAttendantsWorkInABranchThatIsCutOff(t *testing.T) {
 		}
 
 		f.cutOff(b)
-		time.Sleep(5 * time.Second)
+		f.hears(caller, attendant, 900, greeting) // before the PN knows of the cut
 		f.must(b.messages(away.user, 1))
 		f.hears(caller, away.uri(), 600, greeting)
-		f.hears(caller, attendant, 900, greeting)
 		leaveMessage(caller)
 		f.within(time.Second, func() error { return b.messages(away.user, 2) })
 
