@@ -246,7 +246,7 @@ func (dir *Directory) editsWith(key string, changes []chord.Record) []chord.Reco
 	}
 	// The records of a new holder have new names, and those of a former one are not read again.
 	succession := slices.ContainsFunc(changes, func(r chord.Record) bool { return isNamed(r.Name, holderName) || isNamed(r.Name, formerName) })
-	records := editsFor(key, dir.peers.Ring.Copy(key).Records, changes, dir.writer(), time.Now(), func(kind *recordKind) bool {
+	records := editsFor(key, dir.peers.Ring.Copy(key).Records, changes, dir.listed(key), dir.writer(), time.Now(), func(kind *recordKind) bool {
 		return succession || kind == routeKind && dir.ReachesAll() // routes come by the thousand
 	})
 	if len(records) > 0 {

@@ -45,6 +45,14 @@ type fieldEdit struct {
 	At     uint64 // in Unix microseconds, but later than all that the writer has seen
 }
 
+// dot names an edit. A listing has those of the values that it shows: it reaches more PNs than the
+// user's records do, and an edit also replaces what its PN has only shown.
+type dot struct {
+	_      struct{} `cbor:",toarray"`
+	Writer uint32
+	At     uint64
+}
+
 func (e fieldEdit) same(o fieldEdit) bool {
 	return e.Path == o.Path && e.Writer == o.Writer && e.At == o.At
 }
@@ -73,6 +81,19 @@ type history struct {
 	name    string
 	value   []byte // of the record itself; nil: it is deleted
 	writers [][]byte
+	shown   dot // of a record with one field
+}
+
+// winner returns the edit in force of a record with one field. h may be nil.
+func (h *history) winner() (d dot) {
+	if h == nil {
+		return d
+	}
+	all, _ := h.merged()
+	for _, e := range all.Fields {
+		d = dot{Writer: e.Writer, At: e.At}
+	}
+	return d
 }
 
 // historiesOf returns those of the records of a key that have edits, by name.
@@ -178,6 +199,9 @@ func (h *history) changedPaths(value []byte) (paths []string) {
 // edit returns the record of a writer who has seen all edits, and sets some fields as a value has them.
 func (h *history) edit(writer uint32, now time.Time, value []byte, paths []string) chord.Record {
 	all, _ := h.merged()
+	if h.shown.At > all.Seen[h.shown.Writer] {
+		all.Seen[h.shown.Writer] = h.shown.At
+	}
 	at, next := uint64(now.UnixMicro()), h.kind.split(value)
 	for _, seen := range all.Seen {
 		at = max(at, seen+1)
@@ -213,7 +237,7 @@ func withEdits(key string, stored []chord.Record) []chord.Record {
 
 // editsFor returns the records to store with some changes of a key. Those of which unrivalled says so
 // get none, unless they have some already.
-func editsFor(key string, stored, changes []chord.Record, writer uint32, now time.Time, unrivalled func(*recordKind) bool) (records []chord.Record) {
+func editsFor(key string, stored, changes []chord.Record, shown listing, writer uint32, now time.Time, unrivalled func(*recordKind) bool) (records []chord.Record) {
 	histories, values := historiesOf(key, stored), map[string][]byte{}
 	for _, r := range stored {
 		values[r.Name] = r.Value
@@ -228,6 +252,7 @@ func editsFor(key string, stored, changes []chord.Record, writer uint32, now tim
 			continue
 		}
 		h := cmp.Or(histories[name], &history{kind: kind, name: name, value: values[name]})
+		h.shown = shown.editOf(name)
 		if paths := h.changedPaths(value); len(paths) > 0 {
 			records = append(records, h.edit(writer, now, value, paths))
 		}

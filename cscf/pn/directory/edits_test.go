@@ -23,12 +23,13 @@ type side struct {
 	writer  uint32
 	records map[string]chord.Record
 	clock   *int64 // in microseconds; the sides share it
+	shown   listing
 }
 
 func sides(key string, n int) (all []*side) {
 	clock := new(int64(1))
 	for i := range n {
-		all = append(all, &side{key, uint32(i + 1), map[string]chord.Record{}, clock})
+		all = append(all, &side{key, uint32(i + 1), map[string]chord.Record{}, clock, listing{}})
 	}
 	return all
 }
@@ -47,7 +48,7 @@ func (s *side) store(records ...chord.Record) {
 
 func (s *side) put(r kv.Record) {
 	changes := []chord.Record{{Name: r.Name, Value: r.Value}}
-	s.store(append(changes, editsFor(s.key, s.stored(), changes, s.writer, time.UnixMicro(*s.clock), func(*recordKind) bool { return false })...)...)
+	s.store(append(changes, editsFor(s.key, s.stored(), changes, s.shown, s.writer, time.UnixMicro(*s.clock), func(*recordKind) bool { return false })...)...)
 }
 
 func (s *side) get(name string) []byte {
@@ -221,4 +222,21 @@ func FuzzEdits(f *testing.F) {
 			t.Error("a reader gets edits")
 		}
 	})
+}
+
+func TestAnEditReplacesTheNameThatOnlyTheDirectoryHasBrought(t *testing.T) {
+	for shown, want := range map[bool][]string{true: nil, false: {`the name of 101: "Bob", not "Ann"`}} {
+		all := sides("sip:101@example.org", 2)
+		all[0].put(passwordRecord(0, Password{}))
+		heal(all...)
+		all[0].put(nameRecord(0, "Ann"))
+		if shown {
+			all[1].shown = storedListing(all[0].key, all[0].stored())
+		}
+		all[1].put(nameRecord(0, "Bob"))
+		heal(all...)
+		if got := all[0].conflicts(); string(all[0].get(displayNameName)) != "Bob" || !slices.Equal(got, want) {
+			t.Errorf("shown %v: the name is %s, and the conflicts are %q", shown, all[0].get(displayNameName), got)
+		}
+	}
 }

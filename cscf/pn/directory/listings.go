@@ -10,6 +10,7 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/pn/peers"
+	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -24,7 +25,24 @@ type listing struct {
 	Attendant   bool   `cbor:"3,keyasint,omitempty"`
 	Since       uint64 `cbor:"4,keyasint,omitempty"`
 	Name        string `cbor:"5,keyasint,omitempty"`
-	Site        string `cbor:"6,keyasint,omitempty"` // as in siteName; a state lacks it
+	Site        string `cbor:"6,keyasint,omitempty"` // as in siteName; a state lacks it, and the edits
+	NameEdit    dot    `cbor:"7,keyasint,omitzero"`
+	SiteEdit    dot    `cbor:"8,keyasint,omitzero"`
+}
+
+// editOf returns the edit whose value a listing shows for a stored name; the zero value is none.
+func (l listing) editOf(stored string) dot {
+	return map[string]dot{heldName(displayNameName, l.Since): l.NameEdit, heldName(siteName, l.Since): l.SiteEdit}[stored]
+}
+
+// storedListing returns the listing of a user's records as they are on disk. It modifies them.
+func storedListing(aor string, stored []chord.Record) listing {
+	histories := historiesOf(aor, stored)
+	l := listingOf(aor, plain(visible(aor, stored)))
+	if l.Subscriber {
+		l.NameEdit, l.SiteEdit = histories[heldName(displayNameName, l.Since)].winner(), histories[heldName(siteName, l.Since)].winner()
+	}
+	return l
 }
 
 func listingOf(aor string, records []kv.Record) listing {
@@ -39,15 +57,15 @@ func listingOf(aor string, records []kv.Record) listing {
 func listingIn(st *state.State, aor string) listing {
 	sub, subscriber := st.SubscriptionByIdentity(aor)
 	u := st.UserServices(aor)
-	return listing{subscriber, u.RingSeconds, u.Attendant, sub.Since, sub.Name, ""}
+	return listing{Subscriber: subscriber, RingSeconds: u.RingSeconds, Attendant: u.Attendant, Since: sub.Since, Name: sub.Name}
 }
 
 // listed returns the listing that is in force at this PN.
 func (dir *Directory) listed(aor string) listing {
 	dir.plan.mu.Lock()
 	defer dir.plan.mu.Unlock()
-	l := listingIn(dir.State(), aor)
-	l.Site = dir.plan.userSites[strings.TrimPrefix(aor, "sip:")]
+	l, stored := listingIn(dir.State(), aor), dir.plan.listing(strings.TrimPrefix(aor, "sip:"))
+	l.Site, l.NameEdit, l.SiteEdit = stored.Site, stored.NameEdit, stored.SiteEdit
 	return l
 }
 
@@ -238,7 +256,7 @@ func (dir *Directory) directoryChanges(changed map[string]bool, audit bool) chan
 			continue
 		}
 		ended := holdersOf(stored).ended
-		have, want := dir.listed(aor), listingOf(aor, plain(visible(aor, stored)))
+		have, want := dir.listed(aor), storedListing(aor, stored)
 		deleted, written := changed[aor]
 		removed := deleted || have.Subscriber && slices.Contains(ended, have.Since)
 		if have != want && !removed && !dir.peers.Ring.Complete() { // the records may be with the PNs that are down
@@ -246,7 +264,9 @@ func (dir *Directory) directoryChanges(changed map[string]bool, audit bool) chan
 				continue
 			}
 			if !want.Subscriber {
-				want.Subscriber, want.Since, want.Name, want.Site = have.Subscriber, have.Since, have.Name, have.Site
+				ringSeconds, attendant := want.RingSeconds, want.Attendant
+				want = have
+				want.RingSeconds, want.Attendant = ringSeconds, attendant
 			}
 		}
 		dir.list(changes, aor, want)
