@@ -38,6 +38,8 @@ func (s Settings) problems() (all []config.KeyProblem) {
 	}
 	refuse(s.Version < 1, "version", "is missing", restore)
 	refuse(s.Ring.Domain == "", "ring.domain", "is missing", restore)
+	_, errDomain := NewRing(s.Ring.Domain, nil)
+	refuse(s.Ring.Domain != "" && errDomain != nil, "ring.domain", "is not a domain", "copy it from the pn.json of another PN")
 	refuse(len(s.Ring.Secret) != secretSize, "ring.secret", "is missing or damaged", "copy it from the pn.json of another PN")
 	refuse(!s.Address.IsValid(), "address", "is missing", "write the IP address with which this PN has joined")
 	refuse(s.SIPPort == 0 || s.SIPPort == 65535, "sip_port", fmt.Sprint("is ", s.SIPPort), "write a port from 1 to 65534, such as 5060")

@@ -53,6 +53,7 @@ func TestSettingsAsPeopleSaveThem(t *testing.T) {
 		{"a word for a number", edit("5060", `"sip"`), `pn.json:13: sip_port "sip" is not a whole number; write a port`},
 		{"a name for an address", edit("0.0.0.0:9090", "localhost:9090"), `metrics_listen "localhost:9090" is a name with a port, and names are not looked up; write an IP`},
 		{"a relative path", edit("/bin/copy", "copy"), "backup_hook is not an absolute path; write"},
+		{"a space in the domain", edit(`"domain": "`, `"domain": "my `), "ring.domain is not a domain; copy"},
 		{"a comment", edit(`  "sip_port"`, `  // "sip_port"`), "pn.json:13: JSON has no comments; remove"},
 		{"typographic quotes", edit(`"192.0.2.1"`, "“192.0.2.1”"), "pn.json:11: this is not JSON, after address (it has the non-ASCII"},
 		{"a damaged secret", edit(secret, secret+"!"), "pn.json:8: ring.secret is damaged; restore"},
