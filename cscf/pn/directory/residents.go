@@ -38,8 +38,8 @@ func (dir *Directory) SiteOf(aor string) string {
 	return dir.Sites().SiteOf(dir.plan.userSites[strings.TrimPrefix(aor, "sip:")])
 }
 
-// findSite returns the value of siteName for a site, or for a PN of it, as an operator names them.
-func (dir *Directory) findSite(name string) (string, error) {
+// FindSite returns the value of siteName for a site, or for a PN of it, as an operator names them.
+func (dir *Directory) FindSite(name string) (string, error) {
 	sites, members := dir.Sites(), dir.members()
 	i := slices.IndexFunc(members, func(pn string) bool { return strings.EqualFold(sites.SiteOf(pn), name) })
 	if i < 0 {
@@ -53,7 +53,7 @@ func (dir *Directory) findSite(name string) (string, error) {
 
 // MoveUser has a subscriber belong to a site, and reports whether that is a change.
 func (dir *Directory) MoveUser(ctx context.Context, aor, site string, dryRun bool) (bool, error) {
-	reference, err := dir.findSite(site)
+	reference, err := dir.FindSite(site)
 	if err != nil {
 		return false, err
 	}
@@ -101,9 +101,9 @@ func (dir *Directory) missingResidents() (users []string) {
 	dir.plan.mu.Unlock()
 	keeper := chord.Keeper(dir.self, 0).Name
 	return slices.DeleteFunc(users, func(aor string) bool {
-		return slices.ContainsFunc(dir.peers.Ring.Copy(aor).Records, func(r chord.Record) bool {
-			return r.Name == keeper && (r.TTL == 0 || r.TTL > CopyLifetime/2)
-		})
+		stored := dir.peers.Ring.Copy(aor).Records
+		kept := slices.ContainsFunc(stored, func(r chord.Record) bool { return r.Name == keeper && (r.TTL == 0 || r.TTL > CopyLifetime/2) })
+		return kept || slices.Contains(holdersOf(stored).ended, dir.listed(aor).Since) // the directory may be a moment behind
 	})
 }
 
