@@ -69,6 +69,9 @@ func (h *history) describe(key string, e fieldEdit) (c Conflict, ok bool) {
 		c.What = inWords(field.Name) + " of " + c.What
 	}
 	c.InForce, c.Other = h.kind.show(field, h.kind.split(value)[e.Path]), h.kind.show(field, e.Value)
+	if c.InForce == c.Other { // secrets, recordings, or texts that differ in their ends
+		c.InForce, c.Other = "the later one", "the earlier one"
+	}
 	return c, true
 }
 
@@ -125,8 +128,10 @@ func (k *recordKind) show(field reflect.StructField, value []byte) string {
 	switch {
 	case value == nil:
 		return "none"
-	case k.secret || field.Tag.Get("json") == "-" || field.Type == reflect.TypeFor[email.Server]():
-		return "a secret"
+	case k.shownAs != "":
+		return k.shownAs
+	case field.Tag.Get("json") == "-" || field.Type == reflect.TypeFor[email.Server]():
+		return aSecret
 	case bytes.Equal(value, hasParts):
 		return "one that exists"
 	case field.Type == nil || k.inJSON:
@@ -239,6 +244,9 @@ func (dir *Directory) amend(key string, changes func(stored []chord.Record) []ch
 
 func (dir *Directory) writer() uint32 { return peers.GroupOf(dir.self) }
 
+// More than bulkRoutes for one key are of an import of thousands, whose edits would double its size.
+const bulkRoutes = 8
+
 // editsWith returns the edits to store with some changes of a key. editing is held.
 func (dir *Directory) editsWith(key string, changes []chord.Record) []chord.Record {
 	if !dir.mergesFields() {
@@ -247,7 +255,7 @@ func (dir *Directory) editsWith(key string, changes []chord.Record) []chord.Reco
 	// The records of a new holder have new names, and those of a former one are not read again.
 	succession := slices.ContainsFunc(changes, func(r chord.Record) bool { return isNamed(r.Name, holderName) || isNamed(r.Name, formerName) })
 	records := editsFor(key, dir.peers.Ring.Copy(key).Records, changes, dir.listed(key), dir.writer(), time.Now(), func(kind *recordKind) bool {
-		return succession || kind == routeKind && dir.ReachesAll() // routes come by the thousand
+		return succession || kind == routeKind && len(changes) > bulkRoutes && dir.ReachesAll()
 	})
 	if len(records) > 0 {
 		dir.plan.holders.Store(true)

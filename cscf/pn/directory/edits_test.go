@@ -152,7 +152,7 @@ func TestARemovedTrunkStaysRemovedAndAConflictShowsNoSecret(t *testing.T) {
 	put(both[0], "first")
 	put(both[1], "second")
 	heal(both...)
-	if got := both[0].conflicts(); !slices.Equal(got, []string{"password of the trunk acme: a secret, not a secret"}) {
+	if got := both[0].conflicts(); !slices.Equal(got, []string{"password of the trunk acme: the later one, not the earlier one"}) {
 		t.Errorf("the conflicts are %q", got)
 	}
 	both[0].put(kv.Record{Name: trunkName})

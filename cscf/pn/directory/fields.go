@@ -32,6 +32,7 @@ const (
 	pathSeparator = "/"
 	// marksPath is that of the Internal of services and extensions, which follows from the other fields.
 	marksPath = "/t"
+	aSecret   = "a secret"
 )
 
 // recordKind says how a record is taken apart.
@@ -39,8 +40,8 @@ type recordKind struct {
 	what    string       // for people; %s is whose it is
 	decoded reflect.Type // nil: the record is one field
 	inJSON  bool         // else CBOR
-	secret  bool
-	derived []string // the paths of fields that nobody sets by themselves
+	shownAs string       // in place of a value that people are not to see, or cannot read
+	derived []string     // the paths of fields that nobody sets by themselves
 	// idPath, if not "", marks a record that exists while it has another field than this. Its
 	// deletion only clears fields.
 	idPath string
@@ -54,17 +55,18 @@ var (
 	trunkKind     = &recordKind{what: "the trunk %s", decoded: reflect.TypeFor[storedTrunk](), valid: validTrunk}
 	routeKind     = &recordKind{what: "the route %s", decoded: reflect.TypeFor[state.Route]()}
 	settingKind   = &recordKind{what: "the setting %s"}
-	webhookKind   = &recordKind{what: "the setting %s", secret: true}
+	webhookKind   = &recordKind{what: "the setting %s", shownAs: aSecret}
 	optionsKind   = &recordKind{what: "the %s settings", decoded: reflect.TypeFor[options.Options](), inJSON: true, derived: []string{"/changed", "/marks"}}
 	locationKind  = &recordKind{what: "the PN %s"}
 
 	// userKinds are by the names of a user's records, without their holder.
 	userKinds = map[string]*recordKind{
-		passwordName:           {what: "the password of %s", secret: true},
+		passwordName:           {what: "the password of %s", shownAs: aSecret},
 		displayNameName:        {what: "the name of %s"},
 		siteName:               {what: "the site of %s"},
 		mailboxName:            {what: "the mailbox %s", decoded: reflect.TypeFor[voicemail.Settings](), inJSON: true},
-		"voicemail/pin":        {what: "the PIN of the mailbox %s", secret: true},
+		"voicemail/pin":        {what: "the PIN of the mailbox %s", shownAs: aSecret},
+		"voicemail/greeting":   {what: "the greeting of the mailbox %s", shownAs: "a recording"},
 		"voicemail/addresses":  {what: "the e-mail address list of the mailbox %s"},
 		"voicemail/email-only": {what: "the e-mail-only setting of the mailbox %s"},
 		voicemail.MembersName:  {what: "the member list of the mailbox %s"},

@@ -126,6 +126,11 @@ func (s *Source) MergeSubscribers(ctx context.Context, all []api.SubscriberUpdat
 	if len(all) == 0 { // a client asks whether the route is there
 		return m.Result, nil
 	}
+	if site := all[0].Details.Site; site != "" { // an import has one for all rows
+		if _, err := s.pn.Directory.FindSite(site); err != nil {
+			return api.MergeResult{}, err
+		}
+	}
 	only := ""
 	if len(all) == 1 {
 		only = all[0].IMPI

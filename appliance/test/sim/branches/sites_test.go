@@ -22,6 +22,8 @@ import (
 	"bellwether/cscf/pn/directory"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
+	"bellwether/media/codec/wav"
+	"bellwether/media/mediaserver/ivr/ivrtest"
 )
 
 // addAt adds a user who belongs to a site.
@@ -347,6 +349,46 @@ func TestNoNameJoinsOrEmptiesASiteUnnoticed(t *testing.T) {
 			if !slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return strings.Contains(a.Text, want) }) {
 				f.Errorf("no alarm says %q: %+v", want, st.Alarms)
 			}
+		}
+	})
+}
+
+func TestRoutesAndGreetingsConflictAlsoBeforeACutIsNoticed(t *testing.T) {
+	simulate(t, 2, 0, 1, func(f *firm) {
+		hq, user := f.branches[0], f.branches[0].desks[0].user
+		hq.provider("hq", munich)
+		f.must(hq.store(state.PutRoutes(state.Route{Match: "+43*", Trunk: "hq"})))
+		f.must(failure(hq.voicemail().SetMailbox(f.Context(), user, api.MailboxChange{})))
+		time.Sleep(70 * time.Second)
+		f.cutOff(hq)
+		f.must(concurrently(f.branches, func(b *branch) error {
+			if err := b.store(state.PutRoutes(state.Route{Match: "+43*", Trunk: "hq", Prepend: fmt.Sprint(b.number)})); err != nil {
+				return err
+			}
+			greeting := wav.Encode(ivrtest.Tone(float64(500*b.number), time.Second))
+			return failure(b.voicemail().SetMailbox(f.Context(), user, api.MailboxChange{Greeting: greeting}))
+		}))
+		f.net.Restore()
+		time.Sleep(time.Minute)
+		var listed []string
+		for _, b := range f.branches {
+			for _, c := range b.Directory.Conflicts() {
+				listed = append(listed, c.What)
+			}
+		}
+		if slices.Sort(listed); !slices.Equal(listed, []string{"prepend of the route +43* to trunk hq", "the greeting of the mailbox " + user}) {
+			f.Errorf("the conflicts are %q", listed)
+		}
+	})
+}
+
+func TestAnImportToAnUnknownSiteStoresNobody(t *testing.T) {
+	simulate(t, 1, 0, 0, func(f *firm) {
+		hq := f.branches[0]
+		rows := []api.SubscriberUpdate{{NewSubscriber: newSubscriber("700", "", password), UpdateOptions: api.UpdateOptions{Details: api.UserDetails{Site: "munik"}}}}
+		_, err := hq.admin().MergeSubscribers(f.Context(), rows, false, func(api.MergeProgress) {})
+		if users, _ := hq.Directory.Subscribers(f.Context()); err == nil || !strings.Contains(err.Error(), `no PN is at a site "munik"`) || len(users) > 0 {
+			f.Errorf("the import gives %v, and the users %q", err, users)
 		}
 	})
 }
