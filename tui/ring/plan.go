@@ -75,7 +75,7 @@ func PlanLeave(r api.Ring, pn string) (Plan, error) {
 	}
 	for _, trunk := range leaver.Trunks {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf(
-			"Trunk %s stops, also for emergency calls; move it first with bellwether trunk set %[1]s --pn PN.", trunk))
+			"Trunk %s stops, also for emergency calls, until it is moved with bellwether trunk set %[1]s --pn PN.", trunk))
 	}
 	var refusals []string
 	if isSuper(leaver) && len(staying) == 0 {
