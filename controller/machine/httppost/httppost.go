@@ -18,11 +18,16 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
 
-const maxResponse = 64 << 10
+const (
+	maxResponse = 64 << 10
+	maxPause    = time.Hour
+)
 
 // Status is the error for a response other than 2xx.
 type Status int
@@ -30,6 +35,14 @@ type Status int
 func (s Status) Error() string {
 	return strings.TrimSpace(fmt.Sprint(int(s), " ", http.StatusText(int(s))))
 }
+
+// Throttled is the error for a response with Retry-After.
+type Throttled struct {
+	Status
+	Pause time.Duration // at most maxPause
+}
+
+func (t Throttled) Unwrap() error { return t.Status }
 
 // Client posts to one URL. It is safe for concurrent use.
 type Client struct {
@@ -63,7 +76,7 @@ func (c *Client) Host() string {
 	return u.Host
 }
 
-// Post returns nil after a response of 2xx. header may be nil.
+// Post returns nil if the receiver has taken the body. header may be nil.
 func (c *Client) Post(ctx context.Context, header http.Header, body []byte) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url, bytes.NewReader(body))
 	if err != nil {
@@ -82,8 +95,34 @@ func (c *Client) Post(ctx context.Context, header http.Header, body []byte) erro
 	}
 	defer func() { _ = resp.Body.Close() }()
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse)) // so that the connection can be used again
-	if resp.StatusCode/100 != 2 {
-		return Status(resp.StatusCode)
+	if taken(req.URL, resp) {
+		return nil
 	}
-	return nil
+	if pause := retryAfter(resp.Header.Get("Retry-After"), time.Now()); pause > 0 {
+		return Throttled{Status(resp.StatusCode), pause}
+	}
+	return Status(resp.StatusCode)
+}
+
+// taken reports 2xx, or a redirect to the result of the POST (RFC 9110 §15.4.4), for which Google Apps
+// Script has 302. A redirect that repeats the path leads to a new address, or to a login.
+func taken(to *url.URL, resp *http.Response) bool {
+	if resp.StatusCode != http.StatusFound && resp.StatusCode != http.StatusSeeOther {
+		return resp.StatusCode/100 == 2
+	}
+	location, err := url.QueryUnescape(resp.Header.Get("Location"))
+	return err == nil && location != "" && !strings.Contains(location, to.Path) && !login.MatchString(location)
+}
+
+var login = regexp.MustCompile(`(?i)^[^?]*(log.?in|sign.?in|auth|sso)`)
+
+// retryAfter reads seconds or a date (RFC 9110 §10.2.3).
+func retryAfter(value string, now time.Time) time.Duration {
+	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
+		return min(time.Duration(seconds)*time.Second, maxPause)
+	}
+	if at, err := http.ParseTime(value); err == nil {
+		return min(at.Sub(now), maxPause)
+	}
+	return 0
 }

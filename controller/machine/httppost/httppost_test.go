@@ -1,12 +1,32 @@
 package httppost
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 )
+
+func redirect(location string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, location, http.StatusFound) }
+}
+
+func TestRetryAfter(t *testing.T) {
+	for value, want := range map[string]time.Duration{"60": time.Minute, "999999": maxPause, "Fri, 31 Dec 2999 23:59:59 GMT": maxPause, "-1": 0, "": 0} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Retry-After", value)
+			w.WriteHeader(http.StatusTooManyRequests)
+		}))
+		err := New(server.URL).Post(t.Context(), nil, nil)
+		if got, _ := errors.AsType[Throttled](err); got.Pause != want || !errors.Is(err, Status(429)) {
+			t.Errorf("%q gives %v, with a pause of %v", value, err, got.Pause)
+		}
+		server.Close()
+	}
+}
 
 func TestPost(t *testing.T) {
 	for _, tt := range []struct {
@@ -21,6 +41,10 @@ func TestPost(t *testing.T) {
 		{"a redirect is not followed", "307 Temporary Redirect", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/other", http.StatusTemporaryRedirect)
 		}},
+		{"a redirect to the result", "<nil>", redirect("https://script.example.org/macros/echo?user_content_key=1")},
+		{"a redirect to a new address", "302 Found", redirect("https://www.example.org/secret/")},
+		{"a redirect to a page that leads back", "302 Found", redirect("/welcome?next=%2Fsecret")},
+		{"a redirect to a login", "302 Found", redirect("/users/sign_in")},
 		{"an endless body is not read", "<nil>", func(w http.ResponseWriter, _ *http.Request) {
 			for err := error(nil); err == nil; {
 				_, err = w.Write(make([]byte, 4096))

@@ -3,8 +3,12 @@ package webhook
 import (
 	"context"
 	"crypto/rand"
+	"errors"
+	"slices"
 	"sync"
 	"time"
+
+	"bellwether/controller/machine/httppost"
 )
 
 const (
@@ -56,12 +60,15 @@ func (q *Queue) next() (next *entry, wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now, wait := time.Now(), maxRetry
+	if now.Before(q.paused) {
+		return nil, q.paused.Sub(now)
+	}
 	for _, e := range q.pending {
 		switch {
 		case e.busy || next != nil && next.failures <= e.failures:
 		case e.due.After(now):
 			wait = min(wait, e.due.Sub(now))
-		case q.calls[e.Call][0] == e:
+		case q.isNext(e):
 			next = e
 		}
 	}
@@ -69,6 +76,18 @@ func (q *Queue) next() (next *entry, wait time.Duration) {
 		next.busy = true
 	}
 	return next, wait
+}
+
+// isNext reports whether an event waits for no earlier one of its call. It is called with q.mu held.
+func (q *Queue) isNext(e *entry) bool {
+	events := q.calls[e.Call]
+	return !slices.ContainsFunc(events[:slices.Index(events, e)], func(earlier *entry) bool { return earlier.busy || !refused(earlier.err) })
+}
+
+// refused reports whether a receiver works, and objects to an event itself.
+func refused(err error) bool {
+	status, _ := errors.AsType[httppost.Status](err)
+	return slices.Contains([]httppost.Status{400, 409, 413, 415, 422}, status)
 }
 
 // settle takes the result of an attempt.
@@ -83,7 +102,10 @@ func (q *Queue) settle(e *entry, err error) {
 		return
 	}
 	q.failed++
-	q.failing = true
+	q.failing = q.failing || !refused(err)
+	if throttled, ok := errors.AsType[httppost.Throttled](err); ok {
+		q.paused = time.Now().Add(throttled.Pause)
+	}
 	e.busy, e.err, e.due = false, err, time.Now().Add(min(firstRetry<<min(e.failures, 16), maxRetry))
 	if e.failures++; q.cfg.Clock.Cutoff(time.Now(), giveUp).UnixMilli() >= e.At {
 		q.drop(e, err.Error())
@@ -111,6 +133,7 @@ func (q *Queue) Test(ctx context.Context) error {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.failing, q.paused = true, time.Time{}
 	q.recovered()
 	q.signal()
 	return nil

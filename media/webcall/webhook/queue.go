@@ -44,7 +44,8 @@ type Queue struct {
 	pending []*entry            // in the order of arrival
 	calls   map[string][]*entry // the same by Record.Call, in the order of delivery
 	bytes   int
-	failing bool // the last attempt failed
+	failing bool      // the last attempt failed, for another cause than its event
+	paused  time.Time // until which the receiver has asked for no requests
 
 	delivered, failed, dropped uint64
 }

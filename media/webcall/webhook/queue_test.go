@@ -83,7 +83,7 @@ func add(q *Queue, id string, types ...Type) {
 }
 
 func TestAFailingEventHoldsBackOnlyItsOwnCall(t *testing.T) {
-	for state, err := range map[string]error{"failing: 400 Bad Request": httppost.Status(400), "failing: no response within 10 s": errHang} {
+	for state, err := range map[string]error{"failing: 500 Internal Server Error": httppost.Status(500), "failing: no response within 10 s": errHang} {
 		virtualtime.Test(t, func(t *testing.T) {
 			s := new(server).fail("answered_a", err)
 			q := run(t.Context(), config(t, s))
@@ -193,5 +193,27 @@ func TestEventsLeaveOnlyWhenAnotherGroupHasThem(t *testing.T) {
 		s.gets(t, time.Second, "answered_a", "ended_a")
 		run(t.Context(), leaving)
 		s.gets(t, time.Second, "answered_b")
+	})
+}
+
+func TestARefusedEventHoldsUpNoOther(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := new(server).fail("missed", httppost.Status(400))
+		q := run(t.Context(), config(t, s))
+		add(q, "a", Answered, Missed, Ended)
+		s.gets(t, time.Millisecond, "answered_a", "ended_a")
+		s.fail("", nil).gets(t, maxRetry, "missed_a")
+	})
+}
+
+func TestRetryAfterPausesEveryEvent(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := new(server).fail("", httppost.Throttled{Status: 429, Pause: time.Minute})
+		q := run(t.Context(), config(t, s))
+		add(q, "a", Missed)
+		time.Sleep(time.Second / 2)
+		add(q, "a", Ended)
+		s.fail("", nil).gets(t, 59*time.Second)
+		s.gets(t, time.Second, "missed_a", "ended_a")
 	})
 }
