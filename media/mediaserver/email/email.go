@@ -1,7 +1,7 @@
 // Package email submits a mail to an SMTP server (RFC 6409). It keeps no queue.
 //
-// Invariants: neither a password nor a mail is sent before TLS has verified the server. An error
-// is one line, without the password.
+// Invariants: neither a password nor a mail is sent before TLS has verified the server, but for
+// a mail to a relay on this machine. An error is one line, without the password.
 //
 // Failure modes: after an error the server may still have taken the mail.
 package email
@@ -14,11 +14,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"strings"
 	"time"
 	"unicode"
 
 	"github.com/wneessen/go-mail"
+	"golang.org/x/net/idna"
 
 	"bellwether/controller/machine"
 )
@@ -29,6 +31,8 @@ const (
 
 	maxReplies = 1 << 20 // bytes from the server in one connection
 	maxError   = 300     // characters
+
+	seeRecipes = "docs/guides/voicemail.md has settings for Microsoft 365, Gmail and Postfix"
 )
 
 // ErrRefused means that the server works, and does not take this mail.
@@ -52,6 +56,7 @@ type Client struct{ Machine machine.Machine }
 func (c Client) Send(ctx context.Context, s Server, m Mail) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
+	s.From, m.To = withASCIIDomain(s.From), withASCIIDomain(m.To)
 	msg, err := s.compose(m)
 	if err != nil {
 		return fmt.Errorf("%w: %s", ErrRefused, s.quote(err))
@@ -104,6 +109,8 @@ func (s Server) client(conn net.Conn) (*mail.Client, error) {
 	config, policy := &tls.Config{ServerName: host, RootCAs: roots, MinVersion: tls.VersionTLS12}, mail.TLSMandatory
 	if s.TLS == ImplicitTLS {
 		conn, policy = tls.Client(conn, config), mail.NoTLS
+	} else if s.isLocalRelay(conn) {
+		config.InsecureSkipVerify, policy = true, mail.TLSOpportunistic
 	}
 	options := []mail.Option{
 		mail.WithTLSConfig(config), mail.WithTLSPolicy(policy), mail.WithTimeout(Timeout), mail.WithHELO(s.domain()),
@@ -116,6 +123,22 @@ func (s Server) client(conn net.Conn) (*mail.Client, error) {
 	return mail.NewClient(host, options...)
 }
 
+// isLocalRelay reports whether a connection stays on this machine, and carries no password. Such a
+// server often has no certificate, or a self-signed one.
+func (s Server) isLocalRelay(conn net.Conn) bool {
+	remote, err := netip.ParseAddrPort(conn.RemoteAddr().String())
+	return err == nil && remote.Addr().Unmap().IsLoopback() && s.User == "" && s.CA == ""
+}
+
+// withASCIIDomain returns an address whose domain is in Punycode (RFC 5891), if it has such a form.
+func withASCIIDomain(address string) string {
+	at := strings.LastIndexByte(address, '@') + 1
+	if domain, err := idna.Lookup.ToASCII(address[at:]); err == nil {
+		return address[:at] + domain
+	}
+	return address
+}
+
 func (s Server) explain(err error) error {
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("the certificate of the mail server is not trusted: %s; check its name, or give its CA with --smtp-ca", s.quote(e.Err))
@@ -123,8 +146,16 @@ func (s Server) explain(err error) error {
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok && s.TLS == ImplicitTLS {
 		return fmt.Errorf("the mail server %s does not begin with TLS; try %s", s.Address, StartTLS)
 	}
-	if e, ok := errors.AsType[*mail.SendError](err); ok && e.ErrorCode() != 0 {
+	if e, ok := errors.AsType[*mail.SendError](err); ok && e.ErrorCode()/100 == 4 {
+		return fmt.Errorf("%w for now, as in greylisting; a later try may succeed: %s", ErrRefused, s.quote(e))
+	} else if ok && e.ErrorCode() != 0 {
 		return fmt.Errorf("%w: %s", ErrRefused, s.quote(e))
+	}
+	if strings.Contains(err.Error(), "does not support STARTTLS") {
+		return fmt.Errorf("the mail server %s does not support STARTTLS, which only a relay at 127.0.0.1 without a login may lack; %s", s.Address, seeRecipes)
+	}
+	if strings.Contains(err.Error(), "SMTP AUTH failed") {
+		return fmt.Errorf("the mail server %s refuses the login: %s; %s", s.Address, s.quote(err), seeRecipes)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("the mail server %s does not answer; check the port and the TLS mode", s.Address)

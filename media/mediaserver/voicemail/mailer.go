@@ -75,6 +75,7 @@ func (m *Mailer) Report(s api.VoicemailStorage) api.VoicemailStorage {
 
 // Run delivers until ctx ends.
 func (m *Mailer) Run(ctx context.Context) {
+	var down outage
 	for pause := time.Second; ; {
 		select {
 		case <-ctx.Done():
@@ -82,7 +83,7 @@ func (m *Mailer) Run(ctx context.Context) {
 		case <-m.wake:
 		case <-time.After(pause):
 		}
-		r := round{MailerConfig: m.cfg, pause: mailScan}
+		r := round{MailerConfig: m.cfg, pause: mailScan, down: &down}
 		for _, key := range m.cfg.Pending() {
 			r.serve(ctx, key)
 		}
@@ -100,8 +101,14 @@ type round struct {
 	MailerConfig
 	backlog backlog
 	pause   time.Duration // until the next is due
-	down    email.Server  // has failed, and is not waited for again
-	cause   error         // of that
+	down    *outage
+}
+
+// outage is the backoff of a server that takes no mail at all. With one for each message, a wrong
+// password would get the account locked.
+type outage struct {
+	Delivery // only its tries
+	cause    error
 }
 
 func (r *round) serve(ctx context.Context, key string) {
@@ -162,8 +169,8 @@ func (r *round) send(ctx context.Context, server email.Server, b *Mailbox, m Mes
 		return nil
 	case server.Address == "":
 		return options.ErrNoServer
-	case server == r.down:
-		return r.cause
+	case r.down.wait(time.Now(), r.Options().Changed) > 0:
+		return r.down.cause
 	}
 	mail, err := b.mailOf(ctx, m, r.NameOf(b.User))
 	if err != nil {
@@ -172,11 +179,11 @@ func (r *round) send(ctx context.Context, server email.Server, b *Mailbox, m Mes
 	for _, mail.To = range due {
 		switch err := r.Send(ctx, server, mail); {
 		case err == nil:
-			d.Sent = append(d.Sent, mail.To)
+			d.Sent, *r.down = append(d.Sent, mail.To), outage{}
 		case errors.Is(err, email.ErrRefused):
 			refusal = cmp.Or(refusal, err)
 		default:
-			r.down, r.cause = server, err
+			*r.down = outage{Delivery{Tries: r.down.Tries + 1, Tried: time.Now()}, err}
 			return err
 		}
 	}

@@ -74,3 +74,16 @@ func TestNoMailIsSentThatCannotBeNoted(t *testing.T) {
 		o.equal(report, "0 tried, 1 left change the mailbox of "+user+": "+errDisk.Error())
 	})
 }
+
+func TestAFailingServerHasOneBackoffForAllMessages(t *testing.T) {
+	inOffice(t, func(o *office) {
+		o.must(o.mailbox().Apply(o.Context(), Change{Email: []string{"a@example.org"}}))
+		for range 4 { // each has been tried at another time
+			o.leave(440, time.Second)
+			o.runMailer(2*time.Second, map[string]error{"a@example.org": errors.New("wrong password")})
+		}
+		if tried, _ := o.runMailer(time.Hour, map[string]error{"a@example.org": errors.New("wrong password")}); len(tried) > 10 {
+			o.Errorf("%d logins in an hour", len(tried))
+		}
+	})
+}

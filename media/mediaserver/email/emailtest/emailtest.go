@@ -1,5 +1,5 @@
-// Package emailtest is an SMTP server for tests, with a certificate of its own. It takes mail only
-// over TLS after a login, refuses Unknown, and relays nothing.
+// Package emailtest is an SMTP server for tests, with a certificate of its own. Unless its User is
+// removed, it takes mail only over TLS after a login. It refuses Unknown, defers Greylisted, and relays nothing.
 package emailtest
 
 import (
@@ -26,8 +26,11 @@ import (
 	"bellwether/media/mediaserver/email"
 )
 
-// Unknown is the address that the server refuses.
-const Unknown = "nobody@example.org"
+// The addresses that the server refuses, for good and for now.
+const (
+	Unknown    = "nobody@example.org"
+	Greylisted = "later@example.org"
+)
 
 // Mail is one that the server has taken.
 type Mail struct {
@@ -122,15 +125,18 @@ func (s *session) Auth(string) (sasl.Server, error) {
 }
 
 func (s *session) Mail(string, *smtp.MailOptions) error {
-	if !s.loggedIn {
+	if !s.loggedIn && s.server.User != "" {
 		return smtp.ErrAuthRequired
 	}
 	return nil
 }
 
 func (*session) Rcpt(to string, _ *smtp.RcptOptions) error {
-	if to == Unknown {
+	switch to {
+	case Unknown:
 		return &smtp.SMTPError{Code: 550, Message: "no such user"}
+	case Greylisted:
+		return &smtp.SMTPError{Code: 450, Message: "greylisted"}
 	}
 	return nil
 }
