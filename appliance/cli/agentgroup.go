@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"bellwether/controller/api"
 )
@@ -14,7 +15,7 @@ const agentGroupArg = "the NAME of an agent group, such as sales"
 
 func (a *app) agentGroups() *cobra.Command {
 	c := group("group", "Manage the groups of agents that visitors may call", nil,
-		a.agentGroupAdd(), a.agentGroupShow(), a.agentGroupRemove())
+		a.agentGroupAdd(), a.agentGroupSet(), a.agentGroupShow(), a.agentGroupRemove())
 	return plural(c, "groups", a.agentGroupList())
 }
 
@@ -29,18 +30,16 @@ func (a *app) agentGroupAdd() *cobra.Command {
 		Annotations: runs(onNode | bySSH),
 		Long: "Add a group of SIP agents that visitors of a web page may call. An agent is a SIP URI;\n" +
 			"1001@pbx.example.org means sip:1001@pbx.example.org. With --replace the whole group is replaced, and\n" +
-			"a flag that is left out has its default.\n\n" +
+			"a flag that is left out has its default; 'bellwether webcall group set' changes only what is given.\n\n" +
 			"The strategy picks the agent:\n" +
 			"  longest-idle  the agent who has been free for the longest time\n" +
 			"  round-robin   each agent in turn\n" +
 			"  linear        the first free agent of the list\n" +
 			"  ring-all      all free agents ring, and the first to answer gets the call",
 		Example: "  bellwether webcall group add sales --agent 1001@pbx.example.org\n" +
-			"  bellwether webcall group add sales --replace --strategy ring-all \\\n" +
-			"    --agent 1001@pbx.example.org --agent 1002@pbx.example.org\n" +
 			"  bellwether webcall group add support --agent 2001@pbx.example.org \\\n" +
 			"    --hours \"mon-fri 09:00-17:00\" --timezone Europe/Berlin",
-		SuggestFor:        []string{"put", "set", "edit", "change"},
+		SuggestFor:        []string{"put"},
 		ValidArgsFunction: a.completed(agentGroupNames),
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 			if len(agents) == 0 {
@@ -50,18 +49,14 @@ func (a *app) agentGroupAdd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := c.PutAgentGroup(ctx, g, replace); err != nil {
+			old, errOld := c.AgentGroup(ctx, g.Name)
+			if err := a.storeAgentGroup(ctx, c, g, replace); err != nil || errOld != nil {
 				return err
 			}
-			if a.json {
-				stored, err := c.AgentGroup(ctx, g.Name) // with complete URIs
-				if err != nil {
-					return err
-				}
-				return a.print(stored)
+			if kept, _ := options(old); len(resetOptions(kept, g)) > 0 { // the flags have passed
+				a.warn("--replace has reset " + strings.Join(resetOptions(kept, g), ", ") + "; to change only what is given, use 'bellwether webcall group set'")
 			}
-			_, err = fmt.Fprintf(a.out, "agent group %s is stored, with %d agent%s\n", clean(g.Name), len(g.Agents), ending(len(g.Agents)))
-			return err
+			return nil
 		}),
 	}
 	c.Flags().StringArrayVar(&agents, "agent", nil, "SIP `URI` of an agent; once for each agent")
@@ -69,6 +64,75 @@ func (a *app) agentGroupAdd() *cobra.Command {
 	_ = c.RegisterFlagCompletionFunc("agent", cobra.NoFileCompletions) // the flag exists
 	options = agentGroupFlags(c)
 	return c
+}
+
+func (a *app) agentGroupSet() *cobra.Command {
+	var (
+		agents  []string
+		options func(api.AgentGroup) (api.AgentGroup, error)
+	)
+	c := &cobra.Command{
+		Use: "set NAME", Short: "Change an agent group", Args: exactly(agentGroupArg),
+		Annotations: runs(onNode | bySSH),
+		Long:        "Change an agent group. What is not given stays, and \"\" removes a text. --agent replaces the list of agents.",
+		Example: "  bellwether webcall group set sales --ring 15s\n" +
+			"  bellwether webcall group set default --agent 600 --calls-per-agent 20",
+		SuggestFor:        []string{"edit", "change"},
+		ValidArgsFunction: a.completed(agentGroupNames),
+		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
+			g, err := c.AgentGroup(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			if agents != nil {
+				g.Agents = agents
+			}
+			if g, err = options(g); err != nil {
+				return err
+			}
+			return a.storeAgentGroup(ctx, c, g, true)
+		}),
+	}
+	c.Flags().StringArrayVar(&agents, "agent", nil, "SIP `URI` of an agent; once for each agent")
+	_ = c.RegisterFlagCompletionFunc("agent", cobra.NoFileCompletions) // the flag exists
+	options = agentGroupFlags(c)
+	c.Flags().VisitAll(func(f *pflag.Flag) { f.DefValue = zeroValues[f.Value.Type()] })
+	return c
+}
+
+// zeroValues are the defaults that the help leaves out, by the type of a flag.
+var zeroValues = map[string]string{"bool": "false", "int": "0", "duration": "0s", "stringArray": "[]"}
+
+func (a *app) storeAgentGroup(ctx context.Context, c *api.Client, g api.AgentGroup, replace bool) error {
+	if err := c.PutAgentGroup(ctx, g, replace); err != nil {
+		return err
+	}
+	if a.json {
+		stored, err := c.AgentGroup(ctx, g.Name) // with complete URIs
+		if err != nil {
+			return err
+		}
+		return a.print(stored)
+	}
+	_, err := fmt.Fprintf(a.out, "agent group %s is stored, with %d agent%s\n", clean(g.Name), len(g.Agents), ending(len(g.Agents)))
+	return err
+}
+
+// resetOptions returns the flags of the options in which a group differs from what it was, with the former values.
+func resetOptions(was, now api.AgentGroup) (flags []string) {
+	options := func(g api.AgentGroup) [][2]any {
+		return [][2]any{
+			{"strategy", g.Strategy}, {"presence", g.Presence}, {"direct", g.Direct}, {"calls-per-agent", g.CallsPerAgent},
+			{"ring", flagTime(g.RingSeconds)}, {"wrap-up", flagTime(g.WrapUpSeconds)}, {"max-queue", g.MaxQueue}, {"max-wait", flagTime(g.WaitSeconds)},
+			{"voicemail", g.Voicemail}, {"hours", g.Hours}, {"closed-days", g.ClosedDays}, {"timezone", g.Timezone},
+		}
+	}
+	for i, option := range options(was) {
+		if option != options(now)[i] {
+			flags = append(flags, fmt.Sprintf("--%s=%s", option[0], api.ShellQuote(fmt.Sprint(option[1]))))
+		}
+	}
+	return flags
 }
 
 func (a *app) agentGroupList() *cobra.Command {

@@ -50,6 +50,11 @@ Hours            mon:09:00-17:00
 Closed days      12-25, 01-01
 Time zone        UTC
 `, "", OK},
+		{"webcall group set sales --agent 600@pbx --calls-per-agent 20 --closed-days=", "agent group sales is stored, with 1 agent\n", "", OK},
+		{"webcall group set sales --timezone=", "", "need a time zone", Usage},
+		{"webcall group set other --ring 5s", "", `there is no agent group "other"`, Failed},
+		{add + "--replace --ring 5s --direct=false --max-wait 2m", "agent group sales is stored, with 1 agent\n",
+			"has reset --strategy=linear, --presence=true, --calls-per-agent=20, --wrap-up=0s, --max-queue=0, --hours=mon:09:00-17:00, --timezone=UTC;", OK},
 		{"webcall group remove sales", "agent group sales is removed\n", "", OK},
 		{"webcall group remove sales", "", `there is no agent group "sales"`, Failed},
 	} {

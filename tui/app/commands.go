@@ -193,6 +193,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "webcall group list", Ask: agentGroups},
 		{Words: "webcall group show", Takes: "NAME", Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
 		{Words: "webcall group add", Takes: "NAME", Role: api.Administrator, Ask: pressed(agentGroups, "a")(""), With: pressed(agentGroups, "a")},
+		{Words: "webcall group set", Takes: "NAME", Role: api.Administrator, Ask: agentGroups, With: searched(agentGroups), Find: agentGroupNames},
 		{Words: "webcall group remove", Takes: "NAME", Role: api.Administrator, Ask: agentGroups, With: webcalls.RemoveGroup, Find: agentGroupNames},
 	}
 	if out = slices.Concat(out, dialPlanCommands(), serviceCommands(), webGroups, ringCommands(), ringtrust.Commands(c), voicemail.Commands(c)); c.NoCluster {

@@ -62,7 +62,7 @@ func TestServeKeepsItsData(t *testing.T) {
 	if out, err := in.command(t, flags).CombinedOutput(); err == nil || !strings.Contains(string(out), "already running in") {
 		t.Errorf("a second start: %v, %s", err, out)
 	}
-	in.run(t, "webcall group add default --replace --agent alice --calls-per-agent 7")
+	in.run(t, "webcall group set default --agent alice --calls-per-agent 7")
 	in.run(t, "webcall group add support --agent 1002")
 	leaveMessage(t, in.client(t), lastingURL, "ring me back")
 	kept := func() {
