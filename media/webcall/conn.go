@@ -90,6 +90,7 @@ type conn struct {
 	foreign   string     // the page's origin, if that may not call
 
 	session  atomic.Pointer[session] // nil until a call is attached
+	heard    atomic.Int64            // when the page has last sent something, in Unix nanoseconds
 	faults   int                     // of the reader
 	rejected *refusal                // likewise
 	beacon   time.Time               // the last POST /pagehide; of the session's events
@@ -208,6 +209,9 @@ func (c *conn) readAll(handle func(*conn, protocol.Message), silence *time.Timer
 	last := int64(-1)
 	for {
 		b, err := c.transport.read()
+		if err == nil || websocket.CloseStatus(err) >= 0 {
+			c.heard.Store(time.Now().UnixNano())
+		}
 		if err != nil {
 			return err
 		}

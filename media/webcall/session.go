@@ -299,11 +299,14 @@ func (s *session) terminate() error {
 // lost reports the end of a page's connection. left: the page has said that it goes away.
 func (s *session) lost(c *conn, left bool) {
 	s.post(func() {
-		switch {
-		case !s.page.CompareAndSwap(c, nil):
-		case left, time.Since(c.beacon) < beaconLead:
+		if s.page.Load() != c {
+			return
+		}
+		s.page.Store(nil)
+		s.call.Heard(time.Unix(0, c.heard.Load()))
+		if left || time.Since(c.beacon) < beaconLead {
 			s.call.Left()
-		default:
+		} else {
 			s.call.Lost()
 		}
 	})
@@ -313,7 +316,9 @@ func (s *session) lost(c *conn, left bool) {
 func (s *session) silent(c *conn) {
 	s.post(func() {
 		if s.page.Load() == c {
+			s.call.Heard(time.Unix(0, c.heard.Load()))
 			s.call.Silent()
+			c.close()
 		}
 	})
 }

@@ -33,14 +33,8 @@ import (
 	"bellwether/media/webcall/protocol"
 )
 
-const (
-	// ACKTimeout is how long the page has to confirm an OK.
-	ACKTimeout = 10 * time.Second
-	// ResumeTimeout is how long a call waits for a page whose connection is lost.
-	ResumeTimeout = 30 * time.Second
-	// reloadTimeout is how long it waits for a page that was closed or is being reloaded.
-	reloadTimeout = 5 * time.Second
-)
+// ACKTimeout is how long the page has to confirm an OK.
+const ACKTimeout = 10 * time.Second
 
 // State is the progress of a call. Its values are stored.
 type State string
@@ -110,11 +104,12 @@ type Call struct {
 	account dialog.Account
 
 	detached  bool
-	resumable bool   // the page has a token
-	confirmed bool   // the page has sent its first ACK
-	asked     bool   // see Snapshot
-	answer    string // the last SDP sent to the page
-	progress  int    // the code of the last Wait
+	heard     time.Time // see Heard; zero: not known
+	resumable bool      // the page has a token
+	confirmed bool      // the page has sent its first ACK
+	asked     bool      // see Snapshot
+	answer    string    // the last SDP sent to the page
+	progress  int       // the code of the last Wait
 	queue     agents.Assignment
 
 	legs     []*leg // whose sessions are not closed
@@ -127,7 +122,7 @@ type Call struct {
 	sending  bool              // something of the outbox
 	typing   *rate.Limiter
 
-	wait, ring, retry, redial, settle, poll, ack, resume ua.Timeout
+	wait, ring, retry, redial, settle, poll, ack, resume, away ua.Timeout
 
 	inactivity inactivity
 }
@@ -226,8 +221,8 @@ func (c *Call) Resume(m protocol.Message) bool {
 	if !c.setPage(m, pageOf(m)) {
 		return false
 	}
-	c.detached = false
-	if c.resume.Stop(); !c.HungUp.IsZero() {
+	c.returned()
+	if !c.HungUp.IsZero() {
 		c.deliverLast()
 		return true
 	}
@@ -245,31 +240,6 @@ func (c *Call) Resume(m protocol.Message) bool {
 	c.turnAwayIfClosed()
 	return true
 }
-
-// Lost reports that the page's connection has ended.
-func (c *Call) Lost() {
-	if !c.detached {
-		c.awaitResume(ResumeTimeout, cdr.Network, "the page did not resume")
-	}
-}
-
-// Left reports that the visitor has closed, left or reloaded the page. It may follow Lost.
-func (c *Call) Left() { c.awaitResume(reloadTimeout, cdr.Caller, "the visitor left the page") }
-
-func (c *Call) awaitResume(timeout time.Duration, by, reason string) {
-	switch {
-	case c.State == Ended:
-	case !c.resumable:
-		c.end(cdr.Network, 487, "the connection to the page was lost")
-	default:
-		c.detached = true
-		c.media.PageLost()
-		c.resume.Start(c.env, timeout, func() { c.end(by, 487, reason) })
-	}
-}
-
-// Silent reports that the page has sent nothing for too long.
-func (c *Call) Silent() { c.hangUp(408, "the page was silent for too long") }
 
 // Terminate ends the call at an operator's request.
 func (c *Call) Terminate() {
@@ -307,7 +277,7 @@ func (c *Call) end(by string, status int, reason string) {
 	if c.State == Ended {
 		return
 	}
-	for _, t := range []*ua.Timeout{&c.wait, &c.ring, &c.retry, &c.redial, &c.settle, &c.poll, &c.ack, &c.resume} {
+	for _, t := range []*ua.Timeout{&c.wait, &c.ring, &c.retry, &c.redial, &c.settle, &c.poll, &c.ack, &c.resume, &c.away} {
 		t.Stop()
 	}
 	c.inactivity.timer.Stop()
@@ -330,10 +300,8 @@ func (c *Call) end(by string, status int, reason string) {
 	case by == "":
 		r.Outcome = cdr.Refused
 	}
-	if c.Leg != nil {
-		c.asked = c.awaitsReply()
-		c.leave().Hangup()
-	}
+	c.asked = c.Leg != nil && c.awaitsReply()
+	c.reportUnseen()
 	c.State, c.Unconfirmed = Ended, !c.confirmed
 	c.env.Ended(r)
 }

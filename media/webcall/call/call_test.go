@@ -307,7 +307,8 @@ func TestALostPage(t *testing.T) {
 		w.want("200", "page OK", "page Text")
 		w.call.Lost()
 		w.wait(30 * time.Second)
-		w.want("BYE alice")
+		w.reads(alice, 200, "[Web call] The visitor is away. The call waits for 30 seconds.")
+		w.want("MESSAGE alice", "BYE alice")
 	})
 	t.Run("it resumes with frames, and the agent is re-INVITEd", func(t *testing.T) {
 		w := established(t)
@@ -485,6 +486,8 @@ func TestTransfer(t *testing.T) {
 		w.respond("INVITE", bob, 180, "")
 		w.request("BYE", "")
 		w.wait(time.Minute)
-		w.want("200", "page Wait 180", "CANCEL bob", "page EndCall 480")
+		w.want("200", "page Wait 180", "CANCEL bob")
+		w.wait(10 * time.Minute)
+		w.want("page EndCall 480")
 	})
 }

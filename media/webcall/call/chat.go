@@ -19,6 +19,7 @@ func (c *Call) receiveChat(l *leg, r dialog.Request) {
 	case r.Method() == "INFO":
 		c.receiveInfo(r)
 	default:
+		c.inactivity.idle = 0
 		c.Message(r)
 	}
 }

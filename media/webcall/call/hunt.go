@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/sdp"
 	"bellwether/cscf/ua"
@@ -121,9 +122,15 @@ func (c *Call) completeInvite(l *leg, m *sipmsg.Message) {
 	}
 	if l.referral != nil {
 		l.referral.AddTo(m)
-	} else if c.fallback == nil && c.Answer.IsZero() { // an agent's own mailbox must not end the hunt (RFC 4596 §3.8)
+	} else if c.wantsAgent(l) {
 		m.AddNamed("Reject-Contact", `*;actor="msg-taker"`)
 	}
+}
+
+// wantsAgent reports whether a leg is one of the hunt, which an agent's own mailbox must not end (RFC 4596 §3.8).
+// The target of a transfer may be a mailbox.
+func (c *Call) wantsAgent(l *leg) bool {
+	return l.referral == nil && c.fallback == nil && (c.Answer.IsZero() || slices.Contains(c.assigned.Agents, l.Agent))
 }
 
 // inQueue reports whether the SIP system has queued a leg, so that MaxWait limits it in place of
@@ -228,6 +235,12 @@ func (c *Call) failed(l *leg, status int, reason string) {
 
 // answered gives the call to the first agent whose 2xx has usable media.
 func (c *Call) answered(l *leg, r dialog.Response) {
+	if c.wantsAgent(l) && cdr.AnsweredBy(r.Message) == cdr.Mailbox { // it has ignored Reject-Contact
+		l.rang = true
+		l.session.Hangup()
+		c.failed(l, 480, "the agent's mailbox has answered")
+		return
+	}
 	l.Source, c.CallID = r.Source, r.CallID()
 	l.Unsure = l.Party.URI == "" && c.env.AgentOf(l.session.Party(), l.Agent) == ""
 	c.connect(l)
@@ -236,7 +249,7 @@ func (c *Call) answered(l *leg, r dialog.Response) {
 // connect gives the call to a leg whose dialog is confirmed.
 func (c *Call) connect(l *leg) {
 	c.follow(l)
-	l.Since, c.Target = c.env.Now(), ""
+	l.Since, c.Target, c.InTransfer = c.env.Now(), "", c.InTransfer && c.fallback != nil
 	c.Unnamed = c.Answer.IsZero() && !l.rang && l.Party == ua.Party{}
 	c.ring.Stop()
 	c.wait.Stop()

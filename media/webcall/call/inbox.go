@@ -17,7 +17,7 @@ const (
 	maxInbox      = 64       // an agent's lines that are kept
 	maxInboxBytes = 64 << 10 // of them together
 	// keepLines exceeds the time in which a dead connection is noticed and the page resumes.
-	keepLines = 2 * time.Minute
+	keepLines = chatResumeTimeout + 2*time.Minute
 )
 
 // line is a chat message of the agent. Its CBOR keys are stored.
@@ -47,7 +47,10 @@ func (c *Call) Message(r dialog.Request) {
 	case c.Leg == nil || !c.keep(line{ID: lineID(r), Text: strings.ToValidUTF8(string(body), "\uFFFD")}):
 		r.Reply(480)
 	default:
-		c.Unanswered, c.Replied, c.Leg.MayRing = nil, true, false
+		if !c.detached { // else the visitor's lines stay for the list of missed calls
+			c.Unanswered = nil
+		}
+		c.Replied, c.Leg.MayRing = true, false
 		c.deliver(false)
 		c.save(func() { r.Reply(200) })
 	}
@@ -89,7 +92,10 @@ func (c *Call) deliver(all bool) {
 // redeliver follows a resume. Text has no acknowledgement, so the last connection may have lost
 // lines. Only a client that states its page is known to drop a line that it has had.
 func (c *Call) redeliver() {
-	if len(c.Inbox) > 0 {
+	if n := len(c.Inbox); n > 0 {
+		if c.Inbox[n-1].Sent.IsZero() {
+			c.Unanswered = nil
+		}
 		c.deliver(c.Page != "")
 		c.save(nil)
 	}

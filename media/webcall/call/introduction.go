@@ -22,6 +22,14 @@ func (p Params) display() string {
 	return p.name()
 }
 
+// mark begins a line of the proxy.
+func (p Params) mark() string {
+	if p.TextOnly {
+		return "[Web chat]"
+	}
+	return "[Web call]"
+}
+
 func oneLine(s string) string { return dialog.Text(s, protocol.MaxFieldValue) }
 
 var webURL = regexp.MustCompile(`^(?i)https?://\S+$`)
@@ -32,9 +40,9 @@ func (p Params) PageURL() string { return webURL.FindString(p.Page) }
 // introduction returns the first chat line, or "" if there is nothing to say. A PBX passes it on
 // where it replaces From and drops Subject.
 func (p Params) introduction() string {
-	lines := []string{"[Web call] " + p.name()}
+	lines := []string{p.mark() + " " + p.name()}
 	if p.TextOnly {
-		lines = []string{"[Web chat] " + p.name(), "No audio: stay on the line, and reply by message."}
+		lines = append(lines, "No audio: stay on the line, and reply by message.")
 	}
 	add := func(label, value string) {
 		if value = oneLine(value); value != "" {

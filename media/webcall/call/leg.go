@@ -150,6 +150,7 @@ func (c *Call) legEnded(l *leg, e ua.End) {
 func (c *Call) agentLeft() {
 	transferring := c.Leg.Refer != nil
 	if c.leave(); transferring { // a transferor need not wait for the target
+		c.InTransfer = true
 		if c.State = Waiting; !c.ringing() { // Restore has cancelled it
 			c.State = Calling
 			c.startWaiting()

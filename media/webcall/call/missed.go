@@ -15,7 +15,9 @@ func (c *Call) Missed(r cdr.Record) (cause string) {
 	switch {
 	case c.ByVoicemail:
 		return api.MissedVoicemail
-	case r.Outcome == cdr.Answered && !c.Unconfirmed && !c.reachedNobody():
+	case len(c.unseen()) > 0 && c.TextOnly:
+		return api.MissedAbandoned
+	case r.Outcome == cdr.Answered && !c.Unconfirmed && !c.InTransfer && !c.reachedNobody():
 		return ""
 	case r.Outcome == cdr.Answered && !c.Unconfirmed && r.EndedBy == cdr.Callee:
 		return api.MissedUnanswered

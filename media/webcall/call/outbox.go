@@ -126,7 +126,12 @@ func (c *Call) sendNext() {
 	case outside:
 		l.session.MessageTo(peer, o.complete, done)
 	default:
-		l.session.Message(peer, o.complete, done)
+		l.session.Message(peer, o.complete, func(r dialog.Response) {
+			if r.Status() < 300 && r.CallID() == l.session.State().Dialog.CallID { // the dialog lives
+				c.inactivity.idle = 0
+			}
+			done(r)
+		})
 	}
 }
 

@@ -19,14 +19,18 @@ func quote(text string) string {
 	return `"` + short + `"`
 }
 
+// chatting reports whether the connected party may be writing, if only in reply to the introduction.
+func (c *Call) chatting() bool {
+	return (c.TextOnly || c.Replied || c.UnansweredText() != "" || c.Page != "") && !c.isVoicemail(c.Leg)
+}
+
 // ProxyLost reports when any proxy of the cluster last failed. A PBX may have accepted a line of the
 // agent and sent it there, so the agent of a chat is told, once, which was the last to arrive.
 func (c *Call) ProxyLost(at time.Time) {
 	if c.Leg == nil || at.Before(c.Answer) || at.Sub(c.LastLoss) < sameLoss {
 		return
 	}
-	chatting := c.TextOnly || c.Replied || c.UnansweredText() != "" || c.Page != "" // the agent may be replying to the introduction
-	if c.LastLoss = at; !chatting || c.isVoicemail(c.Leg) {
+	if c.LastLoss = at; !c.chatting() {
 		return
 	}
 	text := "No message of yours has arrived. If you wrote one, send it again."

@@ -97,6 +97,8 @@ type record struct {
 	Target      string `cbor:"21,keyasint,omitempty"` // of a blind transfer, while it rings
 	Unconfirmed bool   `cbor:"20,keyasint,omitempty"` // established or ended without the page's first ACK
 	ByVoicemail bool   `cbor:"25,keyasint,omitempty"` // the first answer was the group's voicemail
+	Away        bool   `cbor:"26,keyasint,omitempty"` // the agent has been told that the page is
+	InTransfer  bool   `cbor:"27,keyasint,omitempty"` // a transferor has left, and no agent has answered since
 
 	// Set by save.
 	Cancels [][]byte  `cbor:"8,keyasint"` // for the INVITEs in progress

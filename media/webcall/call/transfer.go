@@ -31,11 +31,14 @@ func (c *Call) receiveRefer(by *leg, r ua.Referral) int {
 	return 202
 }
 
-// transferFailed leaves the call with the transferor, unless the transferor has left.
+// transferFailed leaves the call with the transferor. If the transferor has left, an agent is sought again.
 func (c *Call) transferFailed(r ua.Referral, status int) {
 	c.ring.Stop()
 	if c.Target = ""; c.Leg == nil {
-		c.refuse(480, "the transfer failed")
+		c.State, c.tried, c.status = Calling, nil, 0
+		c.endEarlyMedia()
+		c.startWaiting()
+		c.save(nil)
 		return
 	}
 	c.Leg.Refer = nil
