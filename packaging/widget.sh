@@ -3,15 +3,16 @@
 # widget.sh lint checks types and style, runs the unit tests, and fails if either file is stale.
 # widget.sh axe prints the path of axe-core's script, which the end-to-end tests run in the page.
 # widget.sh jssip prints JsSIP as one script, for the tests of SIP over WebSocket.
+# widget.sh bundle prints the JSX of its input as one module, with React and Turbo, for the tests of sites.
 # All work on a copy in the user's cache, so node_modules never enters the tree.
 set -eu
 cd "$(dirname "$0")/.."
 widget=$PWD/media/webcall/widget
 
 case ${1:-} in
-build | lint | axe | jssip) ;;
+build | lint | axe | jssip | bundle) ;;
 *)
-	echo "usage: packaging/widget.sh build|lint|axe|jssip" >&2
+	echo "usage: packaging/widget.sh build|lint|axe|jssip|bundle" >&2
 	exit 2
 	;;
 esac
@@ -41,6 +42,10 @@ ln -s "$tools/node_modules" node_modules
 PATH=$tools/node_modules/.bin:$PATH
 if [ "$1" = jssip ]; then
 	esbuild jssip --bundle --global-name=JsSIP --log-level=warning
+	exit
+fi
+if [ "$1" = bundle ]; then
+	esbuild --bundle --format=esm --loader=jsx --jsx=automatic --log-level=warning
 	exit
 fi
 

@@ -37,6 +37,7 @@ func widgetFile(name string) http.HandlerFunc {
 		}
 		h.Set("Content-Type", contentType)
 		h.Set("Access-Control-Allow-Origin", "*")
+		h.Set("Cross-Origin-Resource-Policy", "cross-origin")
 		h.Set("Cache-Control", "max-age=300")
 		h.Set("Vary", "Accept-Encoding")
 		h.Set("ETag", etag)

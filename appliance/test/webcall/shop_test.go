@@ -26,6 +26,7 @@ type shop struct {
 	browser *browser
 	agent   *phone
 	site    string
+	apps    string       // the site of navigation_test.go
 	loaded  *atomic.Bool // the site's /loaded was asked for
 }
 
@@ -76,16 +77,20 @@ func visitShop(t *testing.T, script string, start func(netns.Namespace) *browser
 		_, _ = fmt.Fprintf(w, `<!doctype html><html lang="en"><meta charset="utf-8"><title>Shop</title><script nonce="shop">%s</script><button>Call us</button>%s`,
 			script+watchPage, r.FormValue("html"))
 	})
+	apps := appPages(t, s.URL, script+watchPage)
 	laptop.Do(t, func() {
-		site := httptest.NewServer(page)
+		site, appSite := httptest.NewServer(page), httptest.NewServer(apps)
 		t.Cleanup(site.Close)
-		s.site = site.URL
+		t.Cleanup(appSite.Close)
+		s.site, s.apps = site.URL, appSite.URL
 	})
 	t.Run("a call after a form survives a reload and Back, and ends with its tab", s.call)
 	t.Run("a chat needs no microphone", s.chat)
 	t.Run("a chat that nobody takes becomes a message", s.unanswered)
 	t.Run("a closed shop takes a message, whose draft survives a reload", s.closed)
 	t.Run("the module calls from the site's own button", s.module)
+	t.Run("a call survives links and reloads with Turbo and React", s.navigation)
+	t.Run("a pop-up leaves the call alone", s.popUp)
 }
 
 func (s shop) open(t *testing.T, html string) *tab {
@@ -177,7 +182,11 @@ setTimeout(async () => (await import("%swidget.mjs")).create({group: "sales", pr
 	s.agent.event(t, "CALL_CLOSED")
 	took := time.Since(closed)
 	e2e.Progress("%s: the BYE came after %v", t.Name(), took)
-	if soak.Exceeds(took, 8*time.Second) {
+	limit := 8 * time.Second
+	if s.browser.firefox != nil { // which cannot tell a closed tab from a reload
+		limit += 25 * time.Second
+	}
+	if soak.Exceeds(took, limit) {
 		t.Errorf("the BYE came %v after the tab was closed", took)
 	}
 }

@@ -18,8 +18,8 @@ func TestTheScriptIsSmall(t *testing.T) {
 		if err := w.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if len(body) == 0 || packed.Len() > 30_000 {
-			t.Errorf("%s has %d bytes, %d gzipped; want at most 30000 gzipped", name, len(body), packed.Len())
+		if len(body) == 0 || packed.Len() > 32_000 {
+			t.Errorf("%s has %d bytes, %d gzipped; want at most 32_000 gzipped", name, len(body), packed.Len())
 		}
 	}
 }

@@ -85,7 +85,7 @@ export interface Widget {
   hangUp(): void;
   /** Returns a function that removes the listener. */
   on<K extends keyof Events>(type: K, listener: (detail: Events[K]) => void): () => void;
-  /** Hangs up, and removes the widget for good. */
+  /** Removes the widget for good. Its call is muted, and ends unless another widget is created within two seconds. */
   destroy(): void;
 }
 

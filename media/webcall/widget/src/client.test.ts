@@ -353,6 +353,16 @@ test("a resume is given up after 30 s, even if the network changes meanwhile", a
   w.assertOver("lost");
 });
 
+test("a chat seeks its proxy for five minutes", async () => {
+  const [w, a] = await connected();
+  w.client.call.textOnly = true;
+  a.events.close();
+  await w.pass(299_999);
+  assert.equal(w.client.state, "reconnecting");
+  await w.pass(1);
+  w.assertOver("lost");
+});
+
 test("a hang-up while reconnecting ends the call at once, and seeks the proxy for 30 s", async () => {
   const w = await reconnecting();
   w.client.hangUp();
@@ -508,7 +518,7 @@ test("digits and frames are sent in early media, and not while a phone only ring
 
 test("a page that goes away closes with 4001, and does not hang up", async () => {
   const [w, a] = await connected();
-  w.client.suspend(false);
+  w.client.suspend(true);
   assert.deepEqual([a.code, a.all("EndCall")], [4001, []]);
   w.assertOver("moved");
 });

@@ -15,6 +15,7 @@ const DIAL_TIMEOUT = 4000;
 const OPEN_TIMEOUT = 800;
 const DIAL_PAUSE = 300;
 const RESUME_TIMEOUT = 30_000;
+const CHAT_RESUME_TIMEOUT = 300_000;
 const ICE_TIMEOUT = 4000;
 /** Two failures of ICE within this time lead to frame mode. */
 const ICE_FAILURE_WINDOW = 30_000;
@@ -49,6 +50,9 @@ export interface Call {
   backup?: string;
   proxy?: string;
 }
+
+/** How long a proxy waits for the page of a call, in ms. */
+export const patience = (call: Call) => (call.textOnly ? CHAT_RESUME_TIMEOUT : RESUME_TIMEOUT);
 
 export interface Balancers {
   /** The URI of the one that answered last. */
@@ -156,9 +160,9 @@ export class Client {
     this.finish(outcome);
   }
 
-  /** Lets go of the call without ending it, because the page is going away. sameOrigin: a page of the site follows. */
-  suspend(sameOrigin: boolean): void {
-    const code = sameOrigin ? undefined : PAGE_HIDDEN;
+  /** Lets go of the call without ending it, because the page is going away. leaves: no page of the site follows. */
+  suspend(leaves: boolean): void {
+    const code = leaves ? PAGE_HIDDEN : undefined;
     this.search?.outstanding?.close(code);
     this.link?.close(code);
     this.finish("moved");
@@ -327,7 +331,7 @@ export class Client {
 
   private resume(): void {
     this.interrupt();
-    this.cancelGiveUp ??= this.platform.after(RESUME_TIMEOUT, () => this.finish("lost"));
+    this.cancelGiveUp ??= this.platform.after(patience(this.call), () => this.finish("lost"));
     // The old link stays open until another replaces it, because its proxy may be alive.
     if (this.link) this.link.events = { message: (message) => this.receiveOnOldLink(message), close() {} };
     const search = new Search(this.platform, this.candidates, {

@@ -3,7 +3,7 @@
 import type { Events, Field, Mode, Options, State, Visitor } from "./api";
 import { browser, pageUrl, visitorToken, warn } from "./browser";
 import { answers, entryProblem, short, toField } from "./fields";
-import { Phone } from "./phone";
+import { Phone, type PhoneEvents } from "./phone";
 import { Service } from "./service";
 import { type Draft, load, loadDraft, type Saved, saveDraft } from "./store";
 import { View } from "./view";
@@ -21,8 +21,11 @@ export class Controller {
   /** What the visitor has asked for last. */
   mode: Mode = "audio";
   delivery?: "sending" | "notSent";
+  /** Is called four times a second during a call. */
+  ontick?: () => void;
 
-  private readonly draftKey: string;
+  /** Names the proxies and the group or agent. */
+  readonly draftKey: string;
   /** The details of the last events, as JSON. */
   private readonly reported: Record<string, string> = { state: '{"state":"idle"}' };
 
@@ -157,32 +160,49 @@ export class Controller {
   }
 
   /** Leaves the call to the next page of the tab. */
-  suspend(sameOrigin: boolean): void {
-    if (!this.live) return;
-    this.phone?.suspend(sameOrigin);
-    this.phone = undefined;
-    this.view.render();
+  suspend(leaves: boolean): void {
+    this.handOver()?.suspend(leaves);
   }
 
-  /** Takes up the call or the message of the tab's previous page. */
-  restore(): void {
-    const saved = load(this.service.home);
+  /** Returns the call in progress, which this widget then has no more. */
+  handOver(): Phone | undefined {
+    const { phone } = this;
+    if (!this.live) return undefined;
+    this.phone = undefined;
+    this.view.render();
+    return phone;
+  }
+
+  /** Goes on with the call of another widget of this page. */
+  adopt(phone: Phone): void {
+    this.phone = phone;
+    phone.moveTo(this.view.call, this.phoneEvents(() => phone));
+  }
+
+  /** Takes up the message of the tab's previous page, and with mayResume its call. */
+  restore(mayResume: boolean): void {
+    const saved = mayResume && load(this.service.home);
     this.draft = loadDraft(this.draftKey);
-    // Of several widgets on a page, only the first resumes the stored call.
-    if (saved && !document.querySelector("bellwether-call:not([data-state=idle],[data-state=ended],[data-state=error])")) this.start(saved);
+    if (saved) this.start(saved);
     else if (this.draft.open && !this.live) this.show("message");
     else this.changed();
   }
 
-  private start(saved: Saved): void {
-    const phone: Phone = new Phone(this.service, this.options, saved, this.view.call, {
+  private phoneEvents(phone: () => Phone): PhoneEvents {
+    return {
       changed: () => this.changed(),
-      // A site that removes the widget must not leave the microphone open with no way to hang up.
-      tick: () => (this.host.isConnected || !document.body ? this.view.render() : phone.client.hangUp()),
+      tick: () => {
+        this.ontick?.();
+        this.view.render();
+      },
       dtmf: (digit) => this.emit("dtmf", { digit }),
-      answered: () => this.emit("answer", { agent: phone.client.agentName }),
-      ended: () => this.ended(phone),
-    });
+      answered: () => this.emit("answer", { agent: phone().client.agentName }),
+      ended: () => this.ended(phone()),
+    };
+  }
+
+  private start(saved: Saved): void {
+    const phone: Phone = new Phone(this.service, this.options, saved, this.view.call, this.phoneEvents(() => phone));
     this.phone = phone;
     this.draft.call = undefined;
     this.show();

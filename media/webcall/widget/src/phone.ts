@@ -18,6 +18,7 @@ const TICK = 250;
 const LONG_RINGING = 10_000;
 /** After a reload the proxy waits only briefly, so the call resumes while the browser still asks for the microphone. */
 const PROMPT_PATIENCE = 1000;
+const MEDIA = ["audio", "remoteVideo", "selfVideo"] as const;
 
 export interface Output {
   readonly audio: HTMLAudioElement;
@@ -48,6 +49,8 @@ export class Phone {
 
   private notice?: Phrase;
   private soundBlocked = false;
+  /** No widget shows the call. */
+  private parked = false;
   private readonly began = browser.now();
   private readonly silence = new Silence(() => browser.now());
   private readonly timer: number;
@@ -65,8 +68,8 @@ export class Phone {
     private readonly service: Service,
     options: Options,
     readonly saved: Saved,
-    private readonly output: Output,
-    private readonly events: PhoneEvents,
+    private output: Output,
+    private events: PhoneEvents,
   ) {
     this.devices = new Devices(options.processing !== false, (kind) => void this.choose(kind));
     this.client = new Client(browser, service, saved.call, {
@@ -81,21 +84,21 @@ export class Phone {
       text: (text, id = browser.randomId()) => {
         // The proxy repeats its last lines after a resume.
         if (saved.chat.some((line) => line.id === id)) return;
-        output.received(this.add({ id, from: "agent", text }));
+        this.output.received(this.add({ id, from: "agent", text }));
         this.changed();
       },
       undelivered: (id) => {
         for (const line of saved.chat) if (line.id === id) line.undelivered = true;
         this.changed();
       },
-      dtmf: (digit) => events.dtmf(digit),
+      dtmf: (digit) => this.events.dtmf(digit),
       changed: () => this.changed(),
     });
     let ticks = 0;
     this.timer = window.setInterval(() => {
       if (++ticks % 20 === 0) this.persist();
       this.applyTone();
-      events.tick();
+      this.events.tick();
     }, TICK);
   }
 
@@ -131,13 +134,30 @@ export class Phone {
   }
 
   /** Stores the call for the tab's next page, and lets go of it. No event follows. */
-  suspend(sameOrigin: boolean): void {
-    this.persist();
+  suspend(leaves: boolean): void {
+    this.persist(false);
     this.release();
-    // Firefox has closed the WebSocket already, without our close code.
-    const { proxy, token } = this.saved.call;
-    if (!sameOrigin && proxy && token) navigator.sendBeacon?.(new URL("pagehide", proxy.replace(/^ws/, "http")), token);
-    this.client.suspend(sameOrigin);
+    this.client.suspend(leaves);
+  }
+
+  /** Sends neither sound nor picture until moveTo. */
+  park(): void {
+    this.parked = true;
+    this.applyMute();
+  }
+
+  /** Goes on in another widget, or in its own after that was out of the document, which pauses media. */
+  moveTo(output = this.output, events = this.events): void {
+    for (const name of MEDIA) {
+      const { srcObject } = this.output[name];
+      attach(this.output[name]);
+      output[name].srcObject = srcObject;
+    }
+    [this.output, this.events, this.parked] = [output, events, false];
+    const { speaker } = this.saved.deviceIds;
+    if (speaker) void this.choose("speaker", speaker);
+    if (output.audio.srcObject) this.play();
+    this.changed();
   }
 
   minimize(minimized: boolean): void {
@@ -189,8 +209,8 @@ export class Phone {
     if (this.frames) setTimeout(() => this.context?.state === "suspended" && blocked(true), 1000);
   }
 
-  private persist(): void {
-    if (this.saved.call.token && !this.client.over) save(this.service.home, this.saved);
+  private persist(held = true): void {
+    if (this.saved.call.token && !this.client.over) save(this.service.home, this.saved, held);
   }
 
   /** Sends what an open device captures. */
@@ -285,8 +305,8 @@ export class Phone {
 
   private applyMute(): void {
     const { audio, video } = this.devices.tracks;
-    if (audio) audio.enabled = !this.saved.muted;
-    if (video) video.enabled = !this.saved.cameraOff;
+    if (audio) audio.enabled = !this.saved.muted && !this.parked;
+    if (video) video.enabled = !this.saved.cameraOff && !this.parked;
   }
 
   private heard(level: number): void {
@@ -341,6 +361,6 @@ export class Phone {
     this.oldPeer?.close();
     this.devices.close();
     void this.context?.close();
-    for (const element of [this.output.audio, this.output.remoteVideo, this.output.selfVideo]) attach(element);
+    for (const name of MEDIA) attach(this.output[name]);
   }
 }

@@ -1,11 +1,11 @@
 // Keeps a call and the entries of the forms in sessionStorage, for the next page of the tab.
 
-import type { Call } from "./client";
+import { type Call, patience } from "./client";
 import type { Values } from "./fields";
 import type { Target } from "./service";
 
-/** No proxy waits longer for a page. */
-const MAX_AGE = 90_000;
+/** How long a proxy may take to notice that a page has gone. */
+const SILENCE = 60_000;
 
 export interface Line {
   id: string;
@@ -56,16 +56,24 @@ function read<T>(key: string, valid: (value: T) => unknown): T | undefined {
   }
 }
 
-/** Forgets the stored call if saved is undefined. */
-export function save(base: string, saved?: Saved): void {
-  write(`bellwether-call ${base}`, saved && { ...saved, at: Date.now() });
+/** Forgets the stored call if saved is undefined. held: its page goes on with it. */
+export function save(base: string, saved?: Saved, held?: boolean): void {
+  write(`bellwether-call ${base}`, saved && { ...saved, at: Date.now(), held });
 }
 
+/**
+ * Returns a call that its page has let go, or has lost when the browser killed it. A window that
+ * a page opens has a copy of the storage, while that page still has the call.
+ */
 export function load(base: string): Saved | undefined {
-  return read<Saved & { at: number }>(
+  const saved = read<Saved & { at: number; held?: boolean }>(
     `bellwether-call ${base}`,
-    (saved) => saved.call.token && saved.deviceIds && Array.isArray(saved.chat) && Date.now() - saved.at < MAX_AGE,
+    ({ call, deviceIds, chat, at }) => call.token && deviceIds && Array.isArray(chat) && Date.now() - at < SILENCE + patience(call),
   );
+  const [arrival] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
+  if (!saved?.held || arrival?.type !== "navigate") return saved;
+  save(base);
+  return undefined;
 }
 
 /** Stores nothing for a visitor who has entered nothing. */

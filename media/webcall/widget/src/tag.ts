@@ -6,9 +6,10 @@ import { check } from "./options";
 import { mount } from "./widget";
 
 export function mountTag(script: HTMLScriptElement): void {
-  const widget = mount(check(script.dataset, warn, true), script.src, script);
+  const life = new AbortController();
+  const widget = mount(check(script.dataset, warn, true), script.src, script, life);
   // An exception of the site's function stays its own.
-  const run = (use: (widget: Widget) => void) => queueMicrotask(() => use(widget));
+  const run = (use: (widget: Widget) => void) => queueMicrotask(() => life.signal.aborted || use(widget));
   const queue = Array.isArray(window.bellwetherCall) ? window.bellwetherCall : (window.bellwetherCall = []);
   const push = queue.push.bind(queue);
   queue.forEach(run);

@@ -17,6 +17,11 @@ function duration(ms: number): string {
   return new Date(ms).toISOString().slice(ms < 3_600_000 ? 14 : 11, 19);
 }
 
+/** The site sees only the host element, and would take typing for its own shortcuts. */
+function keepTyping(event: KeyboardEvent): void {
+  if ((event.target as Element).matches("input,textarea,select") && event.key !== "Tab") event.stopPropagation();
+}
+
 export class View {
   readonly call: CallView;
 
@@ -79,6 +84,7 @@ export class View {
       call.audio,
     ));
     card.onkeydown = (event) => this.key(event);
+    card.onkeypress = card.onkeyup = keepTyping;
     const brand = color ? parseColor(color) : GREEN;
     if (!brand) warn(`color is ignored: "${color}" must be a CSS colour, such as #0b7a5a`);
     for (const [name, rgb] of Object.entries(palette(brand ?? GREEN))) card.style.setProperty(`--${name}`, `rgb(${rgb.join()})`);
@@ -203,8 +209,7 @@ export class View {
   }
 
   private key(event: KeyboardEvent): void {
-    // The site sees only the host element, and would take typing for its own shortcuts.
-    if ((event.target as Element).matches("input,textarea,select") && event.key !== "Tab") event.stopPropagation();
+    keepTyping(event);
     if (event.isComposing || event.ctrlKey || event.metaKey) return;
     if (event.key === "Escape" && !this.buttons.close.hidden) this.controller.close();
     else if (!this.call.key(event)) return;

@@ -4,18 +4,17 @@ import type { Options, Widget } from "./api";
 import { warn } from "./browser";
 import { Controller } from "./controller";
 import { check } from "./options";
+import { Seat } from "./seat";
 import { folder } from "./service";
 
 const REFRESH = 30_000;
-/** How long after a click or a submit a pagehide counts as its result. */
-const NAVIGATION = 15_000;
 
-/** source is the script's URL. */
-export function mount(options: Options, source: string, tag?: Element): Widget {
+/** source is the script's URL. life is aborted when the widget is gone for good. */
+export function mount(options: Options, source: string, tag?: Element, life = new AbortController()): Widget {
   const element = document.createElement("bellwether-call");
   const controller = new Controller(element, options, options.url ? folder(options.url) : new URL(".", source).href);
   const { service, view } = controller;
-  const life = new AbortController();
+  const seat = new Seat(element, controller, life, tag);
   const { signal } = life;
 
   let refreshed = -Infinity;
@@ -29,34 +28,31 @@ export function mount(options: Options, source: string, tag?: Element): Widget {
   const listen = <K extends keyof WindowEventMap>(type: K, run: (event: WindowEventMap[K]) => unknown) => addEventListener(type, run, { signal });
   listen("online", () => (controller.live ? controller.phone?.client.networkChanged() : service.refresh()));
   listen("offline", () => view.render());
-  // A slow page of the site keeps the call, and a closed tab soon ends it. Firefox lacks pageswap.
-  let navigated = 0;
-  const navigate = (sameOrigin: unknown) => (navigated = sameOrigin ? Date.now() : 0);
-  listen("pageswap", ({ activation }) => navigate(activation));
-  listen("click", (event) => navigate(event.composedPath().some((node) => node instanceof HTMLAnchorElement && node.origin === location.origin)));
-  listen("submit", navigate);
+  // A slow page of the site keeps the call, and a closed tab soon ends it. Without pageswap, either may be the case.
+  let swapped = false;
+  listen("pageswap", ({ activation }) => (swapped = !!activation));
   const suspend = () => {
-    controller.suspend(Date.now() - navigated < NAVIGATION);
-    navigated = 0;
+    if (seat.destroyed) return life.abort();
+    controller.suspend(!swapped && "onpageswap" in window);
+    swapped = false;
   };
   listen("pagehide", suspend);
   // When a site's last tab closes, Firefox aborts one script (dom.abort_script_on_child_shutdown). The next listener runs.
   listen("pagehide", () => suspend());
-  listen("pageshow", ({ persisted }) => persisted && controller.restore());
+  listen("pageshow", ({ persisted }) => persisted && seat.takeCall());
   document.addEventListener("visibilitychange", refresh, { signal });
   navigator.mediaDevices?.addEventListener("devicechange", () => view.call.devicesChanged(), { signal });
+  signal.onabort = () => clearInterval(timer);
 
   const place = () => {
-    if (options.inline && tag && document.body.contains(tag)) tag.after(element);
-    else document.body.append(element);
-    controller.restore();
+    seat.take();
     refresh();
   };
   if (document.body) place();
   else listen("DOMContentLoaded", place);
 
   const open = (show: () => void) => {
-    if (signal.aborted) return warn("the widget is destroyed");
+    if (seat.destroyed || signal.aborted) return warn("the widget is destroyed");
     if (controller.live) controller.phone?.minimize(false);
     else show();
     view.takeFocus();
@@ -82,11 +78,6 @@ export function mount(options: Options, source: string, tag?: Element): Widget {
       element.addEventListener(`bellwether-${type}`, run);
       return () => element.removeEventListener(`bellwether-${type}`, run);
     },
-    destroy() {
-      controller.phone?.client.hangUp();
-      life.abort();
-      clearInterval(timer);
-      element.remove();
-    },
+    destroy: () => seat.destroy(),
   };
 }
