@@ -82,7 +82,7 @@ func (a *app) setup() *cobra.Command {
 	return c
 }
 
-// welcome is what the program does without a command: at the first boot, the wizard; at a PN, its ring.
+// welcome is what the program does without a command: at the first boot, the wizard; at a node or a PN, its screen.
 func (a *app) welcome(c *cobra.Command, _ []string) error {
 	_, attended := a.terminal()
 	switch dir := a.ringDir(c); {
@@ -93,6 +93,8 @@ func (a *app) welcome(c *cobra.Command, _ []string) error {
 		return errors.New("the setup was rolled back; 'bellwether setup --confirm' starts the node again, 'bellwether setup' starts over")
 	case setup.Possible(a.config) == nil:
 		return a.setUp(c.Context(), "", false)
+	case exists(defaultSocket) && os.Geteuid() == 0:
+		return a.tui().RunE(c, nil)
 	case a.packaged() && os.Geteuid() != 0:
 		if _, err := os.Lstat(a.config); errors.Is(err, os.ErrNotExist) {
 			return errors.New("this machine is not a node yet; run 'sudo bellwether setup', or see 'bellwether --help'")

@@ -19,7 +19,7 @@ func (l *life) webCalls(t *testing.T) {
 	l.n1.do(t, "systemd-run --unit pbx --socket-property ListenDatagram=0.0.0.0:5060 --socket-property ListenStream=0.0.0.0:80 true")
 	must(t, os.WriteFile(l.n1.path("/srv/call.pem"), selfSigned(t), 0o600))
 	l.n1.refuses(t, "echo '{pbx: pbx.invalid, user: web, password: x, agents: 1001, site: a.test, public_name: b.test, certificate: acme, acme_directory: \"https://ca.invalid/\"}' | bellwether setup --answers -", "port 80")
-	tty := l.n1.terminal(t, `sh -c "bellwether; read x; bellwether tui"`)
+	tty := l.n1.terminal(t, `sh -c "bellwether; read x; bellwether"`)
 	for _, step := range [][2]string{
 		{"web calls for an existing PBX", "6"}, {"2. PBX", "pbx.invalid"}, {"3. Account", "web"},
 	} {
