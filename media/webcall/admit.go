@@ -49,7 +49,7 @@ func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *c
 	if ticket != nil {
 		a.once = append(a.once, *ticket)
 	} else if from.foreign != "" {
-		return a, refuse(403, "the origin %s is not allowed by webcall.origins or --origin", dialog.Text(from.foreign, 100))
+		return a, refuseOrigin(from.foreign)
 	}
 	var visitor claims
 	if c.VisitorSecret != "" {
@@ -97,6 +97,10 @@ func offered(st *state.State, m protocol.Message) (g state.AgentGroup, agent str
 		}
 	}
 	return g, "", false
+}
+
+func refuseOrigin(origin string) *refusal {
+	return refuse(403, "the origin %s is not allowed by webcall.origins or --origin", dialog.Text(origin, 100))
 }
 
 // dialPlanOf is that of the proxy's own cluster, which knows the agents that are gone.

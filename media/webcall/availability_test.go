@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"net/http/httptest"
@@ -69,7 +70,7 @@ func (c *twoProxies) Query(ctx context.Context, id state.GroupID, q []byte) ([]b
 // site returns a function that gets /config with a query, and a header if one is given.
 func (c *twoProxies) site() func(query string, header ...string) pageConfig {
 	cfg := Config{Origins: []string{"https://shop.test"}, BalancerURL: "https://call.test/"}
-	s := site{cfg: cfg, state: c.State, query: c.Query, cache: &availabilityCache{}}
+	s := site{cfg: cfg, state: c.State, query: c.Query, cache: &availabilityCache{}, log: slog.New(slog.DiscardHandler)}
 	return func(query string, header ...string) (body pageConfig) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "https://n1.test:8090/config?"+query, nil)
 		if header != nil {
@@ -173,6 +174,16 @@ func TestAPageGetsOnlyFallbacksThatAcceptIt(t *testing.T) {
 		if got := get("", strings.Fields(header)...).Balancers; !slices.Equal(got, want) {
 			t.Errorf("%s: got %q", header, got)
 		}
+	}
+}
+
+func TestAPageLearnsAtOnceThatItMayNotCall(t *testing.T) {
+	get := newTwoProxies(t).site()
+	if got := get("", "Origin", "https://other.test").Problem; !strings.Contains(got, "the origin https://other.test is not allowed") {
+		t.Errorf("a foreign page is told %q", got)
+	}
+	if got := get("group=sails", "Origin", "https://shop.test").Problem; !strings.Contains(got, "no such agent group") {
+		t.Errorf("a page with an unknown group is told %q", got)
 	}
 }
 

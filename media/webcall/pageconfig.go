@@ -14,6 +14,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/media/webcall/protocol"
@@ -23,6 +25,9 @@ import (
 // checks them at each refresh, so it is longer than a call.
 const turnLifetime = 6 * time.Hour
 
+// originLog bounds what strangers can log.
+var originLog = rate.Sometimes{First: 1, Interval: time.Minute}
+
 // pageConfig is the body of GET /config. What is not known is left out.
 type pageConfig struct {
 	ICEServers   []iceServer `json:"ice_servers"`
@@ -31,6 +36,7 @@ type pageConfig struct {
 	Opens        time.Time   `json:"opens,omitzero"`
 	Voicemail    bool        `json:"voicemail,omitempty"`
 	Messages     bool        `json:"messages,omitempty"`
+	Problem      string      `json:"problem,omitempty"` // why a call would be refused, for the site's developer
 }
 
 // iceServer is an RTCIceServer of the WebRTC API.
@@ -40,11 +46,14 @@ type iceServer struct {
 	Credential string   `json:"credential"`
 }
 
-// config tells a page what it needs before a call. A site that may not call learns nothing,
-// so its widget offers the call and is told why that is refused.
+// config tells a page what it needs before a call. A site that may not call learns only that.
 func (s site) config(w http.ResponseWriter, r *http.Request) {
 	body := pageConfig{ICEServers: []iceServer{}}
-	if origin := r.Header.Get("Origin"); s.cfg.allowedOrigin(origin, r.Host) {
+	if origin := r.Header.Get("Origin"); !s.cfg.allowedOrigin(origin, r.Host) {
+		body.Problem = refuseOrigin(origin).reason
+		originLog.Do(func() { s.log.Warn("a page has the widget, and may not call", "reason", body.Problem) })
+	} else {
+		body.Problem = "there is no such agent group, or no such agent in a group with --direct"
 		st, q := s.state(), r.URL.Query()
 		if g, agent, ok := offered(st, protocol.Message{Group: cmp.Or(q.Get("group"), "default"), Agent: q.Get("agent")}); ok {
 			body = s.groupConfig(g, agent)

@@ -17,6 +17,8 @@ const (
 	probeInterval = 10 * time.Second
 	probeRetry    = 2 * time.Second  // while the server seems down
 	probeTimeout  = 10 * time.Second // enough to try three servers of one name
+	// refusalMemory is how long a refused call counts. Visitors are told not to call, so only a later one can show a change.
+	refusalMemory = 5 * time.Minute
 )
 
 // serverProbe finds out whether calls would reach the SIP server, by OPTIONS (RFC 3261 §11)
@@ -30,6 +32,7 @@ type serverProbe struct {
 	unsent       string    // why a probe since then could not be sent
 	registers    bool      // a REGISTER has ended
 	registration error     // its result
+	refused      time.Time // the last call, if the server did not let the account make it
 }
 
 // run probes until ctx ends. send is that of the user agent.
@@ -104,6 +107,16 @@ func (p *serverProbe) registered(err error) {
 	}
 }
 
+// called takes the final status of a call to an agent.
+func (p *serverProbe) called(status int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.refused = time.Time{}
+	if status == 401 || status == 403 || status == 407 {
+		p.refused = time.Now()
+	}
+}
+
 // outage returns why a call would fail, or "". A refused registration alone is no outage:
 // a server may limit the contacts of an account, or trust the proxy by its address.
 func (p *serverProbe) outage() string {
@@ -116,6 +129,8 @@ func (p *serverProbe) outage() string {
 		return "the SIP server does not respond"
 	case (p.status == 401 || p.status == 407) && errors.Is(p.registration, ua.ErrCredentials):
 		return "the SIP server refuses the user or the password"
+	case p.registers && p.risksBan() && time.Since(p.refused) < refusalMemory:
+		return "the SIP server refuses the registration and the calls of the account"
 	}
 	return ""
 }

@@ -86,3 +86,23 @@ func TestAServerThatMayNotKnowTheAccountIsNotProbedAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusedAccountIsAnOutageOnceACallIsRefusedToo(t *testing.T) {
+	forbidden := errors.New("403")
+	for name, end := range map[string]func(*serverProbe){
+		"a registration":    func(p *serverProbe) { p.registered(nil) },
+		"a call that rings": func(p *serverProbe) { p.called(480) },
+		"time":              func(*serverProbe) { time.Sleep(refusalMemory) },
+	} {
+		virtualtime.Test(t, func(t *testing.T) {
+			var p serverProbe
+			p.registered(forbidden)
+			before := p.outage()
+			p.called(403)
+			during := p.outage()
+			if end(&p); before != "" || !strings.Contains(during, "refuses the registration and the calls") || p.outage() != "" {
+				t.Errorf("the outages are %q, %q, and after %s %q", before, during, name, p.outage())
+			}
+		})
+	}
+}

@@ -116,6 +116,7 @@ func (s *session) observe() {
 	s.mu.Unlock()
 	if before.Callee == "" && now.Callee != "" && before.Group != "" { // neither restored nor a test call
 		s.group.answered.Add(1)
+		s.sockets.probe.called(200)
 		s.sockets.expectChat()
 	}
 	if now.Entry != before.Entry && now.Entry.Agent != "" {
@@ -442,6 +443,7 @@ func (s *session) Save(record []byte, saved func()) {
 
 // Failed is call.Env.Failed.
 func (s *session) Failed(agent string, status int, reason string) {
+	s.sockets.probe.called(status)
 	log := s.group.env.Log.Warn
 	if status == 480 || status == 486 || status >= 600 && status != 606 {
 		log = s.group.env.Log.Debug

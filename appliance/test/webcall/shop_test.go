@@ -90,6 +90,9 @@ func visitShop(t *testing.T, script string, start func(netns.Namespace) *browser
 	t.Run("a closed shop takes a message, whose draft survives a reload", s.closed)
 	t.Run("the module calls from the site's own button", s.module)
 	t.Run("a call survives links and reloads with Turbo and React", s.navigation)
+	t.Run("the console names an unknown group at once", func(t *testing.T) {
+		s.open(t, s.tag(`data-group="sails"`)).until(t, "there is a warning", `/will be refused: there is no such agent group/.test(warnings)`)
+	})
 	t.Run("a pop-up leaves the call alone", s.popUp)
 }
 

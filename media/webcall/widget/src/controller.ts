@@ -26,7 +26,7 @@ export class Controller {
 
   /** Names the proxies and the group or agent. */
   readonly draftKey: string;
-  /** The details of the last events, as JSON. */
+  /** The details of the last events, as JSON, and the last problem. */
   private readonly reported: Record<string, string> = { state: '{"state":"idle"}' };
 
   constructor(
@@ -40,7 +40,11 @@ export class Controller {
     this.draftKey = `${home} ${agent ?? group}`;
     this.draft = loadDraft(this.draftKey);
     this.service = new Service(browser, home, agent ? { agent } : { group }, () => {
-      const { availability, opens } = this.service;
+      const { availability, opens, config, fallback } = this.service;
+      // Another balancer does not know the page of the script's own node.
+      const problem = (!fallback && config.problem) || "";
+      if (problem && problem !== this.reported.problem) warn("calls will be refused:", problem);
+      this.reported.problem = problem;
       this.emitChange("availability", { availability, opens });
       if (this.panel === "form" && this.service.absence(this.mode)) this.show("message");
       else this.changed();

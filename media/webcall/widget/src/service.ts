@@ -41,6 +41,7 @@ interface Config {
   opens?: string;
   voicemail?: boolean;
   messages?: boolean;
+  problem?: string;
 }
 
 export const folder = (url: string) => url.replace(/\/?$/, "/");
