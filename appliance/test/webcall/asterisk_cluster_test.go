@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e"
@@ -45,6 +46,9 @@ func TestAsteriskCluster(t *testing.T) {
 		}
 	}
 
+	// The proxies have registered in one moment, and would refresh so. An answer makes one register
+	// anew, and so gives it a turn of its own, unless its last REGISTER was within 5 s.
+	time.Sleep(6 * time.Second)
 	callAtEach(3)
 	staying, moving := callAt(2, o.alice), callAt(1, o.bob)
 	o.awaitContact(t, 1)
