@@ -81,7 +81,7 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 			p.cfg.Log.Warn("other PNs may list this one as down; run bellwether pn remove there", "err", err)
 		}
 		if p.Peers.Ring.Leave(p.ctx) == nil {
-			p.post(p.noteLeft)
+			p.noteLeft()
 		}
 	})
 	return nil
@@ -90,8 +90,10 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 // Left is closed when the PN has left the ring. Close must follow.
 func (p *PN) Left() <-chan struct{} { return p.left }
 
-// noteLeft closes left, once. sipMu is held.
+// noteLeft closes left, once. It is not posted, since a PN that is being closed would drop that.
 func (p *PN) noteLeft() {
+	p.sipMu.Lock()
+	defer p.sipMu.Unlock()
 	select {
 	case <-p.left:
 	default:
