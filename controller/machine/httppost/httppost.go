@@ -36,6 +36,9 @@ func (s Status) Error() string {
 	return strings.TrimSpace(fmt.Sprint(int(s), " ", http.StatusText(int(s))))
 }
 
+// Code returns the number.
+func (s Status) Code() int { return int(s) }
+
 // Throttled is the error for a response with Retry-After.
 type Throttled struct {
 	Status
@@ -43,6 +46,9 @@ type Throttled struct {
 }
 
 func (t Throttled) Unwrap() error { return t.Status }
+
+// RetryAfter returns Pause.
+func (t Throttled) RetryAfter() time.Duration { return t.Pause }
 
 // Client posts to one URL. It is safe for concurrent use.
 type Client struct {

@@ -36,9 +36,9 @@ func (c *Call) Lost() {
 	if c.detached {
 		return
 	}
-	timeout, notice := ResumeTimeout, c.mark()+" The visitor is away. The call waits for 30 seconds."
+	timeout, notice := ResumeTimeout, c.mark()+" The visitor is offline. The call waits for 30 seconds."
 	if c.isWidgetChat() {
-		timeout, notice = chatResumeTimeout, "[Web chat] The visitor is away. The chat and your messages wait for 5 minutes."
+		timeout, notice = chatResumeTimeout, "[Web chat] The visitor is offline. The chat and your messages wait for 5 minutes."
 	}
 	c.awaitResume(timeout, cdr.Network, "the page did not resume")
 	if c.State != Ended {

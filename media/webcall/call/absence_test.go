@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	awayNotice = "[Web chat] The visitor is away. The chat and your messages wait for 5 minutes."
+	awayNotice = "[Web chat] The visitor is offline. The chat and your messages wait for 5 minutes."
 	unseenOne  = BouncePrefix + `the visitor has gone, and has not seen "It is in stock".`
 )
 

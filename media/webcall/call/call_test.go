@@ -307,7 +307,7 @@ func TestALostPage(t *testing.T) {
 		w.want("200", "page OK", "page Text")
 		w.call.Lost()
 		w.wait(30 * time.Second)
-		w.reads(alice, 200, "[Web call] The visitor is away. The call waits for 30 seconds.")
+		w.reads(alice, 200, "[Web call] The visitor is offline. The call waits for 30 seconds.")
 		w.want("MESSAGE alice", "BYE alice")
 	})
 	t.Run("it resumes with frames, and the agent is re-INVITEd", func(t *testing.T) {

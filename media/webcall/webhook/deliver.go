@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"bellwether/controller/machine/httppost"
 )
 
 const (
@@ -86,8 +84,8 @@ func (q *Queue) isNext(e *entry) bool {
 
 // refused reports whether a receiver works, and objects to an event itself.
 func refused(err error) bool {
-	status, _ := errors.AsType[httppost.Status](err)
-	return slices.Contains([]httppost.Status{400, 409, 413, 415, 422}, status)
+	status, ok := errors.AsType[statusError](err)
+	return ok && slices.Contains([]int{400, 409, 413, 415, 422}, status.Code())
 }
 
 // settle takes the result of an attempt.
@@ -103,8 +101,8 @@ func (q *Queue) settle(e *entry, err error) {
 	}
 	q.failed++
 	q.failing = q.failing || !refused(err)
-	if throttled, ok := errors.AsType[httppost.Throttled](err); ok {
-		q.paused = time.Now().Add(throttled.Pause)
+	if throttled, ok := errors.AsType[throttledError](err); ok {
+		q.paused = time.Now().Add(throttled.RetryAfter())
 	}
 	e.busy, e.err, e.due = false, err, time.Now().Add(min(firstRetry<<min(e.failures, 16), maxRetry))
 	if e.failures++; q.cfg.Clock.Cutoff(time.Now(), giveUp).UnixMilli() >= e.At {

@@ -36,6 +36,18 @@ type Poster interface {
 	Post(ctx context.Context, header http.Header, body []byte) error
 }
 
+// What the errors of a Poster may tell.
+type (
+	statusError interface {
+		error
+		Code() int
+	}
+	throttledError interface {
+		error
+		RetryAfter() time.Duration
+	}
+)
+
 // Receiver is where events go.
 type Receiver struct {
 	Poster
