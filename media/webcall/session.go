@@ -319,6 +319,7 @@ func (s *session) silent(c *conn) {
 		if s.page.Load() == c {
 			s.call.Heard(time.Unix(0, c.heard.Load()))
 			s.call.Silent()
+			s.page.Store(nil)
 			c.close()
 		}
 	})

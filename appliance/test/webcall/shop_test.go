@@ -216,6 +216,14 @@ func (s shop) chat(t *testing.T) {
 	visitor.shows(t, "Anything else?")
 	visitor.has(t, `part(".log").children.length`, "3")
 	visitor.shows(t, "Tschüss")
+
+	visitor.navigate(t, s.site+"/without-widget")
+	s.agent.Await(t, 0, "[Web chat] The visitor is offline")
+	s.agent.Send(t, "message", "It is in stock")
+	visitor.back(t)
+	visitor.state(t, "connected")
+	visitor.shows(t, "It is in stock")
+	s.agent.Await(t, 0, "[Web chat] The visitor is back")
 	visitor.press(t, "hangup")
 	s.idle(t)
 }
