@@ -18,7 +18,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -101,7 +100,7 @@ func (c *Client) Post(ctx context.Context, header http.Header, body []byte) erro
 	}
 	defer func() { _ = resp.Body.Close() }()
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse)) // so that the connection can be used again
-	if taken(req.URL, resp) {
+	if taken(resp) {
 		return nil
 	}
 	if pause := retryAfter(resp.Header.Get("Retry-After"), time.Now()); pause > 0 {
@@ -110,17 +109,12 @@ func (c *Client) Post(ctx context.Context, header http.Header, body []byte) erro
 	return Status(resp.StatusCode)
 }
 
-// taken reports 2xx, or a redirect to the result of the POST (RFC 9110 §15.4.4), for which Google Apps
-// Script has 302. A redirect that repeats the path leads to a new address, or to a login.
-func taken(to *url.URL, resp *http.Response) bool {
-	if resp.StatusCode != http.StatusFound && resp.StatusCode != http.StatusSeeOther {
-		return resp.StatusCode/100 == 2
-	}
-	location, err := url.QueryUnescape(resp.Header.Get("Location"))
-	return err == nil && location != "" && !strings.Contains(location, to.Path) && !login.MatchString(location)
+// taken reports 2xx, or the redirect to its result with which Google Apps Script answers a POST that
+// it has run. Any other redirect may lead to a login or a home page, and have dropped the body.
+func taken(resp *http.Response) bool {
+	location, err := resp.Location()
+	return resp.StatusCode/100 == 2 || resp.StatusCode == http.StatusFound && err == nil && location.Host == "script.googleusercontent.com"
 }
-
-var login = regexp.MustCompile(`(?i)^[^?]*(log.?in|sign.?in|auth|sso)`)
 
 // retryAfter reads seconds or a date (RFC 9110 §10.2.3).
 func retryAfter(value string, now time.Time) time.Duration {

@@ -41,10 +41,9 @@ func TestPost(t *testing.T) {
 		{"a redirect is not followed", "307 Temporary Redirect", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/other", http.StatusTemporaryRedirect)
 		}},
-		{"a redirect to the result", "<nil>", redirect("https://script.example.org/macros/echo?user_content_key=1")},
-		{"a redirect to a new address", "302 Found", redirect("https://www.example.org/secret/")},
-		{"a redirect to a page that leads back", "302 Found", redirect("/welcome?next=%2Fsecret")},
-		{"a redirect to a login", "302 Found", redirect("/users/sign_in")},
+		{"a redirect to the result of a script", "<nil>", redirect("https://script.googleusercontent.com/macros/echo?user_content_key=1")},
+		{"a redirect to a home page", "302 Found", redirect("https://www.example.org/")},
+		{"a redirect to a login", "302 Found", redirect("https://accounts.example.org/?next=script.googleusercontent.com")},
 		{"an endless body is not read", "<nil>", func(w http.ResponseWriter, _ *http.Request) {
 			for err := error(nil); err == nil; {
 				_, err = w.Write(make([]byte, 4096))
