@@ -126,7 +126,10 @@ func (l *dialogs) use(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 			d.Until = now.Add(lingerLife)
 		} else if left, ok := sipmsg.Params(";" + params).Value("expires"); ok {
 			if n, err := strconv.ParseUint(left, 10, 32); err == nil {
-				d.Until = later(d.Until, now.Add(min(time.Duration(n)*time.Second, longestSub)+lingerLife))
+				end := now.Add(min(time.Duration(n)*time.Second, longestSub) + lingerLife)
+				if d.Until = later(d.Until, end); e.Sub == 0 { // of a REFER, whose duration the notifier sets (RFC 3515 §2.4.4)
+					d.Until = end
+				}
 			}
 		}
 	}
@@ -135,6 +138,22 @@ func (l *dialogs) use(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 		return true
 	}
 	return !until.Equal(d.Until)
+}
+
+// endReferral takes back the subscription that use has expected of a REFER in a call (RFC 3515 §2.4.4).
+func (l *dialogs) endReferral(k hash, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.sets[k]
+	if e == nil || e.Sub != 0 {
+		return
+	}
+	for i := range e.Dialogs {
+		if d, end := &e.Dialogs[i], now.Add(lingerLife); d.Until.After(end) {
+			d.Until = end
+		}
+	}
+	l.settle(k, e, now, keeping{})
 }
 
 func prolongsSubscription(m *sipmsg.Message) bool {

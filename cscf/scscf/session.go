@@ -522,6 +522,8 @@ func (c *CSCF) within(k hash, timer refresh, watch responseFunc) func(*transacti
 				r.Pass(r.Message.Response(200, "", ""))
 				return transaction.Hold
 			}
+		case method == "REFER" && m.Status() >= 300, method == "NOTIFY" && m.Status() == 481:
+			shard.endReferral(k, time.Now())
 		case (method == "INVITE" || method == "UPDATE") && m.Status()/100 == 2:
 			interval := timer.agreed(m)
 			c.hold(r.Layer(), m, func(safe func(error)) bool { return shard.refreshed(k, interval, time.Now(), safe) })
