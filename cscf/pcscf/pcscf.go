@@ -247,7 +247,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	if from.Group != 0 {
 		if b, refused := c.towardsPhone(m, from, false); refused == 0 {
 			c.passSDP(l, m, alg.FromCore, b.edge(b.Flow))
-			l.Relay(m, transaction.Peer{Flow: c.table.reach(b)})
+			l.Relay(m, transaction.Peer{Flow: c.table.reach(c.addressee(b, m))})
 			c.askSuccessor(b, nil) // for its repeat, should that flow be gone
 		}
 		return

@@ -51,7 +51,7 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 		}
 		c.sealWay(m, b.Flow)
 		c.noteReferral(r, b)
-		c.ring(r, m, b, c.table.reach(b))
+		c.ring(r, m, b, c.table.reach(c.addressee(b, m)))
 		c.releaseMedia(r, b)
 	}
 	return true
@@ -64,13 +64,13 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow sipmsg.Flow, tried ...sipmsg.Flow) {
 	answered, sips, noQueue := b.called(m), needsTLS(r.Message), nexthop.NoQueue(r.Message)
 	var looked search
-	out := m.Clone()
+	out, to := m.Clone(), c.addressee(b, m)
 	timeout := service.TakeResponseTimeout(out)
 	r.Forward(transaction.Forward{
 		Groups: [][]transaction.Target{{{
 			Message: out, To: transaction.Peer{Flow: flow}, ResponseTimeout: timeout, Phone: true, Fit: c.fit(m),
 			Reach: func() transaction.Peer {
-				if now := c.table.reach(c.table.latest(b)); !sips || now.Transport.Secure() {
+				if now := c.table.reach(c.table.latest(to)); !sips || now.Transport.Secure() {
 					return transaction.Peer{Flow: now}
 				}
 				return transaction.Peer{Flow: flow}
