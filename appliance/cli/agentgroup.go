@@ -101,7 +101,7 @@ func (a *app) agentGroupSet() *cobra.Command {
 }
 
 // zeroValues are the defaults that the help leaves out, by the type of a flag.
-var zeroValues = map[string]string{"bool": "false", "int": "0", "duration": "0s", "stringArray": "[]"}
+var zeroValues = map[string]string{"bool": "false", "int": "0", "duration": "0s", "stringArray": "[]", "stringSlice": "[]"}
 
 func (a *app) storeAgentGroup(ctx context.Context, c *api.Client, g api.AgentGroup, replace bool) error {
 	if err := c.PutAgentGroup(ctx, g, replace); err != nil {
@@ -125,6 +125,7 @@ func resetOptions(was, now api.AgentGroup) (flags []string) {
 			{"strategy", g.Strategy}, {"presence", g.Presence}, {"direct", g.Direct}, {"calls-per-agent", g.CallsPerAgent},
 			{"ring", flagTime(g.RingSeconds)}, {"wrap-up", flagTime(g.WrapUpSeconds)}, {"max-queue", g.MaxQueue}, {"max-wait", flagTime(g.WaitSeconds)},
 			{"voicemail", g.Voicemail}, {"hours", g.Hours}, {"closed-days", g.ClosedDays}, {"timezone", g.Timezone},
+			{"confirm", g.Confirm}, {"email", strings.Join(g.Email, ",")},
 		}
 	}
 	for i, option := range options(was) {
@@ -199,12 +200,15 @@ func (a *app) printAgentGroup(g api.AgentGroup) error {
 	row("Strategy", g.Strategy)
 	row("Presence", yes(g.Presence))
 	row("Direct", yes(g.Direct))
+	row("Confirm", yes(g.Confirm))
 	row("Calls per agent", g.CallsPerAgent)
 	row("Ring", flagTime(g.RingSeconds))
 	row("Wrap-up", flagTime(g.WrapUpSeconds))
 	row("Max queue", g.MaxQueue)
 	row("Max wait", flagTime(g.WaitSeconds))
-	for _, field := range [][2]string{{"Voicemail", g.Voicemail}, {"Hours", g.Hours}, {"Closed days", g.ClosedDays}, {"Time zone", g.Timezone}} {
+	for _, field := range [][2]string{
+		{"Voicemail", g.Voicemail}, {"E-mail", strings.Join(g.Email, ", ")}, {"Hours", g.Hours}, {"Closed days", g.ClosedDays}, {"Time zone", g.Timezone},
+	} {
 		if field[1] != "" {
 			row(field[0], field[1])
 		}

@@ -16,7 +16,7 @@ import (
 // flags are parsed, the result returns base with the options that were given, or a usage error.
 func agentGroupFlags(c *cobra.Command) func(base api.AgentGroup) (api.AgentGroup, error) {
 	g := api.NewAgentGroup("")
-	var week, closedDays []string
+	var week, closedDays, email []string
 	times := []struct {
 		flag, usage string
 		seconds     *int
@@ -30,6 +30,8 @@ func agentGroupFlags(c *cobra.Command) func(base api.AgentGroup) (api.AgentGroup
 	f.StringVar(&g.Strategy, "strategy", g.Strategy, "`STRATEGY` that picks the agent")
 	f.BoolVar(&g.Presence, "presence", false, "subscribe to the agents' presence, and call only available agents")
 	f.BoolVar(&g.Direct, "direct", false, "let a page call one agent of the group by URI")
+	f.BoolVar(&g.Confirm, "confirm", false, "have an agent accept each call by pressing 1, so that no mailbox takes it")
+	f.StringSliceVar(&email, "email", nil, "e-mail `ADDRESS` that gets the visitors' messages; repeatable")
 	f.IntVar(&g.CallsPerAgent, "calls-per-agent", g.CallsPerAgent, "`NUMBER` of concurrent calls per agent")
 	f.IntVar(&g.MaxQueue, "max-queue", g.MaxQueue, "`NUMBER` of callers who may wait; 0: no queue")
 	f.StringVar(&g.Voicemail, "voicemail", "", "SIP `URI` of a mailbox that takes the calls that no agent takes")
@@ -42,7 +44,7 @@ func agentGroupFlags(c *cobra.Command) func(base api.AgentGroup) (api.AgentGroup
 	}
 	// Registration fails only for a flag that does not exist.
 	_ = c.RegisterFlagCompletionFunc("strategy", cobra.FixedCompletions(api.Strategies(), cobra.ShellCompDirectiveNoFileComp))
-	for _, flag := range []string{"calls-per-agent", "max-queue", "ring", "wrap-up", "max-wait", "voicemail", "hours", "timezone", "closed-days"} {
+	for _, flag := range []string{"calls-per-agent", "max-queue", "ring", "wrap-up", "max-wait", "voicemail", "hours", "timezone", "closed-days", "email"} {
 		_ = c.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions)
 	}
 	return func(base api.AgentGroup) (api.AgentGroup, error) {
@@ -59,6 +61,8 @@ func agentGroupFlags(c *cobra.Command) func(base api.AgentGroup) (api.AgentGroup
 		setIfGiven(c, "strategy", &base.Strategy, g.Strategy)
 		setIfGiven(c, "presence", &base.Presence, g.Presence)
 		setIfGiven(c, "direct", &base.Direct, g.Direct)
+		setIfGiven(c, "confirm", &base.Confirm, g.Confirm)
+		setIfGiven(c, "email", &base.Email, email)
 		setIfGiven(c, "calls-per-agent", &base.CallsPerAgent, g.CallsPerAgent)
 		setIfGiven(c, "max-queue", &base.MaxQueue, g.MaxQueue)
 		setIfGiven(c, "voicemail", &base.Voicemail, g.Voicemail)

@@ -41,6 +41,8 @@ func (a *app) printBans(l api.BanList) error {
 		what, by, hits := "banned", "operator", fmt.Sprint(b.Hits)
 		if b.Allow {
 			what, hits = "allowed", ""
+		} else if b.Web {
+			what, hits = "banned (web)", ""
 		}
 		if b.Automatic {
 			by = "node " + b.Node
@@ -93,27 +95,34 @@ func (a *app) banAdd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if a.json {
-				return a.print(stored)
-			}
-			what, until := "banned", "it is removed"
-			if stored.Allow {
-				what = "allowed"
-			}
-			if !stored.Until.IsZero() {
-				until = stamp(stored.Until)
-			}
-			fmt.Fprintf(a.out, "%s is %s on all nodes until %s\n", short(stored.Prefix), what, until)
-			return nil
+			return a.printBan(stored)
 		}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	f := c.Flags()
 	f.BoolVar(&b.Allow, "allow", false, "exempt it from rate limits and bans")
+	f.BoolVar(&b.Web, "web", false, "ban it only from web calls and messages")
 	f.DurationVar(&lasts, "for", 0, "duration, a `TIME` such as 30m or 24h (default: until removed)")
 	f.StringVar(&b.Reason, "reason", "", "a `TEXT` that the list shows")
 	f.BoolVar(&b.Force, "force", false, "allow a very large network, or the ban of a cluster node")
 	return c
+}
+
+func (a *app) printBan(b api.Ban) error {
+	if a.json {
+		return a.print(b)
+	}
+	what, until := "banned", "it is removed"
+	if b.Allow {
+		what = "allowed"
+	} else if b.Web {
+		what = "banned from web calls and messages"
+	}
+	if !b.Until.IsZero() {
+		until = stamp(b.Until)
+	}
+	_, err := fmt.Fprintf(a.out, "%s is %s on all nodes until %s\n", short(b.Prefix), what, until)
+	return err
 }
 
 func (a *app) banRemove() *cobra.Command {

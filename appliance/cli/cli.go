@@ -198,6 +198,7 @@ func (a *app) root() *cobra.Command {
 	}
 	narrow(root)
 	wrapFlags(root)
+	a.hideAtStandalone(root)
 	return root
 }
 
@@ -215,6 +216,7 @@ func (a *app) client(c *cobra.Command) (*api.Client, error) {
 	if err := a.checkClusterCommand(c); err != nil {
 		return nil, err
 	}
+	a.warnAtStandalone(c)
 	if a.socket != "" {
 		return api.New(a.socket), nil
 	}

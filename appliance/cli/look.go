@@ -231,7 +231,7 @@ func (a *app) reload() *cobra.Command {
 	return &cobra.Command{
 		Use: "reload", Short: "Reload the node's configuration", Args: exactly(),
 		Annotations: runs(onNode | bySSH),
-		Long:        "Reload the node's configuration. The log level and the SIP timers are applied at once;\nchanges that need a restart are listed.",
+		Long:        "Reload the node's configuration. The log level, the SIP timers and most webcall keys are applied\nat once; changes that need a restart are listed.",
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, _ []string) error {
 			r, err := c.Reload(ctx)
 			if err != nil {

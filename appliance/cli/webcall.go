@@ -20,7 +20,7 @@ const (
 
 func (a *app) webcall() *cobra.Command {
 	return group("webcall", "Manage calls from web pages to SIP agents", []string{"web", "webrtc", "agent", "agents", "queue"},
-		a.webcallServe(), a.webcallStatus(), a.webcallCheck(), a.webcallHangUp(), a.webcallMissed(), a.agentGroups())
+		a.webcallServe(), a.webcallStatus(), a.webcallCheck(), a.webcallHangUp(), a.webcallBan(), a.webcallMissed(), a.agentGroups())
 }
 
 func (a *app) webcallStatus() *cobra.Command {
@@ -63,7 +63,9 @@ func (a *app) printWebCalls(s api.WebCallStatus, groups int, now time.Time) erro
 	}
 	var out strings.Builder
 	for _, t := range []*table{
-		a.proxyTable(&out, s.Proxies), a.balancerTable(&out, s.Proxies), a.webhookTable(&out, s.Proxies),
+		a.proxyTable(&out, s.Proxies), a.balancerTable(&out, s.Proxies),
+		a.deliveryTable(&out, "WEBHOOK", s.Proxies, func(p api.WebProxy) api.WebhookStatus { return p.Webhook }),
+		a.deliveryTable(&out, "E-MAIL", s.Proxies, func(p api.WebProxy) api.WebhookStatus { return p.Mail }),
 		a.queueTable(&out, queue, now), a.webCallTable(&out, calls, now), a.agentTable(&out, s.Agents),
 		a.availabilityTable(&out, s.Groups),
 	} {
@@ -95,6 +97,9 @@ func (a *app) printWebCalls(s api.WebCallStatus, groups int, now time.Time) erro
 	if connections > len(s.Calls) && len(s.Calls) >= api.MaxWebCalls {
 		fmt.Fprintf(&out, "Only %d of %d calls are listed.\n", len(s.Calls), connections)
 	}
+	if refusal := s.OriginRefusal(); refusal != "" {
+		out.WriteString(clean(refusal) + ".\n")
+	}
 	out.WriteString(missedNotes(s))
 	if groups == 0 {
 		out.WriteString("There is no agent group; " + adviseAgentGroup + ".\n")
@@ -120,10 +125,10 @@ func (a *app) balancerTable(out *strings.Builder, proxies []api.WebProxy) *table
 	return t
 }
 
-func (a *app) webhookTable(out *strings.Builder, proxies []api.WebProxy) *table {
-	t := a.table(out, "PROXY", "WEBHOOK", "PENDING", "DELIVERED", "DROPPED", "STATE").spared("DELIVERED", "WEBHOOK")
+func (a *app) deliveryTable(out *strings.Builder, head string, proxies []api.WebProxy, status func(api.WebProxy) api.WebhookStatus) *table {
+	t := a.table(out, "PROXY", head, "PENDING", "DELIVERED", "DROPPED", "STATE").spared("DELIVERED", head)
 	for _, p := range proxies {
-		if w := p.Webhook; w.Host != "" {
+		if w := status(p); w.Host != "" {
 			t.add(p.Worker, w.Host, w.Pending, w.Delivered, w.Dropped, w.State())
 		}
 	}

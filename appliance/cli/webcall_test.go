@@ -41,6 +41,7 @@ Agents           sip:1001@pbx
 Strategy         linear
 Presence         yes
 Direct           yes
+Confirm          no
 Calls per agent  2
 Ring             90s
 Wrap-up          0s

@@ -16,8 +16,8 @@ type Change struct {
 }
 
 // Diff says which keys changed from one configuration to the next, in the
-// order of the file. A reload applies the log level, the SIP timers, hep and backup;
-// everything else needs a restart.
+// order of the file. A reload applies the log level, the SIP timers, hep, backup and webcall
+// but for its listeners; everything else needs a restart.
 func Diff(old, new *Config) []Change {
 	before, after := values(old), values(new)
 	var changes []Change

@@ -76,11 +76,15 @@ func (c *Config) ServeAt(a netip.Addr) {
 // StoppingFile exists while a standalone node ends its calls, and makes its proxy refuse new ones.
 func (c *Config) StoppingFile() string { return filepath.Join(c.Node.RunDir, "stopping") }
 
-// Agent completes an extension to an address at the proxy's SIP domain. Anything else, and
-// anything without a PBX, is returned unchanged.
-func (w *WebCall) Agent(agent string) string {
-	if w.Server.HostPort == "" || agent == "" || strings.ContainsAny(agent, "@:") {
+// Agent completes an extension to an address at the proxy's SIP domain; in a cluster without a PBX,
+// at the cluster's. Anything else is returned unchanged.
+func (c *Config) Agent(agent string) string {
+	w := &c.WebCall
+	switch {
+	case agent == "" || strings.ContainsAny(agent, "@:") || w.Server.HostPort == "" && c.Standalone:
 		return agent
+	case w.Server.HostPort == "":
+		return agent + "@" + c.SIP.Domain
 	}
 	return agent + "@" + cmp.Or(w.Domain, w.Server.URI().Host)
 }

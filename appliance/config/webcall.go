@@ -18,6 +18,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/offer"
 	"bellwether/media/stream"
+	"bellwether/media/webcall"
 	"bellwether/media/webcall/balance"
 	"bellwether/media/webcall/header"
 )
@@ -40,6 +41,7 @@ type WebCall struct {
 	TURNSecret                          string
 
 	Webhook, WebhookSecret string
+	SMTP                   SMTP
 
 	Server                 SIPServer
 	SIPPort                uint16
@@ -129,6 +131,12 @@ func (r *reader) webCallFields(w *WebCall) fields {
 		"webhook":         secret("webhook", &w.Webhook),
 		"webhook_secret":  secret("webhook_secret", &w.WebhookSecret),
 
+		"smtp_server":   secret("smtp_server", &w.SMTP.Server), // a pasted URL may have a password
+		"smtp_from":     parsed(r, "webcall.smtp_from", &w.SMTP.From, "write an address such as web@example.org", emailAddress),
+		"smtp_user":     secret("smtp_user", &w.SMTP.User),
+		"smtp_password": secret("smtp_password", &w.SMTP.Password),
+		"smtp_ca":       parsed(r, "webcall.smtp_ca", &w.SMTP.CA, "write a path such as /etc/bellwether/mail-ca.pem", directory(4000)),
+
 		"server":    parsed(r, "webcall.server", &w.Server, `write a host, such as pbx.example.org or "10.0.0.5:5061;transport=tls"`, ParseSIPServer),
 		"sip_port":  port("sip_port", &w.SIPPort, 1),
 		"sip_ca":    parsed(r, "webcall.sip_ca", &w.SIPCA, "write a path such as /etc/bellwether/pbx-ca.pem", directory(4000)),
@@ -141,6 +149,16 @@ func (r *reader) webCallFields(w *WebCall) fields {
 		"rtp_ports": parsed(r, "webcall.rtp_ports", &w.RTPPorts, "write a range such as 20000-29999", portRange),
 		"codecs":    wordList(parsed(r, "webcall.codecs", &w.Codecs, "write some of "+strings.Join(offer.Codecs(), ", "), codecs)),
 	}
+}
+
+// listenerKeys are those that Reloaded leaves as they are.
+var listenerKeys = []string{"address", "public_address", "port", "balancer_port", "tls", "sip_port", "rtp_ports"}
+
+// Reloaded returns the settings after a reload that has read next.
+func (w *WebCall) Reloaded(next WebCall) WebCall {
+	next.Address, next.PublicAddress, next.Port, next.BalancerPort = w.Address, w.PublicAddress, w.Port, w.BalancerPort
+	next.TLS, next.TLSIfPublic, next.SIPPort, next.RTPPorts = w.TLS, w.TLSIfPublic, w.SIPPort, w.RTPPorts
+	return next
 }
 
 func (w *WebCall) values() []value {
@@ -156,11 +174,12 @@ func (w *WebCall) values() []value {
 		{"max_calls", w.MaxCalls}, {"visitor_calls", w.VisitorCalls}, {"visitor_rate", w.VisitorRate},
 		{"turn", list(w.TURN)}, {"turn_secret", masked(w.TURNSecret)},
 		{"webhook", Alarms{Webhook: w.Webhook}.hook()}, {"webhook_secret", masked(w.WebhookSecret)},
+		{"smtp_server", w.SMTP.Server}, {"smtp_from", w.SMTP.From}, {"smtp_user", w.SMTP.User}, {"smtp_password", masked(w.SMTP.Password)}, {"smtp_ca", w.SMTP.CA},
 		{"server", w.Server}, {"sip_port", w.SIPPort}, {"sip_ca", w.SIPCA}, {"user", w.User}, {"auth_user", w.AuthUser},
 		{"domain", w.Domain}, {"password", masked(w.Password)}, {"register", w.Register}, {"headers", list(w.Headers)},
 		{"rtp_ports", w.RTPPorts}, {"codecs", list(w.Codecs)},
 	} {
-		all = append(all, value{key: "webcall." + v.key, value: fmt.Sprint(v.value)})
+		all = append(all, value{key: "webcall." + v.key, value: fmt.Sprint(v.value), live: !slices.Contains(listenerKeys, v.key)})
 	}
 	return all
 }
@@ -180,6 +199,7 @@ func (r *reader) checkWebCall(c *Config) {
 		problem("visitor_secret", fmt.Sprintf("has %d bytes, fewer than %d", len(w.VisitorSecret), minSecret), "write the output of: openssl rand -hex 32")
 	}
 	w.checkWebhook(problem)
+	w.checkSMTP(problem)
 	if len(w.TURN) > 0 && w.TURNSecret == "" {
 		problem("turn", "needs webcall.turn_secret", "write the static-auth-secret of the TURN server")
 	}
@@ -316,4 +336,17 @@ func codecs(s string) (all []string, err error) {
 		return nil, errors.New("has no audio codec")
 	}
 	return all, nil
+}
+
+// CheckFiles returns why a file that the keys name is not usable.
+func (w *WebCall) CheckFiles() error {
+	for _, f := range [][2]string{{"webcall.sip_ca", w.SIPCA}, {"webcall.smtp_ca", w.SMTP.CA}} {
+		if f[1] == "" {
+			continue
+		}
+		if _, err := webcall.ReadCA(f[0], f[1]); err != nil {
+			return err
+		}
+	}
+	return nil
 }

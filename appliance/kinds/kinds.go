@@ -26,7 +26,7 @@ func All(current func() *config.Config) []role.Kind {
 		}, cx.HSS), newRx(cfg)),
 		cx.ICSCF(icscf.Config{Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases}),
 		scscf.Kind(scscfConfig(current), cx.HSS),
-		webCall(cfg),
+		webCall(current),
 		voicemail(cfg),
 		pn(cfg),
 	}

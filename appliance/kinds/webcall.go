@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"os"
+	"sync/atomic"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/sipcert"
@@ -15,7 +16,23 @@ import (
 	"bellwether/media/webcall/webhook"
 )
 
-func webCall(cfg *config.Config) role.Kind {
+func webCall(current func() *config.Config) role.Kind {
+	type converted struct {
+		from *config.Config
+		webcall.Config
+	}
+	var last atomic.Pointer[converted]
+	return webcall.Kind(func() webcall.Config {
+		cfg, c := current(), last.Load()
+		if c == nil || c.from != cfg {
+			c = &converted{cfg, webCallConfig(cfg)}
+			last.Store(c)
+		}
+		return c.Config
+	})
+}
+
+func webCallConfig(cfg *config.Config) webcall.Config {
 	w := cfg.WebCall
 	c := webcall.Config{
 		Node: cfg.Node.Name, Address: cfg.WebCallAddress(), PublicAddress: w.PublicAddress,
@@ -26,9 +43,9 @@ func webCall(cfg *config.Config) role.Kind {
 		TURN: w.TURN, TURNSecret: w.TURNSecret,
 		SIP: webcall.SIP{
 			Port: w.SIPPort, Server: cfg.WebCallServer(), Transport: w.Server.Transport, CA: w.SIPCA,
-			User: w.User, AuthUser: w.AuthUser, Domain: w.Domain, Password: w.Password, Register: w.Register, Headers: w.Headers,
+			User: w.User, AuthUser: w.AuthUser, Domain: w.Domain, Password: w.Password, Register: w.Register,
 		},
-		RTPLow: w.RTPPorts.Low, RTPHigh: w.RTPPorts.High, Codecs: w.Codecs,
+		RTPLow: w.RTPPorts.Low, RTPHigh: w.RTPPorts.High, Codecs: w.Codecs, Headers: w.Headers, SMTP: w.MailServer(), SMTPCA: w.SMTP.CA,
 	}
 	if w.Webhook != "" {
 		key, _ := webhook.ParseSecret(w.WebhookSecret) // the configuration has checked it
@@ -48,7 +65,7 @@ func webCall(cfg *config.Config) role.Kind {
 			return keeper.Config()
 		}
 	}
-	return webcall.Kind(c)
+	return c
 }
 
 // readOnly lets sipcert read the certificate that the leader has ordered.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"os/signal"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +17,21 @@ import (
 // restartsFrom names, in the environment, the program that a service manager starts
 // whenever the node has stopped.
 const restartsFrom = "BELLWETHER_RESTARTS_FROM"
+
+// restartSignal stops a node that a service manager starts again at once: RestartKillSignal of the unit.
+const restartSignal = syscall.SIGINT
+
+// watchRestart returns what reports, once the node stops, whether that is for a restart.
+func watchRestart() (restarting func() bool) {
+	received := make(chan os.Signal, 1)
+	if os.Getenv(restartsFrom) != "" {
+		signal.Notify(received, restartSignal)
+	}
+	return func() bool {
+		signal.Stop(received) // which waits for the delivery
+		return len(received) > 0
+	}
+}
 
 // installation implements backend.Installation.
 type installation struct {
@@ -68,4 +84,4 @@ func (in *installation) run(ctx context.Context, args ...string) (string, error)
 	return string(out), err
 }
 
-func (in *installation) Restart() error { return syscall.Kill(in.main, syscall.SIGTERM) }
+func (in *installation) Restart() error { return syscall.Kill(in.main, restartSignal) }

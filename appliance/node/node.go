@@ -52,11 +52,12 @@ type Node struct {
 	File    string    // configuration
 	Log     io.Writer // where log lines go
 
-	level     slog.LevelVar
-	log       *slog.Logger
-	reloading sync.Mutex
-	appliers  []func(*config.Config)        // guarded by reloading
-	current   atomic.Pointer[config.Config] // what applies now: the start's, with what reloads changed
+	level      slog.LevelVar
+	log        *slog.Logger
+	restarting func() bool // see watchRestart
+	reloading  sync.Mutex
+	appliers   []func(*config.Config)        // guarded by reloading
+	current    atomic.Pointer[config.Config] // what applies now: the start's, with what reloads changed
 }
 
 // load reads the configuration, the identity and makes the logger.
@@ -101,6 +102,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	n.restarting = watchRestart()
 	release, err := once(cfg)
 	if err != nil {
 		return err
@@ -116,7 +118,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	if err := cmp.Or(os.RemoveAll(frontproc.StartedFile(cfg)), os.RemoveAll(cfg.StoppingFile())); err != nil {
 		return fmt.Errorf("clear node.run_dir: %w", err)
 	}
-	ctx, finish, err := followAddress(ctx, cfg)
+	ctx, finish, err := followAddress(ctx, cfg, n.current.Load)
 	if err != nil {
 		return err
 	}
@@ -312,6 +314,9 @@ func (n *Node) reload() (applied, pending []config.Change, err error) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	next, err := config.Load(n.File)
+	if err == nil {
+		err = next.WebCall.CheckFiles()
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -322,7 +327,7 @@ func (n *Node) reload() (applied, pending []config.Change, err error) {
 	now.SIP.T1 = next.SIP.T1
 	now.SIP.MinExpires, now.SIP.MaxExpires, now.SIP.DefaultExpires = next.SIP.MinExpires, next.SIP.MaxExpires, next.SIP.DefaultExpires
 	now.SIP.SessionExpires, now.SIP.MinSE = next.SIP.SessionExpires, next.SIP.MinSE
-	now.HEP, now.Backup = next.HEP, next.Backup
+	now.HEP, now.Backup, now.WebCall = next.HEP, next.Backup, now.WebCall.Reloaded(next.WebCall)
 	n.level.Set(now.Log.Level)
 	n.current.Store(&now)
 	for _, apply := range n.appliers {

@@ -16,7 +16,7 @@ import (
 
 // followAddress locates a standalone node. Its context ends when the node needs another address,
 // and finish then returns why: whoever runs the node starts it again.
-func followAddress(ctx context.Context, cfg *config.Config) (_ context.Context, finish func() error, err error) {
+func followAddress(ctx context.Context, cfg *config.Config, current func() *config.Config) (_ context.Context, finish func() error, err error) {
 	if err := webproxy.Locate(ctx, cfg); err != nil || !webproxy.Automatic(cfg) {
 		return ctx, func() error { return nil }, err
 	}
@@ -26,7 +26,7 @@ func followAddress(ctx context.Context, cfg *config.Config) (_ context.Context, 
 		defer cancel()
 		admin := api.New(cfg.AdminSocket())
 		defer admin.Close()
-		changed <- webproxy.Watch(ctx, cfg, func() bool {
+		changed <- webproxy.Watch(ctx, current, func() bool {
 			ctx, cancel := context.WithTimeout(ctx, time.Second)
 			defer cancel()
 			status, err := admin.WebCalls(ctx)
@@ -36,9 +36,9 @@ func followAddress(ctx context.Context, cfg *config.Config) (_ context.Context, 
 	return ctx, func() error { cancel(); return <-changed }, nil
 }
 
-// beforeStop hands the node's work over. Nobody would continue the calls of a standalone node.
+// beforeStop hands the node's work over. Only its own restart would continue the calls of a standalone node.
 func (n *Node) beforeStop(cfg *config.Config) {
-	if cfg.Standalone {
+	if cfg.Standalone && !n.restarting() {
 		admin := api.New(cfg.AdminSocket())
 		defer admin.Close()
 		if err := errors.Join(os.WriteFile(cfg.StoppingFile(), nil, 0o600), webproxy.HangUp(admin)); err != nil {

@@ -28,6 +28,9 @@ type AgentGroup struct {
 	Hours      string `json:"hours,omitempty"`       // such as "mon-fri 09:00-17:00; sat 10:00-12:00"; "": all day, every day
 	Timezone   string `json:"timezone,omitempty"`    // of the hours and the closed days, such as Europe/Berlin
 	ClosedDays string `json:"closed_days,omitempty"` // such as "12-25, 2027-08-01..2027-08-14"
+
+	Confirm bool     `json:"confirm,omitempty"` // an agent accepts each call by pressing 1
+	Email   []string `json:"email,omitempty"`   // addresses that get the visitors' messages
 }
 
 // Strategies lists the strategies by which a caller is given an agent, the default first.

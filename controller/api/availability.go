@@ -35,3 +35,13 @@ func (s WebCallStatus) AvailabilityOf(group string) GroupAvailability {
 	}
 	return GroupAvailability{}
 }
+
+// OriginRefusal describes a WebProxy.RefusedOrigin, or is "".
+func (s WebCallStatus) OriginRefusal() string {
+	for _, p := range s.Proxies {
+		if p.RefusedOrigin != "" {
+			return "The site " + p.RefusedOrigin + " shows the widget, and may not call; if it is yours, add it to webcall.origins"
+		}
+	}
+	return ""
+}

@@ -23,6 +23,8 @@ type Ban struct {
 	Until     time.Time    `json:"until,omitzero"` // zero: until it is removed
 	Reason    string       `json:"reason,omitempty"`
 	Hits      uint64       `json:"hits"` // messages and connections that it refused, on the nodes that answered
+
+	Web bool `json:"web,omitempty"` // as in NewBan
 }
 
 // BanList is what is banned and allowed: first what operators did, then what
@@ -39,12 +41,17 @@ type NewBan struct {
 	Seconds int64        `json:"seconds,omitempty"` // that it lasts; 0: until it is removed
 	Reason  string       `json:"reason,omitempty"`
 	Force   bool         `json:"force,omitempty"` // ban even everybody, or a node of the cluster
+
+	Web bool `json:"web,omitempty"` // refuse only web calls and visitors' messages, and no phone
 }
 
 // Check reports the first thing that makes b unfit to be stored.
 func (b NewBan) Check() error {
 	if err := checkPrefix(b.Prefix); err != nil {
 		return err
+	}
+	if b.Web && b.Allow {
+		return Errorf(Invalid, "an allowance cannot be only for web visitors").Advise("give one of --allow and --web")
 	}
 	if b.Seconds < 0 || b.Seconds > MaxBanSeconds {
 		return Errorf(Invalid, "a ban duration of %d seconds is out of range", b.Seconds).Advise("give at most ten years, or no duration")

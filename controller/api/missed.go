@@ -39,6 +39,8 @@ type MissedCall struct {
 	Group string    `json:"group"`
 	Agent string    `json:"agent,omitempty"` // of a direct call
 
+	Address string `json:"address,omitempty"` // as in WebCall
+
 	// As the visitor gave them.
 	Name    string       `json:"name,omitempty"`
 	Number  string       `json:"number,omitempty"`

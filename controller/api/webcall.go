@@ -59,6 +59,10 @@ type WebProxy struct {
 	MessagesOff bool   `json:"messages_off,omitempty"` // by the configuration
 
 	Webhook WebhookStatus `json:"webhook,omitzero"` // zero without webcall.webhook
+	Mail    WebhookStatus `json:"mail,omitzero"`    // the same of the e-mails; zero if no group has an address
+
+	// RefusedOrigin is a site that has loaded the widget within the last hour, and may not call.
+	RefusedOrigin string `json:"refused_origin,omitempty"`
 }
 
 // WebCall is a visitor's call. From and Subject are what the visitor typed.
@@ -82,6 +86,8 @@ type WebCall struct {
 	NoSoundFrom string `json:"no_sound_from,omitempty"`
 	// DroppedFrom is the address and port of packets that are dropped while the agent's are missing.
 	DroppedFrom string `json:"dropped_from,omitempty"`
+
+	Address string `json:"address,omitempty"` // of the visitor; of IPv6, the /64
 }
 
 // Agent is a member of one or more agent groups.

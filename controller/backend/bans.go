@@ -56,7 +56,7 @@ func (s *Backend) Bans(ctx context.Context) (api.BanList, error) {
 }
 
 func ban(b state.Ban) api.Ban {
-	out := api.Ban{Prefix: b.Prefix, Allow: b.Allow, Since: time.Unix(b.Since, 0).UTC(), Reason: b.Reason}
+	out := api.Ban{Prefix: b.Prefix, Allow: b.Allow, Web: b.Web, Since: time.Unix(b.Since, 0).UTC(), Reason: b.Reason}
 	if b.Until != 0 {
 		out.Until = time.Unix(b.Until, 0).UTC()
 	}
@@ -70,7 +70,7 @@ func (s *Backend) AddBan(ctx context.Context, n api.NewBan) (api.Ban, error) {
 			return api.Ban{}, err
 		}
 	}
-	b := state.Ban{Prefix: n.Prefix, Allow: n.Allow, Since: time.Now().Unix(), Reason: n.Reason}
+	b := state.Ban{Prefix: n.Prefix, Allow: n.Allow, Web: n.Web, Since: time.Now().Unix(), Reason: n.Reason}
 	if n.Seconds > 0 {
 		b.Until = b.Since + n.Seconds
 	}
@@ -80,6 +80,8 @@ func (s *Backend) AddBan(ctx context.Context, n api.NewBan) (api.Ban, error) {
 	what := "ban add"
 	if b.Allow {
 		what = "ban add --allow"
+	} else if b.Web {
+		what = "ban add --web"
 	}
 	detail := b.Reason
 	if b.Until != 0 {
@@ -95,6 +97,17 @@ func (s *Backend) harmful(r api.NewBan) error {
 	force := fmt.Sprintf("to do it anyway: 'bellwether ban add %s --force'", p)
 	if r.Allow {
 		force = fmt.Sprintf("to do it anyway: 'bellwether ban add %s --allow --force'", p)
+	} else if r.Web {
+		force = fmt.Sprintf("behind a reverse proxy, set webcall.trusted_proxies; to do it anyway: 'bellwether ban add %s --web --force'", p)
+	}
+	for b := range s.cfg.Controller.State().Bans() {
+		switch {
+		case !r.Web || b.Web || b.Ended(time.Now()):
+		case b.Allow && b.Prefix.Contains(p.Addr()):
+			return api.Errorf(api.Conflict, "%s is allowed, so no ban applies to it", short(b.Prefix)).Advise("see 'bellwether ban list'")
+		case b.Prefix == p:
+			return api.Errorf(api.Conflict, "%s is banned from everything already", short(p)).Advise("see 'bellwether ban list'")
+		}
 	}
 	switch {
 	case p.IsValid() && p.Bits() < 8: // two halves are the whole

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"context"
+	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/missed"
@@ -28,3 +29,6 @@ func (s *Backend) Missed() api.MissedCallSource { return s.missed }
 
 // MissedOpen returns the number of missed web calls that are not done, or nil if it is not known.
 func (s *Backend) MissedOpen() *int { return s.missed.Open() }
+
+// OldestMessage is missed.List.OldestMessage.
+func (s *Backend) OldestMessage() time.Time { return s.missed.OldestMessage() }

@@ -3,12 +3,14 @@ package backend
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/service/hours"
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/mediaserver/email"
 )
 
 // WebCalls returns the web-call proxies with their calls, and the agents.
@@ -71,7 +73,12 @@ func (s *Backend) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace b
 		return err
 	}
 	optional := ""
-	for _, field := range [][2]string{{"voicemail", g.Voicemail}, {"hours", g.Hours}, {"closed days", g.ClosedDays}, {"time zone", g.Timezone}} {
+	if g.Confirm {
+		optional = ", confirm"
+	}
+	for _, field := range [][2]string{
+		{"voicemail", g.Voicemail}, {"e-mail", strings.Join(g.Email, " ")}, {"hours", g.Hours}, {"closed days", g.ClosedDays}, {"time zone", g.Timezone},
+	} {
 		if field[1] != "" {
 			optional += ", " + field[0] + " " + field[1]
 		}
@@ -112,6 +119,12 @@ func checkAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
 				Advise("write one such as sip:1000@pbx.example.org")
 		}
 		g.Voicemail = uri
+	}
+	g.Email = slices.Compact(slices.Sorted(slices.Values(strings.Fields(strings.Join(g.Email, " ")))))
+	for _, address := range g.Email {
+		if err := email.CheckAddress(address); err != nil {
+			return g, state.Command{}, api.Errorf(api.Invalid, "%v", err)
+		}
 	}
 	g.Hours, g.Timezone, g.ClosedDays = joinLines(g.Hours), hours.ZoneName(joinLines(g.Timezone)), joinLines(g.ClosedDays)
 	if _, err := hours.Parse(g.Hours, g.Timezone, g.ClosedDays); err != nil {

@@ -19,6 +19,6 @@ func (s *Backend) noteWebhooks(ctx context.Context, v *plan.View, r api.PlanRequ
 		v.WebhookPending[g.Home] = g.Kind == state.WebCall && g.Serving != ""
 	}
 	for _, p := range s.cfg.Monitor.WebProxies(ctx, role.Ask) {
-		v.WebhookPending[p.Worker] = p.Webhook.Pending > 0
+		v.WebhookPending[p.Worker] = p.Webhook.Pending+p.Mail.Pending > 0
 	}
 }

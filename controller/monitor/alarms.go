@@ -249,6 +249,9 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = append(out, mon.hssRefusals.alarms(seen.Reports, now)...)
 	out = append(out, diameterAlarms(seen.Reports)...)
 	out = append(out, mon.webProxies.alarms(now, mon.cfg.Controller.State())...)
+	if st := mon.cfg.Controller.State(); hasWebProxy(st) {
+		out = append(out, expiryAlarms(now, keepDays(st), mon.cfg.OldestMessage())...)
+	}
 	out = append(out, trunkAlarms(mon.cfg.Controller.State(), mon.trunks.get(now))...)
 	out = append(out, AccessAlarms(mon.access.of(mon.cfg.Controller.State()), dialplan.Sites{}, out)...)
 	out = append(out, serviceAlarms(mon.cfg.Controller.State())...)

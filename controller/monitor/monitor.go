@@ -63,6 +63,8 @@ type Config struct {
 	HookFailure func() string
 	// MissedOpen returns the number of open missed web calls, or nil.
 	MissedOpen func() *int
+	// OldestMessage returns the time of the oldest open message as of the last MissedOpen, or zero.
+	OldestMessage func() time.Time
 	// Upgrading returns the node whose turn it is to restart for an upgrade, or "".
 	Upgrading func() string
 	// Renewed returns when each worker process last renewed its lease with this node.

@@ -16,6 +16,7 @@ import (
 
 const (
 	webProxyInterval = 2 * time.Second
+	missedPolls      = 15               // of the proxies, for one of the missed calls
 	sipServerGrace   = 30 * time.Second // for a restart of the SIP server
 )
 
@@ -59,6 +60,10 @@ func (w *webProxies) alarms(now time.Time, st *state.State) (out []api.Alarm) {
 			out = append(out, alarm.WebhookFailing.Alarm(worker.ID, worker.Node,
 				fmt.Sprintf("the webhook at %s is %s; pending events of proxy %s: %d", s.Host, s.State(), worker.ID, s.Pending)))
 		}
+		if s := p.Mail; s.Error != "" {
+			out = append(out, alarm.WebCallMailFailing.Alarm(worker.ID, worker.Node,
+				fmt.Sprintf("visitors' messages are not mailed: %s; pending at proxy %s: %d", s.Error, worker.ID, s.Pending)))
+		}
 		if failure := sipFailure(p.WebProxy); failure != "" && now.Sub(p.failingSince) >= sipServerGrace {
 			out = append(out, alarm.WebCallServerDown.Alarm(worker.ID, worker.Node, fmt.Sprintf("web-call proxy %s: %s", worker.ID, failure)))
 		}
@@ -70,7 +75,10 @@ func (w *webProxies) alarms(now time.Time, st *state.State) (out []api.Alarm) {
 }
 
 func (mon *Monitor) pollWebProxies(ctx context.Context) {
-	for {
+	for polls := 0; ; polls++ {
+		if polls%missedPolls == 1 && hasWebProxy(mon.cfg.Controller.State()) {
+			mon.cfg.MissedOpen() // for Config.OldestMessage
+		}
 		select {
 		case <-ctx.Done():
 			return

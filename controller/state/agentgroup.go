@@ -26,6 +26,8 @@ func Strategies() []string { return []string{LongestIdle, RoundRobin, Linear, Ri
 // MaxAgents is the largest number of agents in a group.
 const MaxAgents = 64
 
+const maxGroupEmail = 5
+
 // AgentGroup is a list of SIP agents that visitors of a web page may call. Its JSON
 // names are stored.
 type AgentGroup struct {
@@ -45,6 +47,9 @@ type AgentGroup struct {
 	Hours      string `json:"hours,omitempty"`       // such as "mon-fri 09:00-17:00; sat 10:00-12:00"; "": all day, every day
 	Timezone   string `json:"timezone,omitempty"`    // of the hours and the closed days, such as Europe/Berlin
 	ClosedDays string `json:"closed_days,omitempty"` // such as "12-25, 2027-08-01..2027-08-14"
+
+	Confirm bool     `json:"confirm,omitempty"` // an agent accepts each call by pressing 1
+	Email   []string `json:"email,omitempty"`   // addresses that get the visitors' messages
 }
 
 // NewAgentGroup returns a group with the default settings.
@@ -56,7 +61,7 @@ func NewAgentGroup(name string, agents ...string) AgentGroup {
 }
 
 // Put returns the command that stores the group, or why the group is invalid. The
-// syntax of the agents' URIs and of the opening hours is the caller's to check. internal are
+// syntax of the agents' URIs, the addresses and the opening hours is the caller's to check. internal are
 // the marks of its targets.
 func (g AgentGroup) Put(internal ...string) (Command, error) {
 	if len(g.Name) > 64 {
@@ -73,6 +78,7 @@ func (g AgentGroup) Put(internal ...string) (Command, error) {
 		value, low, high int
 	}{
 		{"the number of agents", len(g.Agents), 1, MaxAgents},
+		{"the number of e-mail addresses", len(g.Email), 0, maxGroupEmail},
 		{"the number of calls per agent", g.CallsPerAgent, 1, 10_000},
 		{"the ring time in seconds", g.RingSeconds, 1, 170},
 		{"the wrap-up time in seconds", g.WrapUpSeconds, 0, 600},
@@ -125,10 +131,20 @@ func (s *State) InternalAgents(group string) Names {
 // HoursVersion is the first Version whose proxies keep to an agent group's opening hours.
 const HoursVersion = 4
 
-// hasHours reports whether s stores an agent group with a field of HoursVersion.
-func (s *Set) hasHours() bool {
+// VisitorsVersion is the first Version with AgentGroup.Confirm, AgentGroup.Email and Ban.Web.
+const VisitorsVersion = 5
+
+// since returns the first Version that applies s, which may be nil, and what of it needs a later one than 1.
+func (s *Set) since() (version int, what string) {
 	var g AgentGroup
-	return strings.HasPrefix(s.Name, agentGroupSetting) && json.Unmarshal([]byte(s.Value), &g) == nil && g.Hours+g.Timezone+g.ClosedDays != ""
+	switch {
+	case s == nil || !strings.HasPrefix(s.Name, agentGroupSetting) || json.Unmarshal([]byte(s.Value), &g) != nil:
+	case g.Confirm || len(g.Email) > 0:
+		return VisitorsVersion, "an agent group with --confirm or --email"
+	case g.Hours+g.Timezone+g.ClosedDays != "":
+		return HoursVersion, "an agent group with opening hours"
+	}
+	return 1, ""
 }
 
 // RemoveAgentGroup returns the command that removes a group.

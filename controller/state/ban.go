@@ -15,6 +15,7 @@ type Ban struct {
 	Since  int64        `cbor:"s" json:"since"`           // Unix seconds
 	Until  int64        `cbor:"u,omitempty" json:"until"` // Unix seconds; 0: it does not end by itself
 	Reason string       `cbor:"r,omitempty" json:"reason,omitempty"`
+	Web    bool         `cbor:"w,omitempty" json:"web,omitempty"` // only web calls and visitors' messages are refused
 }
 
 // Ended reports whether the ban is over.

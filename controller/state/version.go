@@ -44,8 +44,11 @@ func (c *Command) Since() int {
 		return SMSVersion
 	case c.PutServices != nil, c.RemoveExternal != nil && c.RemoveExternal.Permanent:
 		return ServicesVersion
-	case c.Set != nil && c.Set.hasHours():
-		return HoursVersion
+	case c.Set != nil:
+		version, _ := c.Set.since()
+		return version
+	case c.PutBan != nil && c.PutBan.Web:
+		return VisitorsVersion
 	case c.PutProfile != nil:
 		return ProfileVersion
 	case c.PutExternal != nil, c.RemoveExternal != nil, c.PutRemoteServer != nil:
@@ -91,8 +94,8 @@ func (c *Command) CheckVersions(need int, versions map[string]int) *Error {
 	if c.PutWorker != nil {
 		what = fmt.Sprintf("worker %s of kind %s", c.PutWorker.ID, c.PutWorker.Kind)
 	}
-	if c.Set != nil && c.Set.hasHours() {
-		what = "an agent group with opening hours"
+	if _, setting := c.Set.since(); setting != "" {
+		what = setting
 	}
 	var advice []string
 	if older {

@@ -18,6 +18,11 @@ func Criteria(st *state.State, identity string) ifc.List {
 	return merge(Sources(st, identity))
 }
 
+// ServesUnregistered reports whether an application server may want a request to an identity that is not registered.
+func ServesUnregistered(st *state.State, identity string) bool {
+	return slices.ContainsFunc(Criteria(st, identity), (*ifc.Criterion).ServesUnregistered)
+}
+
 func merge(sources iter.Seq2[*state.Profile, ifc.List]) (all ifc.List) {
 	for _, list := range sources {
 		all = all.Merge(list)

@@ -1,11 +1,8 @@
 package hss
 
 import (
-	"slices"
-
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/aka"
-	"bellwether/cscf/hss/ifc"
 )
 
 // Config is what an embedded HSS works with.
@@ -105,7 +102,7 @@ func (e *Embedded) LocationInfo(q LocationInfo, reply func(LocationInfoAnswer, e
 		return
 	}
 	server, ok := s.Assignment(state.SCSCF, sub.IMPI)
-	if !ok && (id.Barred || !slices.ContainsFunc(Criteria(s, q.IMPU), (*ifc.Criterion).ServesUnregistered)) {
+	if !ok && (id.Barred || !ServesUnregistered(s, q.IMPU)) {
 		reply(LocationInfoAnswer{}, ErrIdentityNotRegistered)
 		return
 	}

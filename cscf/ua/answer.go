@@ -45,8 +45,8 @@ func (s *Session) receiveOffer(r dialog.Request, d *dialog.Dialog) {
 	} else {
 		r.Respond(ok)
 	}
-	if identified {
-		call(s.cfg.Identified)
+	if identified && s.cfg.Identified != nil {
+		s.cfg.Identified(r.Message)
 	}
 	if offer.SDP != nil {
 		call(s.cfg.Negotiated)

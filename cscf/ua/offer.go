@@ -34,6 +34,7 @@ type negotiation struct {
 	earlyAnswer          Description // to it, in a reliable provisional response
 	failures             int         // in a row, but for glare
 	deferred             time.Duration
+	restored             bool // and no offer has been accepted since
 	backoff              Timeout
 }
 
@@ -87,7 +88,10 @@ func (s *Session) modify(m *sipmsg.Message) {
 				s.cfg.Transport.Send(ack, nil)
 			}
 		}
-		switch s.offering = s.offering && !invite; {
+		if invite {
+			s.offering, s.state.Inviting = false, 0
+		}
+		switch {
 		case s.state.Phase == Ended:
 		case r.Status() >= 300:
 			s.modifyFailed(r, newOffer)
@@ -103,11 +107,11 @@ func (s *Session) modified(r dialog.Response, invite, newOffer bool) {
 	if negotiated && !s.setAnswer(answer) {
 		return
 	}
-	s.failures, s.deferred = 0, 0
+	s.failures, s.deferred, s.restored = 0, 0, false
 	s.state.Timer.Granted(r.Message)
 	s.restartTimer()
-	if s.identify(r.Message, &s.state.Dialog) {
-		call(s.cfg.Identified)
+	if identified := s.identify(r.Message, &s.state.Dialog); identified && s.cfg.Identified != nil {
+		s.cfg.Identified(r.Message)
 	}
 	if s.save(); negotiated {
 		call(s.cfg.Negotiated)
@@ -116,7 +120,8 @@ func (s *Session) modified(r dialog.Response, invite, newOffer bool) {
 }
 
 func (s *Session) modifyFailed(r dialog.Response, newOffer bool) {
-	status, delay := r.Status(), GlareDelay(s.state.Caller)
+	// A successor goes first, since the peer would repeat its own INVITE to the former address.
+	status, delay := r.Status(), GlareDelay(s.state.Caller && !s.restored)
 	if status == 422 {
 		s.state.Timer.raise(r.Message)
 	}

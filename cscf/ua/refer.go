@@ -69,7 +69,7 @@ func (r Referral) AddTo(invite *sipmsg.Message) {
 func (r Referral) Report(notify *sipmsg.Message, status int) {
 	subscription := "terminated;reason=noresource"
 	if status < 200 {
-		subscription = "active;expires=300"
+		subscription = "active;expires=180"
 	}
 	notify.Add(sipmsg.Event, fmt.Sprint("refer;id=", r.CSeq))
 	notify.AddNamed("Subscription-State", subscription)

@@ -48,7 +48,7 @@ func (s *Session) State() State {
 // Restore continues a session that was answered, as after a failover. It repeats the 2xx, ACK,
 // NOTIFY or BYE that may not have left. Reinvite then tells the peer the new media address.
 func (s *Session) Restore(st State) {
-	s.state = st
+	s.state, s.restored = st, true
 	s.state.Dialog.CSeq += cseqJump
 	switch {
 	case st.Phase == Early, st.Phase >= Ended:
@@ -60,6 +60,9 @@ func (s *Session) Restore(st State) {
 		s.cfg.Transport.Send(s.cfg.Account.ACK(&st.Dialog, st.Dialog.CSeq), nil)
 	case st.Phase == Answered, st.Success != nil:
 		s.restoreSuccess()
+	}
+	if st.Inviting != 0 { // without it a peer that has answered refuses further offers, and hangs up
+		s.cfg.Transport.Send(s.cfg.Account.ACK(&st.Dialog, st.Inviting), nil)
 	}
 	if st.Referring {
 		s.awaitReferral()
@@ -213,6 +216,9 @@ func (s *Session) newResponse(request *sipmsg.Message, status int) *sipmsg.Messa
 // responses. done gets the request as it was last sent and the final response; for an INVITE each 2xx.
 func (s *Session) exchange(d *dialog.Dialog, m *sipmsg.Message, challenges int, done func(*sipmsg.Message, dialog.Response)) {
 	if d == &s.state.Dialog {
+		if m.Method() == "INVITE" {
+			s.state.Inviting, _ = m.CSeq()
+		}
 		s.save() // for the CSeq
 	}
 	var reliable Provisionals

@@ -220,7 +220,7 @@ func TestASuccessorContinuesTheSession(t *testing.T) {
 			w.want("200", "200")
 			w.request("ACK", "")
 			w.failOver()
-			w.want("INVITE", "INVITE")
+			w.want("INVITE", "ACK", "INVITE")
 		},
 		"it acknowledges the 2xx to its predecessor's re-INVITE": func(w *world) {
 			w.accept()
@@ -243,7 +243,7 @@ func TestASuccessorContinuesTheSession(t *testing.T) {
 			w.respond("NOTIFY", 200, "")
 			w.failOver()
 			w.wait(0)
-			w.want("INVITE")
+			w.want("ACK", "INVITE")
 		},
 		"it gets the result of a REFER": func(w *world) {
 			w.accept()

@@ -79,7 +79,7 @@ type Config struct {
 	// Negotiated follows each later offer that was answered.
 	Negotiated func()
 	// Identified reports that an UPDATE, a re-INVITE or the 2xx to one has changed Session.Party.
-	Identified func()
+	Identified func(*sipmsg.Message)
 	// Request answers a request with a method of Allow.
 	Request func(r dialog.Request)
 	// Refer returns the status for a REFER. After 202, Session.Notify is due.
@@ -132,7 +132,8 @@ type State struct {
 	Timer     Timer         `cbor:"4,keyasint,omitzero"`
 	Referring bool          `cbor:"5,keyasint,omitempty"` // the peer carries out our REFER
 	Party     Party         `cbor:"9,keyasint,omitzero"`
-	NotifyDue Outcome       `cbor:"10,keyasint,omitzero"` // the last NOTIFY for the peer's REFER, until its response
+	NotifyDue Outcome       `cbor:"10,keyasint,omitzero"`  // the last NOTIFY for the peer's REFER, until its response
+	Inviting  uint32        `cbor:"11,keyasint,omitempty"` // the CSeq of our re-INVITE, until its final response
 
 	// Of a callee.
 	Branch    string `cbor:"6,keyasint,omitempty"` // of the first INVITE

@@ -2920,8 +2920,14 @@ components:
           type: integer
         closed_days:
           type: string
+        confirm:
+          type: boolean
         direct:
           type: boolean
+        email:
+          items:
+            type: string
+          type: array
         hours:
           type: string
         max_queue:
@@ -2972,8 +2978,14 @@ components:
           type: integer
         closed_days:
           type: string
+        confirm:
+          type: boolean
         direct:
           type: boolean
+        email:
+          items:
+            type: string
+          type: array
         hours:
           type: string
         max_queue:
@@ -3378,6 +3390,8 @@ components:
         until:
           format: date-time
           type: string
+        web:
+          type: boolean
       required:
         - prefix
         - since
@@ -5102,6 +5116,8 @@ components:
       type: object
     MissedCall:
       properties:
+        address:
+          type: string
         agent:
           type: string
         call_id:
@@ -5227,6 +5243,8 @@ components:
           description: The duration. By default the ban lasts until it is removed.
           format: int64
           type: integer
+        web:
+          type: boolean
       type: object
     NewIFC:
       additionalProperties: false
@@ -7524,6 +7542,8 @@ components:
       type: object
     WebCall:
       properties:
+        address:
+          type: string
         agent:
           type: string
         call_id:
@@ -7656,6 +7676,8 @@ components:
         loss_percent:
           format: double
           type: number
+        mail:
+          $ref: '#/components/schemas/WebhookStatus'
         messages_off:
           type: boolean
         mos:
@@ -7682,6 +7704,8 @@ components:
           format: int64
           minimum: 0
           type: integer
+        refused_origin:
+          type: string
         registration:
           type: string
         resumed:

@@ -13,8 +13,8 @@ import (
 
 // public returns the address that stands for a local one towards a peer.
 func (u *UA) public(local, peer netip.Addr) netip.Addr {
-	if u.cfg.Public != nil && !state.IsPrivate(peer) {
-		if public := u.cfg.Public(local); public.IsValid() && public.Is4() == local.Is4() {
+	if u.config().Public != nil && !state.IsPrivate(peer) {
+		if public := u.config().Public(local); public.IsValid() && public.Is4() == local.Is4() {
 			return public
 		}
 	}
@@ -24,7 +24,7 @@ func (u *UA) public(local, peer netip.Addr) netip.Addr {
 // advertise returns a message as a peer is to see it: beyond a 1:1 NAT, with the public address
 // in Via, Contact and SDP.
 func (u *UA) advertise(m *sipmsg.Message, peer netip.Addr) *sipmsg.Message {
-	local, headers := u.cfg.Account.Addr, []sipmsg.Header{sipmsg.Contact}
+	local, headers := u.config().Account.Addr, []sipmsg.Header{sipmsg.Contact}
 	if via, _ := m.TopVia(); m.IsRequest() { // a CANCEL may have the Via of another node
 		local, _ = sipmsg.URI{Host: via.Host, Port: via.Port}.HostPort()
 		headers = append(headers, sipmsg.ViaHeader)

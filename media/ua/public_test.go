@@ -12,9 +12,10 @@ func TestOnlyAPublicPeerIsToldThePublicAddress(t *testing.T) {
 	at := func(addr string) dialog.Account {
 		return dialog.Account{User: "web", Domain: "pbx.test", Addr: netip.MustParseAddrPort(addr)}
 	}
-	u := &UA{cfg: Config{Account: at("10.0.0.1:7060"), Public: func(local netip.Addr) netip.Addr {
+	u := &UA{}
+	u.cfg.Store(&Config{Account: at("10.0.0.1:7060"), Public: func(local netip.Addr) netip.Addr {
 		return netip.AddrFrom4([4]byte{203, 0, 113, local.As4()[3]})
-	}}}
+	}})
 	d := u.Account().New("call", "", "sip:alice@pbx.test")
 	invite := u.Account().Request(&d, "INVITE")
 	invite.SetBody("application/sdp", []byte("o=- 1 1 IN IP4 10.0.0.1\r\nc=IN IP4 10.0.0.1\r\n"))

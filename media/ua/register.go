@@ -42,7 +42,7 @@ func (u *UA) Do(ctx context.Context, d *dialog.Dialog, m *sipmsg.Message) (dialo
 		case <-ctx.Done():
 			return dialog.Response{}, ctx.Err()
 		case r := <-final:
-			if m = u.cfg.Account.Authorize(d, m, r.Message); m == nil || challenges == dialog.MaxChallenges {
+			if m = u.config().Account.Authorize(d, m, r.Message); m == nil || challenges == dialog.MaxChallenges {
 				return r, nil
 			}
 		}
@@ -52,7 +52,7 @@ func (u *UA) Do(ctx context.Context, d *dialog.Dialog, m *sipmsg.Message) (dialo
 // refresh sends a REGISTER or SUBSCRIBE, again with a longer interval after a 423.
 func (u *UA) refresh(ctx context.Context, d *dialog.Dialog, method string, expires *time.Duration, add func(*sipmsg.Message)) (dialog.Response, error) {
 	for {
-		m := u.cfg.Account.Request(d, method)
+		m := u.config().Account.Request(d, method)
 		m.Add(sipmsg.Expires, strconv.Itoa(int(expires.Seconds())))
 		add(m)
 		r, err := u.Do(ctx, d, m)
@@ -83,7 +83,7 @@ var (
 func (u *UA) refusal(r dialog.Response) error {
 	switch {
 	case !r.Source.IsValid():
-		return fmt.Errorf("%s %w: %s", cmp.Or(u.cfg.Proxy, "the server"), ErrUnreachable, r.Reason())
+		return fmt.Errorf("%s %w: %s", cmp.Or(u.config().Proxy, "the server"), ErrUnreachable, r.Reason())
 	case r.Status() == 401 || r.Status() == 407:
 		return fmt.Errorf("the server answers %d %s; %w", r.Status(), dialog.Text(r.Reason(), 80), ErrCredentials)
 	case r.Status() == 403: // which has other causes, too
@@ -104,7 +104,7 @@ func seconds(text string, otherwise time.Duration) time.Duration {
 // Register keeps the account registered until ctx ends, and then removes the
 // binding. report gets the result of each attempt.
 func (u *UA) Register(ctx context.Context, report func(error)) {
-	account := u.cfg.Account
+	account := u.config().Account
 	d := account.New(rand.Text(), "", account.AOR())
 	account.Retarget(&d, "sip:"+account.Domain)
 	expires, retry := askExpires, minRetry

@@ -66,7 +66,7 @@ func (u *UA) cancels(m *sipmsg.Message) (target, bool) {
 }
 
 func (o *outgoing) unsent(err error) dialog.Response {
-	o.u.cfg.Log.Debug("send a SIP request", "method", o.m.Method(), "call_id", o.m.CallID(), "err", err)
+	o.u.config().Log.Debug("send a SIP request", "method", o.m.Method(), "call_id", o.m.CallID(), "err", err)
 	return failure(o.m, err)
 }
 
@@ -143,7 +143,7 @@ func (o *outgoing) await(tx *sip.ClientTx, at target, others []target) {
 			if r.Status() < 200 && o.m.Method() == "INVITE" {
 				cancel()
 			}
-			o.u.sendTo(at, o.u.cfg.Account.Dismiss(o.m, r.Message)...)
+			o.u.sendTo(at, o.u.config().Account.Dismiss(o.m, r.Message)...)
 			return
 		}
 		failed := !ringing.Load() && (r.Status() == 503 || !r.Source.IsValid())

@@ -24,7 +24,7 @@ func bySRV(t *testing.T, transport sipmsg.Transport, service, proxy string, port
 	}
 	dns.Zone(zone)
 	u, timeouts := listen(t, nil, nil), make(chan func(), 16)
-	u.cfg.Proxy, u.cfg.Account.Transport, u.servers.DNS = proxy, transport, dns.Resolver
+	u.config().Proxy, u.config().Account.Transport, u.servers.DNS = proxy, transport, dns.Resolver
 	u.after = func(_ time.Duration, fn func()) *time.Timer {
 		timeouts <- fn
 		return time.NewTimer(0)
@@ -126,8 +126,8 @@ func TestTLSChecksTheNameAndNotTheSRVTarget(t *testing.T) {
 	}
 	for name, want := range map[string]int{"example.com": 200, "other.test": 503} {
 		u, _ := bySRV(t, sipmsg.TLS, "_sips._tcp", name, ports...)
-		u.cfg.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
-		u.cfg.TLS.RootCAs.AddCert(web.Certificate())
+		u.config().TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		u.config().TLS.RootCAs.AddCert(web.Certificate())
 		_, responses := sendNew(u, "REGISTER")
 		if want == 200 {
 			respond(next(t, requests), 200)

@@ -47,8 +47,8 @@ func (u *UA) locate(m *sipmsg.Message) (servers []target, err error) {
 	}
 	route, _ := m.TopRoute()
 	next := cmp.Or(route.URI, m.RequestURI())
-	if u.cfg.Proxy != "" && (m.ToTag() == "" || u.cfg.Account.Pinned) {
-		next = "sip:" + u.cfg.Proxy
+	if cfg := u.config(); cfg.Proxy != "" && (m.ToTag() == "" || cfg.Account.Pinned) && (cfg.Direct == nil || !cfg.Direct(m.RequestURI())) {
+		next = "sip:" + cfg.Proxy
 	}
 	uri, err := sipmsg.ParseURI(next)
 	if err != nil {
@@ -58,7 +58,7 @@ func (u *UA) locate(m *sipmsg.Message) (servers []target, err error) {
 	if err != nil {
 		return nil, err
 	}
-	own := u.cfg.Account.Addr.Addr().Unmap()
+	own := u.config().Account.Addr.Addr().Unmap()
 	if addrs = slices.DeleteFunc(addrs, func(a netip.AddrPort) bool { return !own.IsUnspecified() && a.Addr().Is4() != own.Is4() }); len(addrs) == 0 {
 		return nil, fmt.Errorf("%s has no address of the IP version of %s", uri.Host, own)
 	}
@@ -78,8 +78,8 @@ func (u *UA) locate(m *sipmsg.Message) (servers []target, err error) {
 
 // IsServer reports whether a host is one of the outbound proxy's.
 func (u *UA) IsServer(host netip.Addr) bool {
-	uri, _ := sipmsg.ParseURI("sip:" + u.cfg.Proxy)
-	addrs, _ := u.servers.Servers(uri, u.cfg.Account.Transport) // none without a proxy
+	uri, _ := sipmsg.ParseURI("sip:" + u.config().Proxy)
+	addrs, _ := u.servers.Servers(uri, u.config().Account.Transport) // none without a proxy
 	return slices.ContainsFunc(addrs, func(a netip.AddrPort) bool { return a.Addr() == host })
 }
 
@@ -127,7 +127,7 @@ func (u *UA) layersFor(s target, transport sipmsg.Transport, inDialog bool) (lay
 		if len(u.byName) >= maxTLSNames {
 			return l, errors.New("too many names are reached by TLS")
 		}
-		config := cmp.Or(u.cfg.TLS, new(tls.Config)).Clone()
+		config := cmp.Or(u.config().TLS, new(tls.Config)).Clone()
 		config.ServerName = strings.Clone(s.name)
 		l = u.newLayers(config)
 		u.byName[config.ServerName] = l
@@ -142,5 +142,5 @@ func (u *UA) layersFor(s target, transport sipmsg.Transport, inDialog bool) (lay
 func (u *UA) allLayers() []layers {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return slices.Collect(maps.Values(u.byName))
+	return slices.AppendSeq(append([]layers{u.layers}, u.retired...), maps.Values(u.byName))
 }

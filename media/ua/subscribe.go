@@ -56,7 +56,7 @@ func (u *UA) Subscribe(ctx context.Context, s Subscription) {
 
 // subscribe runs one subscription and returns why it ended.
 func (u *UA) subscribe(ctx context.Context, s Subscription) error {
-	d := u.cfg.Account.New(rand.Text(), "", s.URI)
+	d := u.config().Account.New(rand.Text(), "", s.URI)
 	sub := &subscriber{Subscription: s, localTag: d.LocalTag, terminated: make(chan struct{}, 1)}
 	u.mu.Lock()
 	u.subscribers[d.CallID] = sub

@@ -17,8 +17,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +28,7 @@ import (
 	"github.com/emiago/sipgo/sip"
 	"golang.org/x/net/netutil"
 
+	"bellwether/controller/machine"
 	"bellwether/cscf/report/trace"
 	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/sipmsg"
@@ -53,6 +56,9 @@ type Config struct {
 	Proxy   string         // host[:port] of the outbound proxy; "": requests go to their Request-URI
 	TLS     *tls.Config    // nil: the system's roots
 	DNS     locate.DNS     // nil: the system's
+	Machine machine.Machine
+	// Direct, if not nil, selects the Request-URIs that are reached without Proxy.
+	Direct func(uri string) bool
 	// Public, if not nil, returns the address of a local one beyond a 1:1 NAT, or zero.
 	Public func(local netip.Addr) netip.Addr
 	// Admit, if not nil, selects the sources whose datagrams are read. No TCP connection
@@ -71,7 +77,7 @@ type Config struct {
 type UA struct {
 	layers // of the sockets
 
-	cfg           Config
+	cfg           atomic.Pointer[Config]
 	servers       locate.Cache
 	after         func(time.Duration, func()) *time.Timer
 	ctx           context.Context
@@ -85,7 +91,8 @@ type UA struct {
 	mu          sync.Mutex
 	last        map[string]chan struct{}  // by Call-ID: closed when the last queued message has left
 	invites     map[string]*outgoing      // by branch
-	byName      map[string]layers         // for TLS; "": those of the sockets
+	byName      map[string]layers         // for TLS; "": for addresses
+	retired     []layers                  // of an earlier Config.TLS
 	byAddr      map[netip.AddrPort]layers // that last reached an address by TLS
 	sources     map[netip.AddrPort]bool
 	peers       map[netip.Addr]bool
@@ -95,13 +102,13 @@ type UA struct {
 }
 
 // bind opens one port for both protocols. For port 0 it looks for one that is free for both.
-func bind(addr netip.AddrPort) (*net.TCPListener, *net.UDPConn, error) {
+func bind(m machine.Machine, addr netip.AddrPort) (net.Listener, machine.UDPConn, error) {
 	for tries := 1; ; tries++ {
-		udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(addr))
+		udp, err := m.BindUDP(addr)
 		if err != nil {
 			return nil, nil, err
 		}
-		tcp, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(udp.LocalAddr().(*net.UDPAddr).AddrPort()))
+		tcp, err := m.Listen(net.ListenConfig{}, "tcp", udp.LocalAddr().String())
 		if err == nil {
 			return tcp, udp, nil
 		}
@@ -113,20 +120,21 @@ func bind(addr netip.AddrPort) (*net.TCPListener, *net.UDPConn, error) {
 
 // Listen opens the sockets of a user agent.
 func Listen(cfg Config) (*UA, error) {
-	tcp, udp, err := bind(cfg.Account.Addr)
+	tcp, udp, err := bind(cfg.Machine, cfg.Account.Addr)
 	if err != nil {
 		return nil, fmt.Errorf("open the SIP port: %w", err)
 	}
 	cfg.Account.Addr = netip.AddrPortFrom(cfg.Account.Addr.Addr(), tcp.Addr().(*net.TCPAddr).AddrPort().Port())
 	ctx, cancel := context.WithCancel(context.Background())
 	u := &UA{
-		cfg: cfg, ctx: ctx, cancelTimeout: transactionTimeout, last: map[string]chan struct{}{}, invites: map[string]*outgoing{},
+		ctx: ctx, cancelTimeout: transactionTimeout, last: map[string]chan struct{}{}, invites: map[string]*outgoing{},
 		sources: map[netip.AddrPort]bool{}, peers: map[netip.Addr]bool{}, subscribers: map[string]*subscriber{},
 		reregister: make(chan struct{}, 1), registerNow: make(chan struct{}, 1),
 	}
-	u.servers.DNS, u.after, u.layers = cfg.DNS, time.AfterFunc, u.newLayers(cfg.TLS)
-	u.byName, u.byAddr = map[string]layers{"": u.layers}, map[netip.AddrPort]layers{}
-	socket := &socket{UDPConn: udp, admit: u.admit, reading: make(chan struct{})}
+	u.cfg.Store(&cfg)
+	u.servers.DNS, u.after, u.layers = cfg.DNS, time.AfterFunc, u.newLayers(nil)
+	u.byName, u.byAddr = map[string]layers{}, map[netip.AddrPort]layers{}
+	socket := &socket{UDPConn: udp, admit: u.admit, closed: cancel, reading: make(chan struct{})}
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = u.transport.ServeUDP(socket) })
 	wg.Go(func() {
@@ -153,8 +161,27 @@ func Listen(cfg Config) (*UA, error) {
 	return u, nil
 }
 
+func (u *UA) config() *Config { return u.cfg.Load() }
+
+// SetServer replaces Account, but for its Addr, and Proxy, Direct and TLS by those of cfg. Dialogs
+// keep their connections. A Register or Subscribe that runs must be ended first.
+func (u *UA) SetServer(cfg Config) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	next := *u.config()
+	if next.TLS != cfg.TLS {
+		u.retired = slices.AppendSeq(u.retired, maps.Values(u.byName))
+		clear(u.byName)
+	}
+	cfg.Account.Addr = next.Account.Addr
+	next.Account, next.Proxy, next.Direct, next.TLS = cfg.Account, cfg.Proxy, cfg.Direct, cfg.TLS
+	u.cfg.Store(&next)
+	u.refused.Store(false)
+	u.wrongPassword.Store(false)
+}
+
 // Account returns the account, with the port that is bound.
-func (u *UA) Account() dialog.Account { return u.cfg.Account }
+func (u *UA) Account() dialog.Account { return u.config().Account }
 
 // Close closes the sockets. Requests in progress end with 503.
 func (u *UA) Close() error { return u.close() }
@@ -170,8 +197,9 @@ func (u *UA) closeLate() {
 
 // socket drops the datagrams of sources that are not admitted.
 type socket struct {
-	*net.UDPConn
+	machine.UDPConn
 	admit   func(netip.AddrPort) bool
+	closed  func() // keeps sipgo from opening another socket
 	once    sync.Once
 	reading chan struct{}
 }
@@ -180,10 +208,18 @@ func (s *socket) ReadFrom(b []byte) (int, net.Addr, error) {
 	s.once.Do(func() { close(s.reading) })
 	for {
 		n, from, err := s.ReadFromUDPAddrPort(b)
+		if errors.Is(err, net.ErrClosed) {
+			s.closed()
+		}
 		if err != nil || s.admit(from) {
 			return n, net.UDPAddrFromAddrPort(from), err
 		}
 	}
+}
+
+func (s *socket) WriteTo(b []byte, addr net.Addr) (int, error) {
+	to := addr.(*net.UDPAddr).AddrPort()
+	return s.WriteToUDPAddrPort(b, netip.AddrPortFrom(to.Addr().Unmap(), to.Port()))
 }
 
 // peersOnly closes the connections of hosts that were never sent a request, so that
@@ -202,7 +238,7 @@ func (l peersOnly) Accept() (net.Conn, error) {
 		l.u.mu.Lock()
 		known := l.u.peers[c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()]
 		l.u.mu.Unlock()
-		if known && l.u.cfg.Admit == nil {
+		if known && l.u.config().Admit == nil {
 			return c, nil
 		}
 		_ = c.Close()
@@ -210,8 +246,8 @@ func (l peersOnly) Accept() (net.Conn, error) {
 }
 
 func (u *UA) admit(source netip.AddrPort) bool {
-	if u.cfg.Admit != nil {
-		return u.cfg.Admit(netip.AddrPortFrom(source.Addr().Unmap(), source.Port()))
+	if u.config().Admit != nil {
+		return u.config().Admit(netip.AddrPortFrom(source.Addr().Unmap(), source.Port()))
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -273,9 +309,9 @@ func (u *UA) start(m *sipmsg.Message, to target) (*sip.ClientTx, error) {
 	}
 	request.SetTransport(transport.String())
 	request.SetDestination(to.addr.String())
-	request.Laddr.IP = u.cfg.Account.Addr.Addr().AsSlice()
+	request.Laddr.IP = u.config().Account.Addr.Addr().AsSlice()
 	if transport == sipmsg.UDP {
-		request.Laddr.Port = int(u.cfg.Account.Addr.Port())
+		request.Laddr.Port = int(u.config().Account.Addr.Port())
 	}
 	ctx, cancel := context.WithTimeout(u.ctx, dialTimeout)
 	defer cancel()
@@ -378,7 +414,7 @@ func (u *UA) receive(request *sip.Request, tx *sip.ServerTx) {
 		})
 	}}
 	if !u.notified(received) {
-		u.cfg.Handle(received)
+		u.config().Handle(received)
 	}
 }
 
@@ -405,8 +441,8 @@ func convert(request *sip.Request, m *sipmsg.Message) *sip.Response {
 }
 
 func (u *UA) trace(raw []byte, transport string, remote netip.AddrPort, sent bool) {
-	if u.cfg.Trace != nil {
+	if u.config().Trace != nil {
 		t, _ := sipmsg.ParseTransport(transport)
-		u.cfg.Trace(&trace.Message{At: time.Now(), Transport: t, Local: u.cfg.Account.Addr, Remote: remote, Raw: raw}, sent)
+		u.config().Trace(&trace.Message{At: time.Now(), Transport: t, Local: u.config().Account.Addr, Remote: remote, Raw: raw}, sent)
 	}
 }

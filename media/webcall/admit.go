@@ -46,6 +46,9 @@ type admission struct {
 func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *claims) (admission, *refusal) {
 	a := admission{Params: call.Params{ID: cdr.NewID(), From: m.From, Subject: m.Subject, Video: m.Video, Visitor: network(from.address)}}
 	a.Page, a.Fields, a.TextOnly, a.PageCall = m.Page, m.Fields, !m.Audio && !m.Video && m.SDP == "", m.Call
+	if a.Address = from.address; isBanned(st, a.Address) {
+		return a, refuse(403, "the visitor's address is banned")
+	}
 	if ticket != nil {
 		a.once = append(a.once, *ticket)
 	} else if from.foreign != "" {
@@ -76,9 +79,10 @@ func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *c
 	case visitor.Group != "" && visitor.Group != g.Name:
 		return a, refuse(403, "the visitor token is for another group")
 	}
-	a.Group, a.Agent, a.Voicemail = g.Name, agent, g.Voicemail
-	_, a.Closed = closedUntil(g, time.Now())
-	a.Ring, a.MaxWait = time.Duration(g.RingSeconds)*time.Second, time.Duration(g.WaitSeconds)*time.Second
+	t := c.targetOf(st, g, time.Now())
+	a.Group, a.Agent, a.Voicemail, a.Confirm, a.Closed = t.Name, agent, t.Voicemail, t.Confirm, t.closed
+	a.Cluster, a.Hunts = t.cluster, t.hunts && !a.TextOnly // a chat cannot go to a mailbox
+	a.Ring, a.MaxWait = time.Duration(t.RingSeconds)*time.Second, time.Duration(t.WaitSeconds)*time.Second
 	return a, nil
 }
 
@@ -106,7 +110,7 @@ func refuseOrigin(origin string) *refusal {
 // dialPlanOf is that of the proxy's own cluster, which knows the agents that are gone.
 func dialPlanOf(st *state.State) reach.Call {
 	domain, _ := st.Setting(state.DomainSetting)
-	return reach.Call{State: st, Domain: domain}
+	return reach.Call{State: st, Domain: domain, Now: time.Now()}
 }
 
 // network names a visitor by address. One subscriber has a whole /64.

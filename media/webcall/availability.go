@@ -30,7 +30,7 @@ type readiness struct {
 func (g *group) readiness() readiness {
 	r := readiness{Messages: g.takesMessages() == nil}
 	if sockets := g.node.sockets.Load(); sockets != nil {
-		r.Outage = sockets.probe.outage()
+		r.Outage = g.node.outage(g.env.State(), sockets)
 	}
 	return r
 }
@@ -71,12 +71,11 @@ func bestOf(st *state.State, reported map[state.GroupID]readiness) readiness {
 
 // of decides what visitors see of a group, or of one agent of it. The result has
 // no Availability if that is not known.
-func (av availability) of(g state.AgentGroup, agent string, now time.Time) api.GroupAvailability {
+func (av availability) of(g target, agent string) api.GroupAvailability {
 	a := api.GroupAvailability{Name: g.Name}
-	opens, closed := closedUntil(g, now)
 	switch expected := av.Groups[g.Name][agent]; {
-	case closed:
-		a.Availability, a.Opens = api.GroupClosed, opens
+	case g.closed:
+		a.Availability, a.Opens = api.GroupClosed, g.opens
 	case av.Outage != "":
 		a.Availability, a.Reason = api.GroupAway, av.Outage
 	case expected == agents.NoAgent:
@@ -94,8 +93,9 @@ func (av availability) of(g state.AgentGroup, agent string, now time.Time) api.G
 // groupAvailabilities lists the agent groups, if the group has the dispatcher.
 func (g *group) groupAvailabilities() (all []api.GroupAvailability) {
 	if av, err := g.availability(); err == nil {
-		for _, group := range g.env.State().AgentGroups() {
-			all = append(all, av.of(group, "", time.Now()))
+		st := g.env.State()
+		for _, group := range st.AgentGroups() {
+			all = append(all, av.of(g.node.cfg().targetOf(st, group, time.Now()), ""))
 		}
 	}
 	return all

@@ -70,7 +70,7 @@ func (c *twoProxies) Query(ctx context.Context, id state.GroupID, q []byte) ([]b
 // site returns a function that gets /config with a query, and a header if one is given.
 func (c *twoProxies) site() func(query string, header ...string) pageConfig {
 	cfg := Config{Origins: []string{"https://shop.test"}, BalancerURL: "https://call.test/"}
-	s := site{cfg: cfg, state: c.State, query: c.Query, cache: &availabilityCache{}, log: slog.New(slog.DiscardHandler)}
+	s := site{cfg: func() Config { return cfg }, state: c.State, query: c.Query, cache: &availabilityCache{}, log: slog.New(slog.DiscardHandler)}
 	return func(query string, header ...string) (body pageConfig) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "https://n1.test:8090/config?"+query, nil)
 		if header != nil {

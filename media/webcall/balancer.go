@@ -26,10 +26,11 @@ const (
 
 // balancer redirects pages to proxies. Every front process has one.
 type balancer struct {
-	cfg     Config
+	cfg     func() Config
 	cluster role.Cluster
 
 	mu      sync.Mutex
+	policy  balance.Policy // of counts
 	counts  *balance.Balancer
 	proxies map[server]*liveness
 }
@@ -46,15 +47,17 @@ type liveness struct {
 }
 
 // balance is role.Kind.Front.
-func (c Config) balance(ctx context.Context, cluster role.Cluster) error {
+func (n *node) balance(ctx context.Context, cluster role.Cluster) error {
+	c := n.cfg()
 	if c.BalancerPort == 0 {
 		<-ctx.Done()
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	b := &balancer{cfg: c, cluster: cluster, counts: balance.New(c.Policy, rand.New(rand.NewPCG(rand.Uint64(), 0)))}
-	l, err := site{cfg: c, log: cluster.Log(), state: cluster.State, handle: b.handle, query: cluster.Query}.listen(ctx, c.BalancerPort)
+	b := &balancer{cfg: n.cfg, cluster: cluster}
+	b.followPolicy()
+	l, err := site{cfg: n.cfg, log: cluster.Log(), state: cluster.State, handle: b.handle, query: cluster.Query}.listen(ctx, c.BalancerPort)
 	if err != nil {
 		return fmt.Errorf("open webcall.balancer_port: %w", err)
 	}
@@ -63,11 +66,21 @@ func (c Config) balance(ctx context.Context, cluster role.Cluster) error {
 	wg.Go(func() { b.listenToOthers(ctx) })
 	wg.Go(func() {
 		for b.poll(ctx); sleep(ctx, pollInterval); {
+			b.followPolicy()
 			b.poll(ctx)
 		}
 	})
 	l.run(ctx)
 	return nil
+}
+
+// followPolicy begins to count anew if the policy has changed.
+func (b *balancer) followPolicy() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if policy := b.cfg().Policy; b.counts == nil || policy != b.policy {
+		b.policy, b.counts = policy, balance.New(policy, rand.New(rand.NewPCG(rand.Uint64(), 0)))
+	}
 }
 
 // candidates returns the proxies that take new calls, and forgets the others.
@@ -173,7 +186,7 @@ func (b *balancer) handle(c *conn, m protocol.Message) {
 			c.send(protocol.Message{Type: protocol.Error, Call: m.Call, Code: 503, Reason: "the call is not served now", Ref: m.Seq})
 		}
 	default:
-		if _, r := b.cfg.admit(st, c, m, nil); r != nil {
+		if _, r := b.cfg().admit(st, c, m, nil); r != nil {
 			c.reject(m, r)
 		} else if id, ok := b.pick(); ok && redirect(b.cluster.State(), c, m, id) {
 			b.cluster.Broadcast(binary.BigEndian.AppendUint32(nil, id))

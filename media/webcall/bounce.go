@@ -39,7 +39,7 @@ func (c *chatRouter) bounce(r dialog.Request, b bounce) {
 // sendBounce answers BounceQuery. Only a sender at the proxy's server is told.
 func (n *node) sendBounce(ctx context.Context, b bounce) bool {
 	s := n.sockets.Load()
-	if s == nil || !s.ua.IsServer(b.To.Source) || sipua.UserOf(b.To.URI) == n.cfg.SIP.User || !n.mayBounce(b.To.URI) {
+	if s == nil || !s.ua.IsServer(b.To.Source) || sipua.UserOf(b.To.URI) == s.account.Load().User || !n.mayBounce(b.To.URI) {
 		return false
 	}
 	d := s.ua.Account().New(rand.Text(), "", b.To.URI)

@@ -71,13 +71,14 @@ func (c *checker) start(ctx context.Context, what check.Check) {
 }
 
 func (g *group) newCheck(q api.WebCheckQuery, sockets *sockets) check.Check {
-	cfg, account := g.node.cfg, sockets.ua.Account()
+	cfg, account := g.node.cfg(), sockets.ua.Account()
 	if q.Echo != "" && !strings.Contains(q.Echo, ":") {
 		q.Echo = "sip:" + strings.ReplaceAll(q.Echo, "#", "%23") + "@" + account.Domain
 	}
 	return check.Check{
-		WebCheckQuery: q, Phone: testPhone{g, sockets}, Server: cfg.SIP.Server, Account: account.AOR(),
-		Groups: g.env.State().AgentGroups(), Calls: q.Caller == g.env.Group.Home, Webhook: g.webhook,
+		WebCheckQuery: q, Phone: testPhone{g, sockets}, Server: sockets.account.Load().Server, Account: account.AOR(),
+		Groups: g.env.State().AgentGroups(), Own: cfg.ownAgents(g.env.State()), Calls: q.Caller == g.env.Group.Home,
+		Webhook: g.webhook, Mail: g.mail,
 		Site: check.Site{
 			URL: cfg.endpoint().Page, BalancerURL: cfg.BalancerURL, BalancerPort: cfg.BalancerPort, Origins: cfg.Origins, TURN: len(cfg.TURN) > 0,
 			Address: cfg.Address, Media: netip.AddrPortFrom(cmp.Or(cfg.PublicAddress, cfg.Address), cfg.Port), TLS: cfg.TLS != nil, Trial: cfg.Trial,
@@ -144,7 +145,7 @@ func (s site) tellForwarded(w http.ResponseWriter, r *http.Request) {
 	case r.Header.Get(check.ForwardedHeader) == "":
 	case r.Header.Get("X-Forwarded-For") == "":
 		w.Header().Set(check.ForwardedHeader, check.ForwardedAbsent)
-	case s.cfg.trusts(s.cfg.peer(socketOf(r))):
+	case s.cfg().trusts(s.cfg().peer(socketOf(r))):
 		w.Header().Set(check.ForwardedHeader, check.ForwardedTrusted)
 	default:
 		w.Header().Set(check.ForwardedHeader, check.ForwardedUntrusted)

@@ -22,7 +22,7 @@ func TestASuccessorKnowsThatAQueueAnswersFirst(t *testing.T) {
 	store := ha.Memory()
 	defer func() { _ = store.Close() }()
 	serve := func() *group {
-		r, err := Kind(Config{}).Start(role.Env{
+		r, err := Kind(func() Config { return Config{} }).Start(role.Env{
 			Host: fixedHost{st: newTwoProxies(t, state.NewAgentGroup("sales", queue)).st}, Store: store, Serving: func() bool { return false },
 			Do: func(_ string, fn func(*transaction.Layer, error)) { fn(nil, nil) },
 		})

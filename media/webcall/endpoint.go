@@ -83,10 +83,10 @@ func TLSHosts(st *state.State) (hosts []string) {
 }
 
 // publish keeps the node's endpoint in the cluster state until ctx ends.
-func (c Config) publish(ctx context.Context, p role.Process) {
-	value, _ := json.Marshal(c.endpoint()) // of strings
-	set := &state.Set{Name: state.WebCallNodeSetting + c.Node, Value: string(value)}
+func (n *node) publish(ctx context.Context, p role.Process) {
 	for {
+		value, _ := json.Marshal(n.cfg().endpoint()) // of strings
+		set := &state.Set{Name: state.WebCallNodeSetting + n.cfg().Node, Value: string(value)}
 		if stored, _ := p.State().Setting(set.Name); stored != set.Value {
 			attempt, cancel := context.WithTimeout(ctx, 3*time.Second)
 			_, _ = p.Propose(attempt, state.Command{Set: set}) // until it is there

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/role"
 	"bellwether/ha"
@@ -34,8 +35,10 @@ type group struct {
 	restored atomic.Bool // each of them has its session
 	wake     chan struct{}
 	arbiter  arbiter
-	webhook  *webhook.Queue // nil without webcall.webhook
+	webhook  *webhook.Queue
+	mail     *webhook.Queue
 	checker  checker
+	bansOf   *state.State // see endBannedCalls
 
 	started, redirected, answered, refused, resumed atomic.Uint64
 
@@ -43,13 +46,14 @@ type group struct {
 	talked    map[string][]time.Duration // for the next report
 	directory agents.Directory
 	past      []pastCall // oldest first
+	refusal   refusedOrigin
 }
 
 // start is role.Kind.Start.
 func (n *node) start(env role.Env) (role.Role, error) {
 	g := &group{node: n, env: env, wake: make(chan struct{}, 1)}
 	g.ctx, g.stop = context.WithCancel(context.Background())
-	g.openWebhook()
+	g.openQueues()
 	var records []ha.Record
 	env.Store.Range(env.Group.ID, func(r ha.Record) bool {
 		if records = append(records, r); strings.HasPrefix(r.Key, callKey) {
@@ -66,9 +70,7 @@ func (n *node) start(env role.Env) (role.Role, error) {
 		if !g.restore(records) {
 			return
 		}
-		if n.cfg.SIP.Server != "" { // a phone that is called directly sees its own MESSAGE fail
-			go g.watchLosses()
-		}
+		go g.watchLosses()
 		g.report()
 	}()
 	return g, nil

@@ -82,10 +82,10 @@ func (s site) readMessage(w http.ResponseWriter, r *http.Request) (admittedMessa
 		return admittedMessage{}, refuse(400, "the body did not arrive whole within %v", handshakeTimeout)
 	}
 	from := &conn{address: s.visitor(r)}
-	if origin := r.Header.Get("Origin"); !s.cfg.allowedOrigin(origin, r.Host) {
+	if origin := r.Header.Get("Origin"); !s.cfg().allowedOrigin(origin, r.Host) {
 		from.foreign = origin
 	}
-	return s.cfg.admitMessage(s.state(), from, body)
+	return s.cfg().admitMessage(s.state(), from, body)
 }
 
 // forwardMessage tries the proxies in turn. Every port begins with the same one for a visitor, so

@@ -21,6 +21,7 @@ var unlistedLog = rate.Sometimes{First: 1, Interval: time.Minute}
 // entryOf returns what a call and a message have in common.
 func entryOf(kind cdr.MissedKind, p call.Params) cdr.Missed {
 	m := cdr.Missed{Kind: kind, Group: p.Group, Agent: p.Agent, PageCall: p.PageCall, Name: p.From, Subject: p.Subject, Page: p.PageURL()}
+	m.Address = addressOf(p.Address)
 	for _, f := range p.Fields {
 		m.Fields = append(m.Fields, cdr.Field(f))
 	}
@@ -30,20 +31,20 @@ func entryOf(kind cdr.MissedKind, p call.Params) cdr.Missed {
 // listIfMissed adds a call that has ended to the missed calls, unless an agent answered it.
 func (g *group) listIfMissed(c *call.Call, r cdr.Record) {
 	cause := c.Missed(r)
-	if cause == "" || g.env.Charge == nil {
+	if cause == "" || g.env.Charge == nil || isBanned(g.env.State(), c.Address) {
 		return
 	}
 	m := entryOf(cdr.MissedCall, c.Params)
 	m.ID, m.Time, m.CallID, m.Chat, m.Cause, m.Reason = r.ID, r.Start, r.CallID, c.TextOnly, cause, dialog.Text(r.Reason, 200)
 	waited := r.End.Sub(r.Start).Seconds()
-	if c.ByVoicemail {
+	if c.Answerer == call.Mailbox {
 		waited -= r.Duration
 	}
 	m.Waited, m.Text = round(max(0, waited)), c.UnansweredText()
 	why := ""
 	if err := g.env.Missed.Accepts(m.Kind); err != nil {
 		why = err.Error()
-	} else if !g.node.quota.takeCall(g.node.cfg, time.Now(), c.Visitor, m) {
+	} else if !g.node.quota.takeCall(g.node.cfg(), time.Now(), c.Visitor, m) {
 		why = "the visitor has reached the daily limit"
 	}
 	if why != "" {
@@ -51,6 +52,9 @@ func (g *group) listIfMissed(c *call.Call, r cdr.Record) {
 			g.env.Log.Warn("a missed web call has only its call record", "call_id", r.CallID, "reason", why)
 		})
 		return
+	}
+	if m.Text != "" { // a chat that nobody has answered
+		g.sendMail(m)
 	}
 	g.keepMissed(m, func(error) {})
 }
@@ -94,7 +98,7 @@ func (g *group) takesMessages() error { return g.env.Missed.Accepts(cdr.MissedMe
 func (g *group) storeMessage(m admittedMessage) messageReply {
 	quota := &g.node.quota
 	m.Entry.Time = time.Now()
-	w, fresh, refused := quota.takeMessage(g.node.cfg, m, g.takesMessages())
+	w, fresh, refused := quota.takeMessage(g.node.cfg(), m, g.takesMessages())
 	if refused != nil {
 		return replyOf(refused)
 	}
@@ -105,6 +109,7 @@ func (g *group) storeMessage(m admittedMessage) messageReply {
 				return
 			}
 			g.notify(messageEvent(m.Entry))
+			g.sendMail(m.Entry)
 			g.keepMissed(m.Entry, w.end)
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/role"
 	"bellwether/cscf/transaction"
@@ -22,12 +23,21 @@ func (f heldFiles) Write(m cdr.Missed, written func()) error {
 	return nil
 }
 
+// fixedState is a role.Host that has only a state.
+type fixedState struct {
+	role.Host
+	st *state.State
+}
+
+func (f fixedState) State() *state.State { return f.st }
+
 func TestAMessageIsConfirmedByTheFilesAndWrittenByASuccessor(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		store, files := ha.Memory(), make(heldFiles, 3)
 		defer func() { _ = store.Close() }()
 		serve := func() *group {
-			g := &group{node: &node{}, ctx: t.Context(), env: role.Env{
+			g := &group{node: &node{cfg: func() Config { return Config{} }}, ctx: t.Context(), env: role.Env{
+				Host:  fixedState{st: stateWithSales(t)},
 				Store: store, Missed: files, Serving: func() bool { return true },
 				Do: func(_ string, fn func(*transaction.Layer, error)) { fn(nil, nil) },
 			}}

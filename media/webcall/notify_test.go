@@ -17,10 +17,11 @@ func TestEachAnswerGetsItsEndAndEachLostVisitorIsMissed(t *testing.T) {
 		end  cdr.Record
 		want string
 	}{
-		{`{}`, answered, "[ended]"},
+		{`{"Answerer": "person", "Served": "2027-01-04T10:00:00Z"}`, answered, "[ended]"},
 		{`{}`, cdr.Record{Outcome: cdr.Refused, Status: 486}, "[missed busy]"},
-		{`{"ByVoicemail": true}`, answered, "[missed voicemail]"},
-		{`{"TextOnly": true, "Unanswered": [{"Type": "Text", "Body": "hello"}]}`, answered, "[missed abandoned hello][ended]"},
+		{`{"Answerer": "mailbox"}`, answered, "[missed voicemail]"},
+		{`{"Answerer": "queue", "Unanswered": [{"Type": "Text", "Body": "hello"}]}`, answered, "[missed abandoned hello]"},
+		{`{"Answerer": "queue", "Served": "2027-01-04T10:00:00Z"}`, answered, "[missed abandoned][ended]"},
 	} {
 		c, got := new(call.Call), ""
 		if err := json.Unmarshal([]byte(tt.call), c); err != nil {

@@ -14,19 +14,15 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/protocol"
 )
 
 // turnLifetime is how long the credentials for a TURN server are valid. A TURN server
 // checks them at each refresh, so it is longer than a call.
 const turnLifetime = 6 * time.Hour
-
-// originLog bounds what strangers can log.
-var originLog = rate.Sometimes{First: 1, Interval: time.Minute}
 
 // pageConfig is the body of GET /config. What is not known is left out.
 type pageConfig struct {
@@ -49,17 +45,17 @@ type iceServer struct {
 // config tells a page what it needs before a call. A site that may not call learns only that.
 func (s site) config(w http.ResponseWriter, r *http.Request) {
 	body := pageConfig{ICEServers: []iceServer{}}
-	if origin := r.Header.Get("Origin"); !s.cfg.allowedOrigin(origin, r.Host) {
+	if origin := r.Header.Get("Origin"); !s.cfg().allowedOrigin(origin, r.Host) {
 		body.Problem = refuseOrigin(origin).reason
-		originLog.Do(func() { s.log.Warn("a page has the widget, and may not call", "reason", body.Problem) })
+		originLog.Do(func() { s.reportOrigin(dialog.Text(origin, 100)) })
 	} else {
 		body.Problem = "there is no such agent group, or no such agent in a group with --direct"
 		st, q := s.state(), r.URL.Query()
 		if g, agent, ok := offered(st, protocol.Message{Group: cmp.Or(q.Get("group"), "default"), Agent: q.Get("agent")}); ok {
-			body = s.groupConfig(g, agent)
+			body = s.groupConfig(s.cfg().targetOf(st, g, time.Now()), agent)
 		}
 		// A browser sends no Origin to the page's own host.
-		body.ICEServers, body.Balancers = s.cfg.iceServers(), s.cfg.fallbacks(st, cmp.Or(origin, originOf(r.Referer())))
+		body.ICEServers, body.Balancers = s.cfg().iceServers(), s.cfg().fallbacks(st, cmp.Or(origin, originOf(r.Referer())))
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Access-Control-Allow-Origin", "*")
@@ -67,9 +63,9 @@ func (s site) config(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(body) // the visitor has left
 }
 
-func (s site) groupConfig(g state.AgentGroup, agent string) pageConfig {
+func (s site) groupConfig(g target, agent string) pageConfig {
 	av, current := s.availability()
-	a := av.of(g, agent, time.Now())
+	a := av.of(g, agent)
 	if a.Availability == api.GroupAway && !current {
 		a.Availability = "" // an old availability turns nobody away
 	}

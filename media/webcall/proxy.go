@@ -1,17 +1,12 @@
 package webcall
 
 import (
-	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,6 +32,8 @@ import (
 // Registering is api.WebProxy.Registration until the first response.
 const Registering = "no response yet"
 
+const registered = "registered"
+
 // sockets are the open ports of a node's proxy.
 type sockets struct {
 	ua           *ua.UA
@@ -45,7 +42,7 @@ type sockets struct {
 	destinations stream.Destinations
 	transcoder   *bridge.Transcoder
 	trace        func(m *trace.Message, sent bool)
-	probe        serverProbe
+	account      atomic.Pointer[account]
 	registration atomic.Value              // string, as api.WebProxy.Registration
 	registeredAt atomic.Pointer[time.Time] // of the last attempt
 }
@@ -54,15 +51,14 @@ type sockets struct {
 func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	cfg := n.cfg
+	cfg := n.cfg()
 	dscp := func() int { return p.State().Number(state.MediaDSCPSetting, state.DefaultDSCP) }
-	loops := udp.NewPool(udp.Processors(), udp.Options{Period: udp.DefaultPeriod, DSCP: dscp})
+	loops := udp.NewPool(udp.Processors(), udp.Options{Period: udp.DefaultPeriod, DSCP: dscp, Machine: p.Machine})
 	defer func() { err = errors.Join(err, loops.Close()) }()
 	s := &sockets{ports: stream.NewPorts(loops, cfg.Address, cfg.RTPLow, cfg.RTPHigh)}
 	s.destinations = stream.NewDestinations(cfg.Address, cfg.PublicAddress, p.State, p.Log)
 	s.transcoder = bridge.NewTranscoder(codec.ProcessBudget, p.Log)
 	defer s.transcoder.Close()
-	s.registration.Store("")
 	s.trace = func(m *trace.Message, sent bool) {
 		if worker := n.worker(p.State()); sent {
 			m.From = worker
@@ -78,12 +74,12 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	defer s.webrtc.Close()
 	n.moved()
 	n.chats.Store(newChatRouter(ctx, p))
-	if s.ua, err = n.openUA(p, s.trace); err != nil {
+	if err = n.openUA(p, s); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.ua.Close()) }()
 	handle := func(c *conn, m protocol.Message) { n.handle(p.State(), c, m) }
-	l, err := site{cfg: cfg, log: p.Log, state: p.State, handle: handle, query: p.Query, pageHide: n.pageHide(p.State)}.listen(ctx, cfg.Port)
+	l, err := site{cfg: n.cfg, log: p.Log, machine: p.Machine, state: p.State, handle: handle, query: p.Query, pageHide: n.pageHide(p.State)}.listen(ctx, cfg.Port)
 	if err != nil {
 		return fmt.Errorf("open webcall.port: %w", err)
 	}
@@ -93,62 +89,20 @@ func (n *node) serve(ctx context.Context, p role.Process) (err error) {
 	p.Log.Info("web calls are served", "url", cfg.endpoint().Page)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { cfg.publish(ctx, p) })
-	if cfg.SIP.Server != "" {
-		wg.Go(func() { s.probe.run(ctx, p.Log, s.ua.Account(), s.ua.Send) })
-	}
-	if cfg.SIP.Register {
-		s.registration.Store(Registering)
-		wg.Go(func() { n.register(ctx, p, s) })
-	}
+	wg.Go(func() { n.publish(ctx, p) })
+	wg.Go(func() { n.keepAccount(ctx, p, s) })
 	l.run(ctx)
 	return nil
-}
-
-func (n *node) openUA(p role.Process, trace func(*trace.Message, bool)) (*ua.UA, error) {
-	sip := n.cfg.SIP
-	addr := netip.AddrPortFrom(n.cfg.Address, sip.Port)
-	domain := cmp.Or(sip.Domain, hostOf(sip.Server), hostOf(addr.String()))
-	cfg := ua.Config{
-		Account: dialog.Account{User: sip.User, AuthUser: sip.AuthUser, Domain: domain, Password: sip.Password, Addr: addr},
-		Proxy:   sip.Server, Handle: n.request, Trace: trace, Log: p.Log,
-		Public: func(local netip.Addr) netip.Addr { return n.cfg.publicOf(p.State(), local) },
-	}
-	if sip.Server != "" {
-		cfg.Account.Transport = sip.Transport
-	}
-	if sip.CA != "" {
-		if info, err := os.Stat(sip.CA); err == nil && (!info.Mode().IsRegular() || info.Size() > 4<<20) {
-			return nil, fmt.Errorf("read webcall.sip_ca: %s is not a regular file of at most 4 MiB", sip.CA)
-		}
-		pem, err := os.ReadFile(sip.CA)
-		if err != nil {
-			return nil, fmt.Errorf("read webcall.sip_ca: %w", err)
-		}
-		cfg.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
-		if !cfg.TLS.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("read webcall.sip_ca: %s holds no PEM certificate", sip.CA)
-		}
-	}
-	return ua.Listen(cfg)
-}
-
-// hostOf returns host[:port] without the port. An IPv6 address keeps its brackets.
-func hostOf(hostPort string) string {
-	if i := strings.LastIndexByte(hostPort, ':'); i >= 0 {
-		return hostPort[:i]
-	}
-	return hostPort
 }
 
 // worker returns the first web-call worker of the node.
 func (n *node) worker(st *state.State) string {
 	for w := range st.Workers() {
-		if w.Node == n.cfg.Node && w.Kind == state.WebCall {
+		if w.Node == n.cfg().Node && w.Kind == state.WebCall {
 			return w.ID
 		}
 	}
-	return n.cfg.Node
+	return n.cfg().Node
 }
 
 // group returns a group that is ready for pages here, or nil.
@@ -189,7 +143,7 @@ func (n *node) handle(st *state.State, c *conn, m protocol.Message) {
 		n.resume(st, c, m)
 	default:
 		if r := n.begin(st, c, m); r != nil {
-			if g := n.group(open(st)[n.cfg.Node]); g != nil {
+			if g := n.group(open(st)[n.cfg().Node]); g != nil {
 				g.refused.Add(1)
 			}
 			c.reject(m, r)
@@ -200,7 +154,7 @@ func (n *node) handle(st *state.State, c *conn, m protocol.Message) {
 // begin starts a call, or returns why not.
 func (n *node) begin(st *state.State, c *conn, m protocol.Message) *refusal {
 	var ticket *claims
-	id := open(st)[n.cfg.Node]
+	id := open(st)[n.cfg().Node]
 	if m.Ticket != "" {
 		t, err := verify(keyFor(st, ticketUse), m.Ticket, jwt.WithExpirationRequired())
 		if err != nil {
@@ -208,21 +162,21 @@ func (n *node) begin(st *state.State, c *conn, m protocol.Message) *refusal {
 		}
 		ticket, id = &t, t.Proxy
 	}
-	a, r := n.cfg.admit(st, c, m, ticket)
+	a, r := n.cfg().admit(st, c, m, ticket)
 	if r != nil {
 		return r
 	}
 	g, sockets := n.group(id), n.sockets.Load()
-	if g == nil || sockets == nil || n.cfg.Stopping != nil && n.cfg.Stopping() {
+	if g == nil || sockets == nil || n.cfg().Stopping != nil && n.cfg().Stopping() {
 		return errNoProxy
 	}
-	if r := n.limits.take(n.cfg, time.Now(), a); r != nil {
+	if r := n.limits.take(n.cfg(), time.Now(), a); r != nil {
 		return r
 	}
 	if g.started.Add(1); ticket != nil {
 		g.redirected.Add(1)
 	}
-	a.SetHeaders(n.cfg.SIP.Headers)
+	a.SetHeaders(n.cfg().Headers)
 	g.newSession(a.ID, sockets).start(c, a.Params, m)
 	return nil
 }
@@ -264,6 +218,8 @@ func (n *node) request(r dialog.Request) {
 		s.request(r, (*call.Call).Request)
 	case r.Method() == "ACK" || r.Method() == "BYE" || r.Method() == "CANCEL" || r.Method() == "NOTIFY":
 		r.Reply(481)
+	case r.ToTag() != "" && n.moving() && r.Method() == "INVITE": // it has crossed the successor's, and is then repeated there
+		r.Reply(491)
 	case r.ToTag() != "" && n.moving():
 		// A 481 would end a dialog that is about to be continued (RFC 3261 §12.2.1.2).
 		m := r.Response(500, "", "")

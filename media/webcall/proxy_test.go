@@ -23,7 +23,8 @@ func TestAnUnknownDialogIsNotDeniedWhileCallsMove(t *testing.T) {
 			}
 		}
 		n.moved()
-		want("INVITE", 500)
+		want("INVITE", 491)
+		want("INFO", 500)
 		want("BYE", 481)
 		time.Sleep(call.ResumeTimeout)
 		want("INVITE", 481)

@@ -12,7 +12,8 @@ func (g *group) watchLosses() {
 	var before *state.State
 	for running := true; running; running = sleep(g.ctx, takeoverPoll) {
 		st := g.env.State()
-		if before == nil || proxiesChanged(before, st) {
+		// A phone that is called directly sees its own MESSAGE fail.
+		if (before == nil || proxiesChanged(before, st)) && g.node.cfg().account(st).Server != "" {
 			at := lastLoss(st)
 			for _, s := range g.node.allSessions(g) {
 				s.post(func() { s.call.ProxyLost(at) })

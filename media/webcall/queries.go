@@ -18,6 +18,9 @@ var (
 
 	LeaveQuery  = role.Query[admittedMessage, messageReply]{Name: "leave", Encoding: role.JSONMember, Idempotent: true}
 	EventsQuery = role.Query[[]webhook.Record, struct{}]{Name: "events", Encoding: role.JSONMember, Idempotent: true}
+	MailsQuery  = role.Query[[]webhook.Record, struct{}]{Name: "mails", Encoding: role.JSONMember, Idempotent: true}
+	OriginQuery = role.Query[string, bool]{Name: "origin", Encoding: role.JSONMember, Idempotent: true} // that was refused
+
 	SenderQuery = role.Query[sender, []recipient]{Name: "sender", Encoding: role.JSONMember, Idempotent: true}
 	ChatQuery   = role.Query[chat, []byte]{Name: "chat", Encoding: role.JSONMember, Idempotent: true}
 	BounceQuery = role.Query[bounce, bool]{Name: "bounce", Encoding: role.JSONMember, Idempotent: true}
@@ -46,7 +49,14 @@ func (g *group) Queries() role.Handlers {
 		role.Handle(SenderQuery, g.recipients),
 		role.Handle(ChatQuery, g.receiveChat),
 		role.Handle(LeaveQuery, func(_ context.Context, m admittedMessage) (messageReply, error) { return g.storeMessage(m), nil }),
-		role.Handle(EventsQuery, func(_ context.Context, e []webhook.Record) (struct{}, error) { return struct{}{}, g.adoptEvents(e) }),
+		role.Handle(EventsQuery, func(_ context.Context, e []webhook.Record) (struct{}, error) {
+			return struct{}{}, g.adopt(g.webhook, e)
+		}),
+		role.Handle(MailsQuery, func(_ context.Context, e []webhook.Record) (struct{}, error) { return struct{}{}, g.adopt(g.mail, e) }),
+		role.Handle(OriginQuery, func(_ context.Context, origin string) (bool, error) {
+			g.noteOrigin(origin)
+			return true, nil
+		}),
 		role.Handle(BounceQuery, func(_ context.Context, b bounce) (bool, error) { return g.node.sendBounce(g.ctx, b), nil }),
 		role.Handle(AvailabilityQuery, func(context.Context, bool) (availability, error) { return g.availability() }),
 		role.Handle(LoadQuery, func(context.Context, bool) (int, error) {

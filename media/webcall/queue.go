@@ -37,6 +37,7 @@ func (g *group) report() {
 		st := g.env.State()
 		proxies := served(st)
 		g.arbiter.watch(g, st, len(proxies) > 0 && proxies[0].ID == g.env.Group.ID)
+		g.endBannedCalls(st)
 		r, waiting := g.collect()
 		current, _ := st.Group(g.env.Group.ID)
 		r.Epoch, r.Seq = current.Epoch, seq
@@ -103,6 +104,7 @@ type arbiter struct {
 	readiness  map[state.GroupID]readiness
 	watched    map[string]*watched // by the agent's URI
 	groupsOf   *state.State        // the state that watched follows
+	account    *account            // by which they are watched
 }
 
 // watched is the subscription to one agent.
@@ -117,22 +119,24 @@ func (a *arbiter) watch(g *group, st *state.State, active bool) {
 	sockets := g.node.sockets.Load()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if active == a.active && st == a.groupsOf || sockets == nil {
+	if sockets == nil || active == a.active && st == a.groupsOf && sockets.account.Load() == a.account {
 		a.active = active
 		return
 	}
-	a.active, a.groupsOf = active, st
-	before := a.watched
+	before, sameAccount := a.watched, sockets.account.Load() == a.account
+	a.active, a.groupsOf, a.account = active, st, sockets.account.Load()
 	a.watched = map[string]*watched{}
 	for _, group := range st.AgentGroups() {
 		for _, uri := range group.Agents {
-			if !active || !group.Presence || a.watched[uri] != nil {
+			if !active || !group.Presence || a.watched[uri] != nil || g.node.cfg().isOwnNumber(st, uri) {
 				continue
 			}
-			if a.watched[uri] = before[uri]; before[uri] == nil {
+			if before[uri] != nil && sameAccount {
+				a.watched[uri] = before[uri]
+				delete(before, uri)
+			} else {
 				a.watched[uri] = a.subscribe(g, sockets.ua, uri)
 			}
-			delete(before, uri)
 		}
 	}
 	for _, w := range before {
@@ -173,6 +177,7 @@ func (a *arbiter) presence(uri string) agents.Presence {
 func (g *group) dispatching(st *state.State) (agents.Cluster, error) {
 	a := &g.arbiter
 	c := agents.Cluster{Group: dialPlanOf(st).AgentGroup, Presence: a.presence}
+	c.Absent = func(agent string) bool { return g.node.cfg().ringsNobody(st, agent) }
 	for _, proxy := range served(st) {
 		c.Proxies = append(c.Proxies, proxy.ID)
 	}

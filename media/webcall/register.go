@@ -23,10 +23,17 @@ const (
 func (n *node) register(ctx context.Context, p role.Process, s *sockets) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { n.cfg.watchProxies(ctx, p.State, s.ua.Reregister) })
+	wg.Go(func() { n.cfg().watchProxies(ctx, p.State, s.ua.Reregister) })
+	sip := s.account.Load().SIP
+	if sip.own {
+		addSubscriber(ctx, p, sip)
+	}
 	s.ua.Register(ctx, func(err error) {
-		s.registered(p.Log, err)
-		if st := p.State(); err == nil && !n.cfg.servesGroup(st) && len(served(st)) > 0 {
+		s.noteRegistration(p.Log, err)
+		if sip.own && err != nil { // an operator may have removed it
+			addSubscriber(ctx, p, sip)
+		}
+		if st := p.State(); err == nil && !n.cfg().servesGroup(st) && len(served(st)) > 0 {
 			attempt, cancel := context.WithTimeout(ctx, queryTimeout)
 			defer cancel()
 			_, _ = role.Ask(attempt, p.Query.To(served(st)[0].ID), RegisterQuery, true) // else its refresh does
@@ -62,10 +69,10 @@ func (s *sockets) expectChat() {
 	}
 }
 
-func (s *sockets) registered(log *slog.Logger, err error) {
-	s.probe.registered(err)
+func (s *sockets) noteRegistration(log *slog.Logger, err error) {
+	s.account.Load().probe.registered(err)
 	defer s.registeredAt.Store(new(time.Now()))
-	now := "registered"
+	now := registered
 	if err != nil {
 		now = err.Error()
 	}

@@ -46,8 +46,8 @@ func (s site) followServiceAddresses(ctx context.Context, accept func(net.Listen
 		st := s.state()
 		var wanted []netip.Addr
 		for n := range st.Nodes() {
-			for _, a := range s.cfg.serviceAddresses(n) {
-				if !a.IsLoopback() || st.Holder(n.Name) == s.cfg.Node {
+			for _, a := range s.cfg().serviceAddresses(n) {
+				if !a.IsLoopback() || st.Holder(n.Name) == s.cfg().Node {
 					wanted = append(wanted, a)
 				}
 			}
@@ -58,7 +58,7 @@ func (s site) followServiceAddresses(ctx context.Context, accept func(net.Listen
 				continue
 			}
 			const lasting = 8 // attempts; the last holder may be on this machine
-			if l, err := listenAhead(ctx, netip.AddrPortFrom(a, s.cfg.BalancerPort)); err == nil {
+			if l, err := listenAhead(ctx, netip.AddrPortFrom(a, s.cfg().BalancerPort)); err == nil {
 				listeners[a] = l
 				delete(failures, a)
 				go accept(l)

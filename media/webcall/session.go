@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua/dialog"
+	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/media/webcall/bridge"
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/protocol"
@@ -116,7 +117,7 @@ func (s *session) observe() {
 	s.mu.Unlock()
 	if before.Callee == "" && now.Callee != "" && before.Group != "" { // neither restored nor a test call
 		s.group.answered.Add(1)
-		s.sockets.probe.called(200)
+		s.sockets.account.Load().probe.called(200)
 		s.sockets.expectChat()
 	}
 	if now.Entry != before.Entry && now.Entry.Agent != "" {
@@ -174,12 +175,15 @@ func (s *session) own(media *bridge.Bridge, visitor string) {
 }
 
 func (s *session) bridgeConfig() bridge.Config {
-	cfg := s.group.node.cfg
+	cfg := s.group.node.cfg()
 	return bridge.Config{
 		Listener: s.sockets.webrtc, Ports: s.sockets.ports, Advertise: cfg.Address, Codecs: cfg.Codecs, Log: s.group.env.Log,
 		Destinations: s.sockets.destinations, Transcoder: s.sockets.transcoder,
+		Prompt: prompt.AcceptWebCall.Audio,
 		OnDTMF: func(digit byte, d time.Duration) {
-			s.Page(protocol.Message{Type: protocol.DTMF, Digit: digit, MS: uint16(d.Milliseconds())})
+			if !s.full() {
+				s.post(func() { s.call.Key(digit, d) })
+			}
 		},
 		OnKeyFrameNeeded: func() { s.post(func() { s.call.RequestKeyFrame() }) },
 		OnFrame: func(ts uint32, pcmu []byte) {
@@ -325,12 +329,16 @@ func (s *session) silent(c *conn) {
 	})
 }
 
+// full reports whether the SIP side may add no more events.
+func (s *session) full() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.events) >= maxRequests
+}
+
 // request has a method of the call answer a SIP request.
 func (s *session) request(r dialog.Request, handle func(*call.Call, dialog.Request)) {
-	s.mu.Lock()
-	full := len(s.events) >= maxRequests
-	s.mu.Unlock()
-	if full {
+	if s.full() {
 		r.Reply(503)
 		return
 	}
@@ -418,6 +426,9 @@ func (s *session) Send(m *sipmsg.Message, respond func(dialog.Response)) {
 	})
 }
 
+// Release is call.Env.Release.
+func (s *session) Release(callID string) { go s.group.release(callID) }
+
 // Route is call.Env.Route.
 func (s *session) Route(callID string) {
 	s.mu.Lock()
@@ -444,14 +455,14 @@ func (s *session) Save(record []byte, saved func()) {
 
 // Failed is call.Env.Failed.
 func (s *session) Failed(agent string, status int, reason string) {
-	s.sockets.probe.called(status)
+	s.sockets.account.Load().probe.called(status)
 	log := s.group.env.Log.Warn
 	if status == 480 || status == 486 || status >= 600 && status != 606 {
 		log = s.group.env.Log.Debug
 	}
 	switch reason = dialog.Text(reason, 200); status {
 	case 488, 606:
-		reason += "; the SIP system must accept RTP or SRTP with SDES, and one of " + strings.Join(s.group.node.cfg.Codecs, ", ")
+		reason += "; the SIP system must accept RTP or SRTP with SDES, and one of " + strings.Join(s.group.node.cfg().Codecs, ", ")
 	case 401, 407:
 		reason += "; check the proxy's user and password"
 	}

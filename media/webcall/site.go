@@ -16,6 +16,7 @@ import (
 	"github.com/coder/websocket"
 	"golang.org/x/time/rate"
 
+	"bellwether/controller/machine"
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 	"bellwether/media/webcall/protocol"
@@ -25,11 +26,12 @@ import (
 // site is what the port of a proxy and that of a balancer have in common: the page,
 // the widget, and connections that carry the protocol.
 type site struct {
-	cfg    Config
-	log    *slog.Logger
-	state  func() *state.State
-	handle func(*conn, protocol.Message)
-	query  role.Sender
+	cfg     func() Config
+	log     *slog.Logger
+	state   func() *state.State
+	handle  func(*conn, protocol.Message)
+	query   role.Sender
+	machine machine.Machine
 
 	pageHide http.Handler // nil at a balancer
 
@@ -38,7 +40,7 @@ type site struct {
 
 // listen opens a TCP port of the node.
 func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
-	tcp, err := net.Listen("tcp", netip.AddrPortFrom(s.cfg.Address, port).String())
+	tcp, err := s.machine.Listen(net.ListenConfig{}, "tcp", netip.AddrPortFrom(s.cfg().Address, port).String())
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +59,7 @@ func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
 		mux.Handle("POST /pagehide", s.pageHide)
 	}
 	l := &listener{Listener: tcp, raw: s.raw}
-	if port == s.cfg.BalancerPort {
+	if port == s.cfg().BalancerPort {
 		l.others = s.followServiceAddresses
 	}
 	l.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -68,8 +70,8 @@ func (s site) listen(ctx context.Context, port uint16) (*listener, error) {
 		}
 		mux.ServeHTTP(w, r)
 	})
-	if s.cfg.TLS != nil {
-		l.tls = s.cfg.TLS(ctx, s.state)
+	if s.cfg().TLS != nil {
+		l.tls = s.cfg().TLS(ctx, s.state)
 	}
 	return l, nil
 }
@@ -93,12 +95,12 @@ func (c Config) peer(conn net.Conn) netip.Addr {
 
 // visitor returns the address by which the limits count a request.
 func (s site) visitor(r *http.Request) netip.Addr {
-	return s.cfg.visitorAddress(s.cfg.peer(socketOf(r)), r.Header.Values("X-Forwarded-For"))
+	return s.cfg().visitorAddress(s.cfg().peer(socketOf(r)), r.Header.Values("X-Forwarded-For"))
 }
 
 func (s site) raw(socket *socket) {
 	c := newConn(socket, rawTransport{socket, bufio.NewReaderSize(socket, 1024)}, remoteOf(socket))
-	if s.cfg.TLS != nil && !socket.secure {
+	if s.cfg().TLS != nil && !socket.secure {
 		c.fault(protocol.Message{}, 403, "this port accepts TLS only")
 		c.close()
 	}
@@ -117,7 +119,7 @@ func (s site) webSocket(w http.ResponseWriter, r *http.Request) {
 	socket := socketOf(r)
 	_ = socket.SetDeadline(time.Time{})
 	c := newConn(socket, webSocket{ws}, s.visitor(r))
-	if origin := r.Header.Get("Origin"); !s.cfg.allowedOrigin(origin, r.Host) {
+	if origin := r.Header.Get("Origin"); !s.cfg().allowedOrigin(origin, r.Host) {
 		c.foreign = origin
 	}
 	c.serve(s.handle)
@@ -125,7 +127,7 @@ func (s site) webSocket(w http.ResponseWriter, r *http.Request) {
 	case no == nil:
 	case no.code != 429:
 		refusalLog.Do(func() { s.log.Warn("a page's web call is refused", "code", no.code, "reason", no.reason) })
-	case r.Header.Get("X-Forwarded-For") != "" && !s.cfg.trusts(s.cfg.peer(socket)):
+	case r.Header.Get("X-Forwarded-For") != "" && !s.cfg().trusts(s.cfg().peer(socket)):
 		refusalLog.Do(func() {
 			s.log.Warn("visitors behind a proxy share one visitor's limits; if the proxy is yours, name it in webcall.trusted_proxies or --trusted-proxy", "proxy", remoteOf(socket))
 		})
@@ -160,7 +162,7 @@ func (c Config) visitorAddress(peer netip.Addr, forwardedFor []string) netip.Add
 		}
 		peer = addr.Unmap()
 	}
-	return peer
+	return peer.WithZone("")
 }
 
 // allowedOrigin reports whether a page may call: one of the node's own, or one of
@@ -217,7 +219,7 @@ func (s site) page(w http.ResponseWriter, r *http.Request) {
 		data.Groups = append(data.Groups, g.Name)
 	}
 	socket := socketOf(r)
-	data.ScriptURL = s.cfg.scriptBase(s.state(), s.cfg.pageURL(r, s.cfg.peer(socket), socket.secure)) + "widget.js"
+	data.ScriptURL = s.cfg().scriptBase(s.state(), s.cfg().pageURL(r, s.cfg().peer(socket), socket.secure)) + "widget.js"
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Security-Policy", "default-src 'self'; connect-src http: https: ws: wss:; img-src 'self' data:; frame-ancestors 'none'")
 	w.Header().Set("Cache-Control", "no-store")

@@ -55,17 +55,15 @@ func (g *group) end(_ context.Context, callID string) (api.WebCallStatus, error)
 func (g *group) status(brief bool) api.WebCallStatus {
 	current, _ := g.env.State().Group(g.env.Group.ID)
 	p := api.WebProxy{
-		Worker: current.Home, Serving: current.Serving, Node: g.node.cfg.Node,
+		Worker: current.Home, Serving: current.Serving, Node: g.node.cfg().Node,
 		Redirected: g.redirected.Load(), Started: g.started.Load(), Answered: g.answered.Load(),
 		Refused: g.refused.Load(), Resumed: g.resumed.Load(),
 	}
 	if sockets := g.node.sockets.Load(); sockets != nil && uriOf(g.env.State(), current.Serving, false) != "" {
-		p.URL, p.Registration = g.node.cfg.endpoint().Page, sockets.registration.Load().(string)
-		p.Outage = sockets.probe.outage()
+		p.URL, p.Registration = g.node.cfg().endpoint().Page, sockets.registration.Load().(string)
+		p.Outage = g.node.outage(g.env.State(), sockets)
 	}
-	if g.webhook != nil {
-		p.Webhook = g.webhook.Status()
-	}
+	p.Webhook, p.Mail, p.RefusedOrigin = g.webhook.Status(), g.mail.Status(), g.refusedOrigin()
 	if err := g.takesMessages(); err != nil {
 		p.NoMessages, p.MessagesOff = err.Error(), g.env.Charge == nil
 	}
@@ -78,7 +76,7 @@ func (g *group) status(brief bool) api.WebCallStatus {
 		}
 		c := audioOf(media.Quality())
 		c.CallID, c.Worker, c.Group, c.From, c.Subject = v.CallID, current.Serving, v.Group, v.From, v.Subject
-		c.State, c.Detached, c.Position, c.Started = string(v.State), v.Detached, v.Position, v.Since
+		c.State, c.Detached, c.Position, c.Started, c.Address = string(v.State), v.Detached, v.Position, v.Since, addressOf(v.Address)
 		if c.Agent = v.Peer; v.Peer == "" && len(v.Holds) > 0 {
 			c.Agent = v.Holds[len(v.Holds)-1]
 		}

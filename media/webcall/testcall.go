@@ -44,7 +44,7 @@ func (p testPhone) Dial(uri string, audio bool) check.Call {
 	t.audio = bridge.New(cfg)
 	t.own(t.audio, "")
 	params := call.Params{ID: t.id, Agent: uri, From: "Web call check", Ring: time.Minute, MaxWait: time.Minute}
-	params.SetHeaders(p.group.node.cfg.SIP.Headers)
+	params.SetHeaders(p.group.node.cfg().Headers)
 	if !t.do(func() {
 		t.call = call.Start(t, t.audio, p.sockets.ua.Account(), params, protocol.Message{Audio: audio})
 		t.call.Assign(agents.Assignment{Agents: []string{uri}})

@@ -21,8 +21,9 @@ const (
 
 // The uses of the cluster's key.
 const (
-	ticketUse = "webcall ticket"
-	callUse   = "webcall call"
+	ticketUse  = "webcall ticket"
+	callUse    = "webcall call"
+	accountUse = "webcall account"
 )
 
 // claims are those of a ticket, of a call token, or of a site's visitor token. All

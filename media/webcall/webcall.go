@@ -31,6 +31,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 	"bellwether/cscf/sipmsg"
+	"bellwether/media/mediaserver/email"
 	"bellwether/media/webcall/balance"
 	"bellwether/media/webcall/header"
 	"bellwether/media/webcall/webhook"
@@ -66,8 +67,11 @@ type Config struct {
 	TURNSecret     string
 
 	Webhook *webhook.Receiver // nil: there is none
+	SMTP    email.Server      // zero: voicemail's
+	SMTPCA  string            // PEM file for SMTP.CA
 
 	SIP             SIP
+	Headers         []header.Template // of each first INVITE
 	RTPLow, RTPHigh uint16
 	Codecs          []string
 }
@@ -83,12 +87,12 @@ type SIP struct {
 	Domain    string
 	Password  string
 	Register  bool
-	Headers   []header.Template // of each first INVITE
+	own       bool // see Config.account
 }
 
 // node is what the groups of one worker process share.
 type node struct {
-	cfg     Config
+	cfg     func() Config           // as of the last reload
 	sockets atomic.Pointer[sockets] // nil while the ports are not open
 	limits  limits
 	chats   atomic.Pointer[chatRouter]
@@ -102,10 +106,10 @@ type node struct {
 	bounced  map[string]time.Time // by sender
 }
 
-// Kind returns the worker kind webcall for one process.
-func Kind(cfg Config) role.Kind {
+// Kind returns the worker kind webcall for one process. The addresses, the ports and TLS of cfg must not change.
+func Kind(cfg func() Config) role.Kind {
 	n := &node{cfg: cfg, groups: map[state.GroupID]*group{}, sessions: map[string]*session{}}
-	return role.Kind{Name: state.WebCall, Start: n.start, Serve: n.serve, Front: cfg.balance}
+	return role.Kind{Name: state.WebCall, Start: n.start, Serve: n.serve, Front: n.balance}
 }
 
 // served returns the groups of the kind that are served, by ID.

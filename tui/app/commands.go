@@ -152,6 +152,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "ban remove", Takes: "ADDRESS", Role: api.Operator, Ask: bans, With: searched(bans)},
 		{Words: "webcall status", Ask: view.Go{Page: "web calls"}},
 		{Words: "webcall hangup", Takes: "CALL-ID", Role: api.Operator, Ask: view.Go{Page: "web calls"}, With: webcalls.HangUp},
+		{Words: "webcall ban", Takes: "CALL-ID|ID", Role: api.Operator, Ask: view.Go{Page: "web calls"}, With: webcalls.Ban},
 		{Words: "webcall missed list", Role: api.Operator, Ask: missed},
 		{Words: "webcall missed show", Takes: "ID", Role: api.Operator, Ask: missed, With: webcalls.ShowMissed, Find: webcalls.MissedIDs},
 		{Words: "webcall missed done", Takes: "ID", Role: api.Operator, Ask: missed, With: webcalls.MarkMissed, Find: webcalls.MissedIDs},

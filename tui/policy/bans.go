@@ -66,6 +66,9 @@ func describe(c *view.Context, b api.Ban) (state draw.Cell, by, expires string) 
 	if b.Allow {
 		state = draw.Cell{Text: "● allowed", Style: draw.Good}
 	}
+	if b.Web {
+		by = "operator (web)"
+	}
 	if b.Automatic {
 		by = b.Node + " (automatic)"
 	}

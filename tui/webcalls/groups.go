@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,6 +23,8 @@ const (
 	fieldStrategy = "strategy"
 	fieldPresence = "presence"
 	fieldDirect   = "direct"
+	fieldConfirm  = "confirm"
+	fieldEmail    = "email"
 	fieldCalls    = "calls"
 	fieldRing     = "ring"
 	fieldWrapUp   = "wrap-up"
@@ -96,12 +99,14 @@ func groupSpec(g api.AgentGroup) form.Spec {
 			{Name: fieldStrategy, Label: "Strategy", Value: g.Strategy, Choice: api.Strategies()},
 			{Name: fieldPresence, Label: "Use presence", Value: yesNo(g.Presence), Choice: noYes},
 			{Name: fieldDirect, Label: "Direct calls", Value: yesNo(g.Direct), Choice: noYes},
+			{Name: fieldConfirm, Label: "Accept by key", Value: yesNo(g.Confirm), Choice: noYes},
 			{Name: fieldCalls, Label: "Calls per agent", Value: strconv.Itoa(g.CallsPerAgent)},
 			{Name: fieldRing, Label: "Ring", Value: formatSeconds(g.RingSeconds), Hint: "until the next agent is tried"},
 			{Name: fieldWrapUp, Label: "Wrap-up", Value: formatSeconds(g.WrapUpSeconds), Hint: "between two calls of an agent"},
 			{Name: fieldQueue, Label: "Max queue", Value: strconv.Itoa(g.MaxQueue), Hint: "callers; 0: no queue"},
 			{Name: fieldWait, Label: "Max wait", Value: formatSeconds(g.WaitSeconds), Hint: "until a queued call times out"},
 			{Name: fieldMailbox, Label: "Voicemail", Value: g.Voicemail, Hint: "SIP URI for the calls that no agent takes"},
+			{Name: fieldEmail, Label: "E-mail", Value: strings.Join(g.Email, " "), List: true, Hint: "addresses that get the visitors' messages"},
 			{Name: fieldHours, Label: "Hours", Value: g.Hours, Hint: "such as mon-fri 09:00-17:00; sat 10:00-12:00"},
 			{Name: fieldClosed, Label: "Closed days", Value: g.ClosedDays, Hint: "such as 12-25, 2027-08-01..2027-08-14"},
 			{Name: fieldZone, Label: "Time zone", Value: g.Timezone, Hint: "such as Europe/Berlin"},
@@ -136,7 +141,7 @@ func parseGroup(v form.Values) (api.AgentGroup, map[string]string) {
 	}
 	g := api.AgentGroup{
 		Name: strings.TrimSpace(v[fieldName]), Strategy: v[fieldStrategy],
-		Presence: v[fieldPresence] == yesNo(true), Direct: v[fieldDirect] == yesNo(true),
+		Presence: v[fieldPresence] == yesNo(true), Direct: v[fieldDirect] == yesNo(true), Confirm: v[fieldConfirm] == yesNo(true),
 		CallsPerAgent: number(fieldCalls), MaxQueue: number(fieldQueue),
 		RingSeconds: seconds(fieldRing), WrapUpSeconds: seconds(fieldWrapUp), WaitSeconds: seconds(fieldWait),
 		Voicemail: strings.TrimSpace(v[fieldMailbox]), Hours: v[fieldHours], ClosedDays: v[fieldClosed], Timezone: v[fieldZone],
@@ -155,6 +160,7 @@ func parseGroup(v form.Values) (api.AgentGroup, map[string]string) {
 		}
 		g.Agents = append(g.Agents, agent)
 	}
+	g.Email = slices.Collect(strings.FieldsSeq(strings.ReplaceAll(v[fieldEmail], ",", " ")))
 	if g.Name == "" {
 		faults[fieldName] = "enter a name"
 	}

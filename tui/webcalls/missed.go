@@ -114,6 +114,7 @@ func (s Missed) Keys(c *view.Context) []view.Key {
 		{On: []string{"enter"}, Help: "read", Hint: true, Off: unless(ok, "no call is selected"),
 			Do: func() (view.Screen, []view.Ask) { return s, []view.Ask{ShowMissed(m.ID)} }},
 		markKey(s, m),
+		banKey(s, m.ID, cmp.Or(m.Name, m.Number, m.ShortID())),
 		{On: []string{"a"}, Help: toggle, Hint: true, Do: turn(!s.all, nil)},
 		{On: []string{"right", "l"}, Help: "older", Hint: next != "", Off: unless(next != "", "there are no older ones"),
 			Do: turn(s.all, append(slices.Clip(s.cursors), next))},

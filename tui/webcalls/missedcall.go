@@ -67,6 +67,7 @@ func DescribeMissed(m api.MissedCall, stamp func(time.Time) string) (all []view.
 	}
 	add("Group", m.Group)
 	add("Agent", m.Agent)
+	add("Address", m.Address)
 	add("State", MissedState(m, stamp))
 	add("Call-ID", m.CallID)
 	add("ID", m.ID)

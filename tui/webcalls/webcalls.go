@@ -130,7 +130,8 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 			view.Key{On: []string{"enter"}, Help: "ladder", Hint: true, Off: off,
 				Do: open(func() view.Ask { return s.ladder(api.TraceQuery{CallID: id}) })},
 			view.Key{On: []string{"d"}, Help: "hang up", Hint: true, Off: off, Role: api.Operator,
-				Do: open(func() view.Ask { return hangUp(id, s.summary(id)) })})
+				Do: open(func() view.Ask { return hangUp(id, s.summary(id)) })},
+			banKey(s, id, s.summary(id)))
 	case groups:
 		g, ok := s.group(id)
 		off := ""
@@ -281,6 +282,12 @@ func (s Screen) notices(c *view.Context, w int) []string {
 		}
 		if p.Webhook.Late() {
 			return draw.Paragraph(draw.Warn, "The webhook of proxy "+p.Worker+" is "+p.Webhook.State(), w)
+		}
+		if p.Mail.Error != "" {
+			return draw.Paragraph(draw.Warn, draw.Clean("The e-mail of proxy "+p.Worker+" is "+p.Mail.State()), w)
+		}
+		if p.RefusedOrigin != "" {
+			return draw.Paragraph(draw.Warn, draw.Clean(s.data.OriginRefusal()), w)
 		}
 	}
 	if p, ok := first(s.data.Proxies, func(p api.WebProxy) bool { return p.NoMessages != "" }); ok {

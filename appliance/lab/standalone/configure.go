@@ -73,7 +73,7 @@ func (r *run) configure(ctx context.Context, text []byte) (*config.Config, error
 	if err != nil {
 		return nil, err
 	}
-	if err := r.Group.complete(&cfg.WebCall); err != nil {
+	if err := r.Group.complete(cfg); err != nil {
 		return nil, err
 	}
 	if len(r.Group.Agents) == 0 && (r.temporary || text == nil && len(r.Keys) == 1) {

@@ -26,10 +26,10 @@ type GroupFlags struct {
 }
 
 // complete gives extensions the domain of the PBX.
-func (f GroupFlags) complete(w *config.WebCall) error {
+func (f GroupFlags) complete(cfg *config.Config) error {
 	for i, agent := range f.Agents {
-		if !strings.Contains(agent, "@") && w.Server.HostPort != "" {
-			f.Agents[i] = w.Agent(strings.TrimPrefix(agent, "sip:"))
+		if !strings.Contains(agent, "@") && cfg.WebCall.Server.HostPort != "" {
+			f.Agents[i] = cfg.Agent(strings.TrimPrefix(agent, "sip:"))
 		} else if !strings.ContainsAny(agent, "@:") {
 			return UsageError(fmt.Sprintf("the agent %q has no host; add --server, or write sip:USER@HOST", agent))
 		}

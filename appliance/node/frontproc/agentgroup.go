@@ -6,13 +6,13 @@ import (
 	"bellwether/controller/api"
 )
 
-// PutAgentGroup completes extensions with the domain of this node's PBX.
+// PutAgentGroup completes extensions with the domain of this node's PBX, or without one of the cluster.
 func (s source) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace bool) error {
-	w := &s.p.cfg.WebCall
+	cfg := s.p.reloaded.Load()
 	agents := make([]string, len(g.Agents))
 	for i, agent := range g.Agents {
-		agents[i] = w.Agent(agent)
+		agents[i] = cfg.Agent(agent)
 	}
-	g.Agents, g.Voicemail = agents, w.Agent(g.Voicemail)
+	g.Agents, g.Voicemail = agents, cfg.Agent(g.Voicemail)
 	return s.Backend.PutAgentGroup(ctx, g, replace)
 }

@@ -73,7 +73,7 @@ func (p *Process) assemble() (err error) {
 		Fitness: p.fitness, Interfaces: p.interfaces(), Interface: cfg.SIP.Interface, ClusterAddr: cfg.Cluster.Address.Addr(),
 		HookFailure: hostaddr.HookFailure, Relay: p.relay, OwnAlarms: p.ownAlarms,
 		Upgrading: func() string { return p.backend.Upgrading() }, Renewed: p.coordinator.Renewed, Files: p.historyFiles(),
-		MissedOpen: func() *int { return p.backend.MissedOpen() },
+		MissedOpen: func() *int { return p.backend.MissedOpen() }, OldestMessage: func() time.Time { return p.backend.OldestMessage() },
 	})
 	p.backend = backend.New(backend.Config{
 		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,

@@ -87,6 +87,7 @@ type Process struct {
 	os machine.Machine
 
 	cfg         *config.Config
+	reloaded    atomic.Pointer[config.Config] // cfg with what reloads have changed
 	version     string
 	log         *slog.Logger
 	ctl         *consensus.Controller
@@ -116,6 +117,9 @@ type Process struct {
 // not close the log.
 func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Options) (err error) {
 	p := &Process{os: o.Machine, cfg: cfg, version: o.Version, log: o.Log, reload: o.Reload, targets: o.Targets, fitness: fitness.NewTracker(cfg.Node.Name)}
+	if p.reloaded.Store(cfg); o.OnReload != nil {
+		o.OnReload(p.reloaded.Store)
+	}
 	mc := id.Mesh(cfg.Cluster.Address.String(), o.Log)
 	mc.Machine = p.os
 	members, err := identity.Members(cfg)

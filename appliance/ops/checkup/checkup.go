@@ -73,6 +73,9 @@ func All(file string) (all []Finding) {
 		return []Finding{failure("config", err, "run this as root"), Clock(), buffers()}
 	}
 	all = append([]Finding{{What: "config", Result: OK, Text: file}}, Machine(cfg)...)
+	if err := cfg.WebCall.CheckFiles(); err != nil {
+		all = append(all, failure("config", err, "name a PEM file of certificates, or remove the key"))
+	}
 	if !cfg.Witness() && !cfg.Standalone {
 		all = append(all, media(cfg))
 		all = append(all, ipsec(cfg)...)

@@ -185,7 +185,7 @@ func Write(name string, all []File) error {
 
 func withoutSecrets(cfg config.Config) config.Config {
 	cfg.WebCall.Password, cfg.WebCall.VisitorSecret, cfg.WebCall.TURNSecret = "", "", ""
-	cfg.WebCall.Webhook, cfg.WebCall.WebhookSecret = "", ""
+	cfg.WebCall.Webhook, cfg.WebCall.WebhookSecret, cfg.WebCall.SMTP.Password = "", "", ""
 	cfg.HEP.Password = ""
 	cfg.TLS.ACMEEABKeyID, cfg.TLS.ACMEEABKey = "", nil
 	return cfg

@@ -82,13 +82,14 @@ func Locate(ctx context.Context, cfg *config.Config) error {
 
 // Watch returns an error when a located node needs another address, or nil when ctx ends.
 // While the machine still has the old address, it waits until the node is idle.
-func Watch(ctx context.Context, cfg *config.Config, idle func() bool) error {
+func Watch(ctx context.Context, current func() *config.Config, idle func() bool) error {
 	for tick := time.Tick(watchInterval); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick:
 		}
+		cfg := current()
 		all := candidatesOf(ctx, &cfg.WebCall)
 		if len(all) == 0 || slices.Contains(all, cfg.Located) || ctx.Err() != nil {
 			continue

@@ -55,6 +55,7 @@ var imports = map[string][]string{
 
 	// The model of an office knows nothing of the product, and its phone only the parser and the codecs.
 	"appliance/test/sim/chain":     {},
+	"appliance/test/sim/webpage":   {"appliance/test/sim/chain", "controller/machine", "media/codec/g711", "media/webcall/protocol"},
 	"appliance/test/sim/deskphone": {"appliance/test/sim/chain", "controller/machine", "cscf/sipmsg", "media/codec"},
 
 	// The worker process knows kinds only through cscf/role.
@@ -64,7 +65,7 @@ var imports = map[string][]string{
 	},
 
 	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
-		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/role", "cscf/rx", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/mediaserver", "media/relay/session"),
+		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/role", "cscf/rx", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/mediaserver", "media/mediaserver/email", "media/relay/session"),
 	"controller/monitor/...": running("controller/monitor/...", "controller/vip", "controller/hub", "cscf/diameter", "cscf/eventrouter/admission/backlog", "cscf/ibcf/trunkstatus", "cscf/role", "cscf/service/adminquery", "cscf/service/dialplan", "media/relay/session"),
 	"controller/vip":         running("controller/hub"),
 	"controller/coordinator": running("controller/hub"),

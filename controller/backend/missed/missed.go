@@ -53,6 +53,7 @@ type List struct {
 	cfg      Config
 	counting singleflight.Group
 	open     atomic.Pointer[int]
+	oldest   atomic.Pointer[time.Time] // see OldestMessage
 
 	turn  *semaphore.Weighted // guards index, also while that waits for nodes
 	index index
@@ -96,6 +97,7 @@ func (l *List) Open() *int {
 		err := l.with(ctx, func(x *index) error {
 			_, n := pick(x.rows, api.MissedCallQuery{}, nil, 0)
 			open = &n
+			l.oldest.Store(new(oldestMessage(x.rows)))
 			return nil
 		})
 		l.open.Store(open)
@@ -106,6 +108,18 @@ func (l *List) Open() *int {
 	case <-time.After(countWait):
 	}
 	return l.open.Load()
+}
+
+// OldestMessage returns the time of the oldest message that was not done at the last Open, or zero.
+func (l *List) OldestMessage() time.Time { return *cmp.Or(l.oldest.Load(), new(time.Time)) }
+
+func oldestMessage(rows []row) time.Time {
+	for _, r := range slices.Backward(rows) {
+		if r.message != nil && !r.done() {
+			return time.UnixMilli(r.message.time)
+		}
+	}
+	return time.Time{}
 }
 
 // pick returns at most limit rows of a query that follow after, if that is not nil, and counts

@@ -108,6 +108,7 @@ func describe(r row, call, message cdr.Missed) api.MissedCall {
 		Name: cmp.Or(message.Name, call.Name), Number: message.Number, Text: message.Text, MessageAt: message.Time,
 		Subject: cmp.Or(message.Subject, call.Subject), Page: cmp.Or(message.Page, call.Page),
 		CallID: call.CallID, Chat: call.Chat, Cause: call.Cause, Reason: call.Reason, Waited: call.Waited, Done: r.done(),
+		Address: cmp.Or(message.Address, call.Address),
 	}
 	if !strings.Contains(m.Text, call.Text) { // an unanswered chat, which the widget may have copied into its form
 		m.Text = strings.TrimSpace(call.Text + "\n" + m.Text)

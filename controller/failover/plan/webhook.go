@@ -11,7 +11,7 @@ func (m *maker) pendingEvents(w state.Worker) string {
 	if !m.v.WebhookPending[w.ID] {
 		return ""
 	}
-	return "the pending webhook events of " + w.ID
+	return "the pending webhook events or e-mails of " + w.ID
 }
 
 // checkWebhook is part of a worker's removal.

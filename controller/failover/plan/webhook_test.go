@@ -10,7 +10,7 @@ import (
 )
 
 func TestARemovalLosesWebhookEventsOnlyByForce(t *testing.T) {
-	const events = "the pending webhook events of w1"
+	const events = "the pending webhook events or e-mails of w1"
 	c := newMembers(t)
 	c.commit(state.Command{PutWorker: &state.Worker{ID: "w1", Kind: state.WebCall, Node: "n1"}})
 	c.commit(state.Command{SetMode: &state.SetMode{Worker: "w1", Mode: state.Drained}})

@@ -34,6 +34,9 @@ func (g *Guard) Follow(st *state.State) {
 	}
 	var rules []Rule
 	for b := range st.Bans() {
+		if b.Web { // a phone may share the visitor's address
+			continue
+		}
 		rule := Rule{Prefix: b.Prefix, Allow: b.Allow}
 		if b.Until != 0 {
 			rule.Until = time.Unix(b.Until, 0)

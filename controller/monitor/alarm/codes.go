@@ -113,6 +113,12 @@ var (
 	WebCallMessagesRefused = define(Definition{Code: "webcall_messages_refused", About: "worker", Severity: Warning,
 		Means: "a web-call proxy cannot store visitors' messages: its node has reached the daily limit, or its disk is full or failing",
 		Do:    "free or repair the disk; at the daily limit, look for a flood among the missed calls"})
+	WebCallMessagesExpiring = define(Definition{Code: "webcall_messages_expiring", Severity: Warning,
+		Means: "a visitor's message is not marked as done, and will be deleted within a week, or within a quarter of cdr.keep_days if that is less",
+		Do:    "read it with 'bellwether webcall missed list', and mark it with 'bellwether webcall missed done ID'"})
+	WebCallMailFailing = define(Definition{Code: "webcall_mail_failing", About: "worker", Severity: Warning,
+		Means: "the e-mail with a visitor's message could not be sent; it is retried for 3 days, and the message stays in the list",
+		Do:    "correct the mail server or the address; 'bellwether webcall check --no-calls' tries them, and then sends what is pending"})
 	WebhookFailing = define(Definition{Code: "webhook_failing", About: "worker", Severity: Warning,
 		Means: "an event of a web call has waited 10 s for webcall.webhook, which is down, slow or refuses it; it is retried for 3 days",
 		Do:    "repair the receiver; 'bellwether webcall check --no-calls' tries it, and then sends what is pending"})

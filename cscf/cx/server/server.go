@@ -17,7 +17,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,7 +25,6 @@ import (
 	"bellwether/cscf/cx"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/hss"
-	"bellwether/cscf/hss/ifc"
 )
 
 // Config is what a Server works with.
@@ -142,7 +140,7 @@ func locate(r request) (diameter.Result, diameter.AVPs) {
 	if assigned, ok := r.st.RemoteServer(r.impi); ok {
 		return diameter.Success, diameter.AVPs{diameter.ServerName.Text(assigned.Name)}
 	}
-	if r.Has(diameter.OriginatingRequest) || slices.ContainsFunc(hss.Criteria(r.st, r.impu), (*ifc.Criterion).ServesUnregistered) {
+	if r.Has(diameter.OriginatingRequest) || hss.ServesUnregistered(r.st, r.impu) {
 		return diameter.UnregisteredService, nil
 	}
 	return diameter.IdentityNotRegistered, nil

@@ -32,6 +32,7 @@ type Missed struct {
 	// A call and a message. From Name on, the visitor chose the content.
 	Group    string  `json:"group,omitempty"`
 	Agent    string  `json:"agent,omitempty"`     // of a direct call
+	Address  string  `json:"address,omitempty"`   // of the visitor; of IPv6, the /64
 	PageCall string  `json:"page_call,omitempty"` // the page's id of the call, which ties a message to it
 	Name     string  `json:"name,omitempty"`
 	Number   string  `json:"number,omitempty"`

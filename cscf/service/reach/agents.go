@@ -22,6 +22,16 @@ func (c Call) agentTarget(uri string) state.Target {
 	return state.Target(dialplan.Dialled(u))
 }
 
+// AgentIdentity returns the user, group or other number of the cluster that a URI dials, or "".
+func (c Call) AgentIdentity(uri string) string {
+	if target := c.agentTarget(uri); target != "" {
+		if t := c.Resolve("", target); t.Kind == Internal && c.Usable(t) {
+			return t.URI
+		}
+	}
+	return ""
+}
+
 // AgentTargets returns what some URIs dial in the home domain; "" for any other.
 func (c Call) AgentTargets(uris ...string) []state.Target {
 	targets := make([]state.Target, len(uris))
@@ -49,14 +59,15 @@ func (c Call) WithoutLapsedAgents(g state.AgentGroup) state.AgentGroup {
 	return without(g, func(uri string) bool { return c.HasLapsed(marks, c.agentTarget(uri)) })
 }
 
-// AgentGroup returns the group of a name, without the internal targets that have become outside
+// AgentGroup returns the group of a name, without the internal targets that are gone, or have become outside
 // numbers or other users.
 func (c Call) AgentGroup(name string) (state.AgentGroup, bool) {
 	g, ok := c.State.AgentGroup(name)
 	marks := c.State.InternalAgents(name)
 	return without(g, func(uri string) bool {
 		target := c.agentTarget(uri)
-		return marks.Marked(string(target)) && c.Resolve("", target).Decision.Local == "" || c.HasLapsed(marks, target)
+		t := c.Resolve("", target)
+		return marks.Marked(string(target)) && (t.Decision.Local == "" || !c.Usable(t)) || c.HasLapsed(marks, target)
 	}), ok
 }
 

@@ -65,16 +65,20 @@ func (c Call) explain(hops []Hop, identity string) []Hop {
 				return hops
 			}
 			if hops = append(hops, Hop{depth, when(p, i), t.Name, c.describe(t, s)}); t.Kind == Internal && c.Usable(t) {
-				next := c
-				next.Diverters, next.Member = append(slices.Clone(c.Diverters), identity), c.Member || s.Members
-				if e, _ := c.State.Extension(name); s.Members && e.Group != nil {
-					next.Groups = append([]string{identity}, c.Groups...)
-				}
-				hops = next.explain(hops, t.URI)
+				hops = c.divertedBy(identity, s).explain(hops, t.URI)
 			}
 		}
 	}
 	return hops
+}
+
+// divertedBy returns the call as the targets of an identity's step get it.
+func (c Call) divertedBy(identity string, s Step) Call {
+	c.Diverters, c.Member = append(slices.Clone(c.Diverters), identity), c.Member || s.Members
+	if e, _ := c.State.Extension(dialplan.UserOf(identity)); s.Members && e.Group != nil {
+		c.Groups = append([]string{identity}, c.Groups...)
+	}
+	return c
 }
 
 func when(p Plan, i int) string {

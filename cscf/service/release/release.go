@@ -31,13 +31,14 @@ const (
 	NoMediaPort       = `Q.850;cause=47;text="no media port"`
 	Deregistered      = `Q.850;cause=31;text="phone de-registered"`
 	NoAMR             = `Q.850;cause=65;text="AMR needs the package bellwether-amr"`
+	ProxyFailed       = `Q.850;cause=41;text="web-call proxy failed"`
 	// Transferred is for the call to the target of a transfer, whose phone is to list no missed call.
 	Transferred = `SIP;cause=200;text="call transferred"`
 )
 
 // IsCause reports whether a Reason is one of the causes.
 func IsCause(reason string) bool {
-	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, NoMediaPort, Deregistered, NoAMR, Transferred}, reason)
+	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, NoMediaPort, Deregistered, NoAMR, ProxyFailed, Transferred}, reason)
 }
 
 // Listed is a Call-ID as the list of calls shows it. Queries and results have this form.

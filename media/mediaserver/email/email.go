@@ -8,6 +8,7 @@ package email
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -41,6 +42,7 @@ var ErrRefused = errors.New("the mail server refuses the mail")
 // Mail is a text for one recipient.
 type Mail struct {
 	ID       string // the left part of the Message-ID
+	Sender   string // the name before the server's address; "": Voicemail
 	To       string
 	Date     time.Time
 	Subject  string
@@ -93,7 +95,7 @@ func (s Server) compose(m Mail) (*mail.Msg, error) {
 	msg.SetDateWithValue(m.Date)
 	msg.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834
 	msg.SetBodyString(mail.TypeTextPlain, m.Text)
-	err := errors.Join(msg.FromFormat("Voicemail", s.From), msg.To(m.To))
+	err := errors.Join(msg.FromFormat(cmp.Or(m.Sender, "Voicemail"), s.From), msg.To(m.To))
 	if err == nil && m.WAV != nil {
 		err = msg.AttachReader(m.FileName, bytes.NewReader(m.WAV), mail.WithFileContentType("audio/wav"))
 	}
@@ -141,7 +143,7 @@ func withASCIIDomain(address string) string {
 
 func (s Server) explain(err error) error {
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Errorf("the certificate of the mail server is not trusted: %s; check its name, or give its CA with --smtp-ca", s.quote(e.Err))
+		return fmt.Errorf("the certificate of the mail server is not trusted: %s; check its name, or give its CA with --smtp-ca or webcall.smtp_ca", s.quote(e.Err))
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok && s.TLS == ImplicitTLS {
 		return fmt.Errorf("the mail server %s does not begin with TLS; try %s", s.Address, StartTLS)

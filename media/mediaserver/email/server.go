@@ -8,6 +8,9 @@ import (
 	"net/mail"
 	"strconv"
 	"strings"
+	"time"
+
+	"bellwether/cscf/role"
 )
 
 // The TLS modes.
@@ -33,6 +36,9 @@ type Server struct {
 	User     string `json:"user,omitempty"`
 	Password string `json:"password,omitempty"`
 }
+
+// ServerQuery asks the group that has the mailboxes for its Server.
+var ServerQuery = role.Query[role.None, Server]{Name: "mail server", Encoding: role.JSON, Idempotent: true, MaxWait: 2 * time.Second}
 
 // String omits the password.
 func (s Server) String() string { return s.Address }

@@ -13,6 +13,7 @@ import (
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/adminquery"
 	"bellwether/media/mediaserver"
+	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/options"
 	"bellwether/media/mediaserver/voicemail"
 )
@@ -28,6 +29,7 @@ func (g *group) Queries() role.Handlers {
 			intact := g.store.files == nil || g.store.files.Verified(g.ctx)
 			return intact, g.ctx.Err()
 		}),
+		role.Handle(email.ServerQuery, func(context.Context, role.None) (email.Server, error) { return g.store.options().SMTP, nil }),
 		role.Handle(OptionsQuery, func(context.Context, role.None) (options.Options, error) { return g.store.callOptions(), nil }),
 		role.Handle(service.CallQuery, func(_ context.Context, callID string) (bool, error) { return g.server.Has(callID), nil }),
 		role.Handle(service.RoomQuery, func(_ context.Context, number string) (bool, error) { return g.server.Mixes(number), nil }),

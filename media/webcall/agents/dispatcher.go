@@ -72,6 +72,7 @@ type Cluster struct {
 	Proxies  []uint32 // the groups that are served
 	Group    func(name string) (state.AgentGroup, bool)
 	Presence func(agent string) Presence
+	Absent   func(agent string) bool // certainly, also in a group without presence; may be nil
 }
 
 // Dispatcher is not safe for concurrent use. The zero value knows no proxy.
@@ -244,7 +245,9 @@ func (d *Dispatcher) group(name string, c Cluster) *group {
 	g.AgentGroup, _ = c.Group(name)
 	for i, uri := range g.Agents {
 		m := member{uri: uri, key: Key(uri), index: i, presence: Unknown}
-		if m.idle = d.idle[m.key]; g.Presence {
+		if m.idle = d.idle[m.key]; c.Absent != nil && c.Absent(uri) {
+			m.presence = Closed
+		} else if g.Presence {
 			m.presence = c.Presence(uri)
 		}
 		g.members = append(g.members, m)

@@ -65,6 +65,9 @@ type Config struct {
 	// to neither PLI nor FIR for a key frame.
 	OnKeyFrameNeeded func()
 
+	// Prompt returns what Bridge.Prompt plays, as PCMU.
+	Prompt func() []byte
+
 	Log *slog.Logger // nil: no log
 }
 
@@ -91,7 +94,8 @@ type Bridge struct {
 	reports *time.Timer // nil until there is a transport or a port
 	sending eventSender
 	events  stream.Events
-	frames  uint16 // the sequence number of the page's last frame
+	prompt  *prompter // nil unless it plays
+	frames  uint16    // the sequence number of the page's last frame
 	buf     [webrtc.MaxPacket]byte
 
 	established bool
@@ -274,6 +278,7 @@ func (b *Bridge) Detach() {
 	b.sip.attached, b.sip.held, b.early = false, false, false
 	b.established, b.backlog = false, backlog{}
 	b.sending.clear()
+	b.stopPrompt()
 	b.events = stream.Events{}
 	b.route()
 }
@@ -311,6 +316,7 @@ func (b *Bridge) Close() {
 	b.routeTranscoding()
 	b.share.Close()
 	b.sending.clear()
+	b.stopPrompt()
 	if b.reports != nil {
 		b.reports.Stop()
 	}

@@ -180,7 +180,7 @@ func (b *Bridge) fromPage(t *webrtc.Transport, data []byte) {
 // sendsToSIP reports whether the page's media of a kind may go to the peer.
 func (b *Bridge) sendsToSIP(k int) bool {
 	m := &b.sip.media[k]
-	return (b.talking || b.early && k == audio) && m.peer.direction.Receives() && m.page.direction.Sends()
+	return (b.talking || b.early && k == audio) && b.prompt == nil && m.peer.direction.Receives() && m.page.direction.Sends()
 }
 
 func (b *Bridge) forwardToSIP(k int, p packet, r route, now time.Time) {

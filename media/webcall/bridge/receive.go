@@ -56,7 +56,7 @@ func (b *Bridge) drop(k int, control bool, from netip.AddrPort) {
 // is not enforced: some play music on an inactive stream.
 func (b *Bridge) sendsToPage(k int) bool {
 	t := b.page.transport
-	return b.sip.media[k].page.direction.Receives() && (b.page.frames && k == audio || t != nil && t.Ready())
+	return b.prompt == nil && b.sip.media[k].page.direction.Receives() && (b.page.frames && k == audio || t != nil && t.Ready())
 }
 
 func (b *Bridge) receive(k int, control bool, data []byte, from netip.AddrPort, now time.Time) (d delivery) {

@@ -1,6 +1,8 @@
 package call
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -99,22 +101,26 @@ func (c *Call) unseen() []line {
 	})
 }
 
-// reportUnseen tells the agent which lines are lost with the page, and then ends the agent's dialog, if there is one.
+// reportUnseen tells each author which lines are lost with the page, and then ends the agent's dialog, if there is one.
 func (c *Call) reportUnseen() {
-	var quotes []string
+	quotes := map[string][]string{}
 	for _, l := range c.unseen() {
-		quotes = append(quotes, quote(l.Text))
+		author := cmp.Or(l.From, c.Callee)
+		quotes[author] = append(quotes[author], quote(l.Text))
 	}
-	if len(quotes) > maxQuotes {
-		quotes = append(quotes[:maxQuotes], "and all later ones")
+	for _, author := range slices.Sorted(maps.Keys(quotes)) {
+		lost := quotes[author]
+		if len(lost) > maxQuotes {
+			lost = append(lost[:maxQuotes], "and all later ones")
+		}
+		report := outgoing{Body: BouncePrefix + "the visitor has gone, and has not seen " + strings.Join(lost, ", ") + "."}
+		if l := c.Leg; l != nil && l.peer() == author {
+			c.leave().Message(author, report.complete, func(dialog.Response) { l.session.Hangup() })
+		} else {
+			ua.New(ua.Config{Account: c.account, Transport: c.env}).MessageTo(author, report.complete, nil)
+		}
 	}
-	report := outgoing{Body: BouncePrefix + "the visitor has gone, and has not seen " + strings.Join(quotes, ", ") + "."}
-	switch l := c.Leg; {
-	case l != nil && quotes == nil:
+	if c.Leg != nil {
 		c.leave().Hangup()
-	case l != nil:
-		c.leave().Message(l.peer(), report.complete, func(dialog.Response) { l.session.Hangup() })
-	case quotes != nil:
-		ua.New(ua.Config{Account: c.account, Transport: c.env}).MessageTo(c.Callee, report.complete, nil)
 	}
 }

@@ -66,6 +66,8 @@ type Env interface {
 	AnswersFirst(agent string) bool
 	// Route has the requests with a peer's Call-ID reach the call, in place of the last such Call-ID.
 	Route(callID string)
+	// Release has the cluster end a call of a predecessor, since a P-CSCF takes no CANCEL from another host.
+	Release(callID string)
 	// Failed reports why an agent was not reached.
 	Failed(agent string, status int, reason string)
 	// NoAudio reports that a side has become silent, once for each side and agent.
@@ -87,6 +89,7 @@ type Media interface {
 	Detach()
 	Talk()
 	TalkEarly()
+	Prompt(on bool)
 	PeerSSRC() uint32
 	SendDTMF(digit byte, d time.Duration) bool
 	State() []byte
@@ -170,7 +173,11 @@ func (c *Call) sendWait(code int) {
 
 func (c *Call) sendOK() {
 	c.answer, c.resumable, c.progress = c.media.PageAnswer(), true, 0
-	c.env.Page(protocol.Message{Type: protocol.OK, Agent: c.Leg.Name, SDP: c.answer})
+	m := protocol.Message{Type: protocol.OK, Agent: c.Leg.Name, SDP: c.answer}
+	if a := c.answererNow(); a != Person {
+		m.Answerer = string(a)
+	}
+	c.env.Page(m)
 }
 
 func (c *Call) sendError(to protocol.Message, code int, format string, args ...any) {
@@ -281,7 +288,12 @@ func (c *Call) end(by string, status int, reason string) {
 		t.Stop()
 	}
 	c.inactivity.timer.Stop()
-	c.cancelAttempts()
+	c.Answerer = c.answererNow()
+	for _, l := range c.attempts() {
+		if l.session.Hangup(); l.referral != nil {
+			l.transferor.Notify(*l.referral, 487, nil)
+		}
+	}
 	r := cdr.Record{
 		ID: c.ID, CallID: c.callID(), From: c.account.AOR(), To: c.called(), Callee: c.Callee, Half: "orig",
 		Start: c.Since, Answer: c.Answer, End: c.env.Now(), Status: status, Outcome: cdr.Cancelled, Reason: reason,
@@ -317,6 +329,7 @@ type Snapshot struct {
 	CallID   string
 	State    State
 	Since    time.Time
+	Served   time.Time // when a person first had the call; zero: none has
 	Detached bool
 	Position int
 	To       string         // the agent, or before an answer a URI that stands for the group
@@ -340,7 +353,7 @@ type Snapshot struct {
 // Snapshot returns the state after the last event.
 func (c *Call) Snapshot() Snapshot {
 	s := Snapshot{
-		Params: c.Params, CallID: c.callID(), State: c.State, Since: c.Since, Detached: c.detached,
+		Params: c.Params, CallID: c.callID(), State: c.State, Since: c.Since, Served: c.Served, Detached: c.detached,
 		Position: c.queue.Position, To: c.called(), Callee: c.Callee, Asked: c.asked,
 	}
 	for _, l := range c.legs {
@@ -349,7 +362,7 @@ func (c *Call) Snapshot() Snapshot {
 	if c.Leg != nil {
 		s.Peer, s.Source, s.senders = c.Leg.peer(), c.Leg.Source, c.Leg.senders()
 		if s.PeerSince = c.Leg.Since; c.Leg.Party.URI == "" {
-			s.PeerUnknown, s.SSRC = !c.Replied && !c.isVoicemail(c.Leg), c.Leg.SSRC
+			s.PeerUnknown, s.SSRC = !c.Replied && c.Answerer != Mailbox, c.Leg.SSRC
 		} else if c.Leg.Unsure {
 			s.dialled = c.Leg.Agent
 		}

@@ -4,9 +4,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"bellwether/cscf/ua/dialog"
-	"bellwether/media/webcall/protocol"
 )
 
 const dtmfType = "application/dtmf-relay"
@@ -14,6 +14,8 @@ const dtmfType = "application/dtmf-relay"
 // receiveChat takes a MESSAGE or an INFO inside a dialog.
 func (c *Call) receiveChat(l *leg, r dialog.Request) {
 	switch {
+	case l.awaitsKey() && r.Method() == "INFO":
+		c.receiveInfo(r)
 	case l != c.Leg || r.FromTag() != l.Dialog.RemoteTag:
 		r.Reply(480)
 	case r.Method() == "INFO":
@@ -30,7 +32,7 @@ func (c *Call) receiveInfo(r dialog.Request) {
 	c.receiveFastUpdate(r.Message)
 	if signal := dtmfRelay.FindStringSubmatch(string(r.Body()) + "\n"); signal != nil && dialog.ContentType(r.Message) == dtmfType {
 		ms, _ := strconv.Atoi(signal[2])
-		c.env.Page(protocol.Message{Type: protocol.DTMF, Digit: strings.ToUpper(signal[1])[0], MS: uint16(ms)})
+		c.Key(strings.ToUpper(signal[1])[0], time.Duration(ms)*time.Millisecond)
 	}
 	r.Reply(200)
 }

@@ -60,7 +60,7 @@ func TestAFailoverWhileTheTargetOfATransferRings(t *testing.T) {
 		w = w.failOver()
 		w.wait(0)
 		w.respond("INVITE", alice, 200, "alice")
-		w.want("INVITE alice", "ACK alice")
+		w.want("ACK alice", "INVITE alice", "ACK alice")
 	})
 	t.Run("the transferor has left", func(t *testing.T) {
 		before := transferring(t)

@@ -32,8 +32,8 @@ func accountAt(addr string) dialog.Account {
 type media struct {
 	ssrc uint32
 	activity
-	talking, early, noPorts, stale bool
-	peer                           string
+	talking, early, noPorts, stale, prompting bool
+	peer                                      string
 }
 
 func (m *media) SetPage(p bridge.Page) (bool, error) {
@@ -66,8 +66,9 @@ func (m *media) PageAnswer() string                { return "answer for " + m.pe
 func (m *media) NeedsOffer() bool                  { return m.stale }
 func (m *media) OtherProfile([]byte) []byte        { return []byte("other offer") }
 func (m *media) Widen([]byte) []byte               { return nil }
-func (m *media) Detach()                           { m.peer = "" }
+func (m *media) Detach()                           { m.peer, m.prompting = "", false }
 func (m *media) TalkEarly()                        { m.early = true }
+func (m *media) Prompt(on bool)                    { m.prompting = on }
 func (m *media) PeerSSRC() uint32                  { return m.ssrc }
 func (m *media) Talk()                             { m.talking = true }
 func (m *media) SendDTMF(byte, time.Duration) bool { return false }
@@ -106,6 +107,7 @@ type world struct {
 	source   netip.Addr // of requests
 
 	answersFirst bool
+	actor        string // in the Contact of each 2xx
 }
 
 func newWorld(t *testing.T) *world { return &world{T: t, media: &media{}, now: time.Unix(1e9, 0)} }
@@ -186,6 +188,7 @@ func (w *world) Failed(string, int, string) {}
 func (w *world) Ended(r cdr.Record)         { w.ended = append(w.ended, r) }
 
 func (w *world) AnswersFirst(string) bool { return w.answersFirst }
+func (w *world) Release(string)           {}
 func (w *world) Route(callID string)      { w.route = callID }
 
 func (w *world) AgentOf(p ua.Party, dialled string) string {
@@ -278,7 +281,7 @@ func (w *world) respondAs(user string, r sent, status int, sdp string, headers .
 	m := r.Response(status, "", user+"-tag")
 	addHeaders(m, sdp, headers)
 	if status < 300 {
-		m.Add(sipmsg.Contact, "<sip:"+user+"@192.0.2.9>")
+		m.Add(sipmsg.Contact, "<sip:"+user+"@192.0.2.9>"+w.actor)
 		m.Add(sipmsg.RecordRoute, "<sip:far.test;lr>, <sip:near.test;lr>")
 	}
 	if r.respond != nil {

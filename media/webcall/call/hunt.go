@@ -27,9 +27,9 @@ func (c *Call) seeking() bool {
 	return c.State != Ended && c.Leg == nil && !c.detached && !c.ringing()
 }
 
-// attempts returns the legs that may yet answer.
+// attempts returns the legs that may yet get the call.
 func (c *Call) attempts() []*leg {
-	return slices.DeleteFunc(slices.Clone(c.legs), func(l *leg) bool { return l.session.Phase() != ua.Early })
+	return slices.DeleteFunc(slices.Clone(c.legs), func(l *leg) bool { return l.session.Phase() != ua.Early && !l.awaitsKey() })
 }
 
 func (c *Call) ringing() bool { return len(c.attempts()) > 0 }
@@ -98,6 +98,9 @@ func (c *Call) invite(offer []byte, referral *ua.Referral, uris ...string) {
 	for _, uri := range uris {
 		c.Dialled++
 		l := &leg{Agent: uri, referral: referral}
+		if referral != nil {
+			l.transferor = c.Leg.session
+		}
 		c.addLeg(l)
 		l.session.Dial(c.account.New(c.nthCallID(c.Dialled), c.display(), uri), offer)
 		batch = append(batch, l.session)
@@ -127,11 +130,13 @@ func (c *Call) completeInvite(l *leg, m *sipmsg.Message) {
 	}
 }
 
-// wantsAgent reports whether a leg is one of the hunt, which an agent's own mailbox must not end (RFC 4596 §3.8).
-// The target of a transfer may be a mailbox.
-func (c *Call) wantsAgent(l *leg) bool {
+// isHunted reports whether a leg is that of an agent, not of the voicemail or of a transfer's target.
+func (c *Call) isHunted(l *leg) bool {
 	return l.referral == nil && c.fallback == nil && (c.Answer.IsZero() || slices.Contains(c.assigned.Agents, l.Agent))
 }
+
+// wantsAgent reports whether a mailbox must not take a leg, since other agents may be free (RFC 4596 §3.8).
+func (c *Call) wantsAgent(l *leg) bool { return c.isHunted(l) && !c.Hunts }
 
 // inQueue reports whether the SIP system has queued a leg, so that MaxWait limits it in place of
 // Ring. If no agent is left, early media or several calls per agent stand for a queue, unless a
@@ -201,6 +206,7 @@ func (c *Call) endEarlyMedia() {
 func (c *Call) failed(l *leg, status int, reason string) {
 	c.env.Failed(l.Agent, status, reason)
 	if l.referral != nil {
+		c.reportToLeftTransferor(l, status)
 		c.transferFailed(*l.referral, status)
 		return
 	}
@@ -235,7 +241,7 @@ func (c *Call) failed(l *leg, status int, reason string) {
 
 // answered gives the call to the first agent whose 2xx has usable media.
 func (c *Call) answered(l *leg, r dialog.Response) {
-	if c.wantsAgent(l) && cdr.AnsweredBy(r.Message) == cdr.Mailbox { // it has ignored Reject-Contact
+	if l.actor = cdr.AnsweredBy(r.Message); c.wantsAgent(l) && l.actor == cdr.Mailbox { // it has ignored Reject-Contact
 		l.rang = true
 		l.session.Hangup()
 		c.failed(l, 480, "the agent's mailbox has answered")
@@ -243,24 +249,32 @@ func (c *Call) answered(l *leg, r dialog.Response) {
 	}
 	l.Source, c.CallID = r.Source, r.CallID()
 	l.Unsure = l.Party.URI == "" && c.env.AgentOf(l.session.Party(), l.Agent) == ""
-	c.connect(l)
+	if c.mustAccept(l) {
+		c.askToAccept(l)
+	} else {
+		c.connect(l)
+	}
 }
 
 // connect gives the call to a leg whose dialog is confirmed.
 func (c *Call) connect(l *leg) {
+	l.Party = l.session.Party()
+	c.setAnswerer(c.answererOf(l))
 	c.follow(l)
-	l.Since, c.Target, c.InTransfer = c.env.Now(), "", c.InTransfer && c.fallback != nil
-	c.Unnamed = c.Answer.IsZero() && !l.rang && l.Party == ua.Party{}
+	l.Since, c.Target = c.env.Now(), ""
+	c.Unnamed = c.Answer.IsZero() && !l.rang && !l.accepted && l.Party == ua.Party{}
 	c.ring.Stop()
 	c.wait.Stop()
 	c.cancelAttempts()
+	c.media.Prompt(false)
 	if c.Callee, c.To = l.peer(), l.Agent; c.Answer.IsZero() {
-		c.Answer, c.ByVoicemail = c.env.Now(), c.fallback != nil
+		c.Answer = c.env.Now()
 	}
 	if c.Leg != nil {
 		c.transferred(l)
 		return
 	}
+	c.reportToLeftTransferor(l, 200)
 	c.Leg, c.State = l, Answered
 	c.introduce()
 	c.save(func() {

@@ -34,7 +34,7 @@ type inactivity struct {
 
 // watchActivity begins when the call is established.
 func (c *Call) watchActivity() {
-	c.media.Establish(c.Callee == c.Voicemail)
+	c.media.Establish(c.Answerer == Mailbox)
 	c.inactivity.leg = nil
 	c.checkActivity()
 }

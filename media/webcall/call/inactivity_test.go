@@ -98,7 +98,7 @@ func TestACallWithoutRTPEndsOnlyIfItsDialogIsGone(t *testing.T) {
 			w.respond("INFO", alice, 481, "")
 			w.want("page Wait 180", "BYE alice")
 			w.respond("INVITE", bob, 200, "bob")
-			w.want("page OK")
+			w.want("NOTIFY alice", "page OK")
 		},
 	} {
 		t.Run(name, func(t *testing.T) { then(probed(established(t))) })

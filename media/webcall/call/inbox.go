@@ -24,7 +24,8 @@ const (
 type line struct {
 	ID   string    `cbor:"1,keyasint"` // the same for each copy of the MESSAGE
 	Text string    `cbor:"2,keyasint"`
-	Sent time.Time `cbor:"3,keyasint,omitzero"` // to a page, for the first time
+	Sent time.Time `cbor:"3,keyasint,omitzero"`  // to a page, for the first time
+	From string    `cbor:"4,keyasint,omitempty"` // the party who has written it
 }
 
 func lineID(r dialog.Request) string {
@@ -44,13 +45,14 @@ func (c *Call) Message(r dialog.Request) {
 		r.Respond(m)
 	case len(body) > maxLine:
 		r.Reply(413)
-	case c.Leg == nil || !c.keep(line{ID: lineID(r), Text: strings.ToValidUTF8(string(body), "\uFFFD")}):
+	case c.Leg == nil || !c.keep(line{ID: lineID(r), Text: strings.ToValidUTF8(string(body), "\uFFFD"), From: c.Leg.peer()}):
 		r.Reply(480)
 	default:
 		if !c.detached { // else the visitor's lines stay for the list of missed calls
 			c.Unanswered = nil
 		}
 		c.Replied, c.Leg.MayRing = true, false
+		c.notePerson()
 		c.deliver(false)
 		c.save(func() { r.Reply(200) })
 	}

@@ -84,7 +84,7 @@ func visitorsLine(text string) string {
 // and drops those that come while it queues or transfers the call.
 func (c *Call) introduce() {
 	var first []*outgoing
-	if text := c.introduction(); text != "" && !c.isVoicemail(c.Leg) {
+	if text := c.introduction(); text != "" && c.Answerer != Mailbox {
 		first = append(first, &outgoing{Body: text})
 	}
 	waiting := slices.DeleteFunc(c.Outbox, func(o *outgoing) bool { return o.Type == "" })

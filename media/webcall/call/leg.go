@@ -29,7 +29,7 @@ func (c *Call) addLeg(l *leg) {
 		Retried:    c.retried,
 		Answered:   func(r dialog.Response) { c.answered(l, r) },
 		Negotiated: func() { c.negotiated(l) },
-		Identified: func() { c.identified(l) },
+		Identified: func(m *sipmsg.Message) { c.identified(l, m) },
 		Request:    func(r dialog.Request) { c.receiveChat(l, r) },
 		Refer:      func(r ua.Referral) int { return c.receiveRefer(l, r) },
 		Ended:      func(e ua.End) { c.legEnded(l, e) },
@@ -52,6 +52,7 @@ func (c *Call) nextOffer(l *leg, refusals int) []byte {
 
 // Request handles a SIP request with one of the call's Call-IDs.
 func (c *Call) Request(r dialog.Request) {
+	c.takeBack(r)
 	if i := slices.IndexFunc(c.legs, func(l *leg) bool { return l.session.Matches(r.Message) }); i >= 0 {
 		c.legs[i].session.Handle(r)
 	} else {
@@ -87,6 +88,7 @@ func (m legMedia) Answer(offer ua.Description) ([]byte, error) {
 	if !m.c.hasMedia(m.l) {
 		return nil, ua.ErrPending
 	}
+	m.l.held = isHold(offer.SDP)
 	return m.c.media.Answer(offer.SDP, bridge.SourceOf(offer.Message, offer.Source))
 }
 
@@ -94,7 +96,7 @@ func (m legMedia) SetAnswer(answer ua.Description) error {
 	if m.l.left {
 		return nil
 	}
-	m.l.Source = cmp.Or(answer.Source, m.l.Source)
+	m.l.Source, m.l.held = cmp.Or(answer.Source, m.l.Source), isHold(answer.SDP)
 	return m.c.media.SetAnswer(answer.SDP, bridge.SourceOf(answer.Message, answer.Source))
 }
 
@@ -130,6 +132,8 @@ func (c *Call) leave() *ua.Session {
 func (c *Call) legEnded(l *leg, e ua.End) {
 	switch {
 	case l.left, l.Incoming && l != c.Leg:
+	case l != c.Leg && l.prompted:
+		c.notAccepted(l)
 	case l != c.Leg:
 		c.failed(l, e.Status, e.Reason)
 	case e.Cause == ua.PeerLeft:
@@ -150,7 +154,7 @@ func (c *Call) legEnded(l *leg, e ua.End) {
 func (c *Call) agentLeft() {
 	transferring := c.Leg.Refer != nil
 	if c.leave(); transferring { // a transferor need not wait for the target
-		c.InTransfer = true
+		c.Answerer = Queue
 		if c.State = Waiting; !c.ringing() { // Restore has cancelled it
 			c.State = Calling
 			c.startWaiting()

@@ -9,17 +9,15 @@ import (
 	"bellwether/media/webcall/protocol"
 )
 
-// Missed returns why no agent answered the call that ended with r, as api.MissedCall.Cause, or ""
-// if one did.
+// Missed returns why the call that ended with r did not end with a person, as api.MissedCall.Cause,
+// or "" if it did.
 func (c *Call) Missed(r cdr.Record) (cause string) {
 	switch {
-	case c.ByVoicemail:
-		return api.MissedVoicemail
-	case len(c.unseen()) > 0 && c.TextOnly:
-		return api.MissedAbandoned
-	case r.Outcome == cdr.Answered && !c.Unconfirmed && !c.InTransfer && !c.reachedNobody():
+	case c.endsWithPerson():
 		return ""
-	case r.Outcome == cdr.Answered && !c.Unconfirmed && r.EndedBy == cdr.Callee:
+	case c.Answerer == Mailbox:
+		return api.MissedVoicemail
+	case c.Answerer == Queue && !c.Unconfirmed && r.EndedBy == cdr.Callee:
 		return api.MissedUnanswered
 	case r.Outcome == cdr.Answered:
 		return api.MissedAbandoned
@@ -35,12 +33,6 @@ func (c *Call) Missed(r cdr.Record) (cause string) {
 		return api.MissedUnanswered
 	}
 	return api.MissedFailed
-}
-
-// reachedNobody reports whether an answered call has stayed in a queue that answers first, or is a
-// chat alone that has had no reply.
-func (c *Call) reachedNobody() bool {
-	return !c.Replied && (c.Unnamed && c.env.AnswersFirst(c.To) || c.TextOnly && c.UnansweredText() != "")
 }
 
 // UnansweredText returns what the visitor has written since the agent's last line, cut to the

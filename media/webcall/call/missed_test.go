@@ -46,8 +46,8 @@ func TestADeclinedCallIsUnanswered(t *testing.T) {
 }
 
 func TestAChatWhoseLinesAreRefusedIsMissed(t *testing.T) {
-	w := established(t)
-	w.call.TextOnly = true
+	w := answeredWith(t, Params{TextOnly: true})
+	w.respond("MESSAGE", alice, 403, "") // the introduction
 	w.send(protocol.Message{Type: protocol.Text, Text: "call me"})
 	w.respond("MESSAGE", alice, 403, "")
 	w.request("BYE", "")

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
@@ -17,6 +18,7 @@ func (l *leg) peer() string { return cmp.Or(l.Connected, l.Agent) }
 // caller ID, as soon as it rings; a member of the latter only once it is chosen.
 func (c *Call) noteCallerID(l *leg, status int) {
 	switch p := l.session.Party(); {
+	case c.Cluster: // which names whoever rings, by their own number
 	case l.progressed:
 		if p.URI != "" && !p.Same(l.CallerID) {
 			l.CallerID = ua.Party{}
@@ -32,7 +34,7 @@ func (c *Call) noteCallerID(l *leg, status int) {
 func (c *Call) follow(l *leg) {
 	p := l.session.Party()
 	l.Party, l.Connected, l.Name = p, "", ""
-	if p.URI != "" && ua.UserOf(p.URI) != ua.UserOf(l.Agent) && !p.Same(l.CallerID) && !c.isVoicemail(l) {
+	if p.URI != "" && ua.UserOf(p.URI) != ua.UserOf(l.Agent) && !p.Same(l.CallerID) && (c.Answerer != Mailbox || l.session.Phase() == ua.Early) {
 		l.Connected = cmp.Or(c.env.AgentOf(p, l.Agent), p.URI)
 	}
 	if !p.Private {
@@ -41,8 +43,9 @@ func (c *Call) follow(l *leg) {
 }
 
 // identified handles a change of party inside a dialog, as when the PBX transfers the call.
-func (c *Call) identified(l *leg) {
-	peer, name, named := l.peer(), l.Name, l.Party.URI != ""
+func (c *Call) identified(l *leg, by *sipmsg.Message) {
+	l.actor = cdr.AnsweredBy(by)
+	peer, name, named, answerer := l.peer(), l.Name, l.Party.URI != "", c.Answerer
 	if c.follow(l); l != c.Leg {
 		return
 	}
@@ -51,8 +54,12 @@ func (c *Call) identified(l *leg) {
 		l.answeredFirst, c.Unnamed = l.answeredFirst || c.Unnamed, false
 		c.newParty(named || l.rang || c.env.AgentOf(l.Party, l.Agent) != "") // a queue names its member at the answer
 	}
-	if c.save(nil); (l.peer() != peer || l.Name != name) && (c.State == Established || c.ack.Running()) {
-		c.sendOK()
+	changed := l.peer() != peer || l.Name != name
+	if answerer != Mailbox && (changed || !named && l.Party.URI != "") {
+		c.setAnswerer(c.answererAfterChange(l))
+	}
+	if c.save(nil); changed || c.Answerer != answerer {
+		c.repeatOK()
 	}
 }
 

@@ -21,7 +21,7 @@ func quote(text string) string {
 
 // chatting reports whether the connected party may be writing, if only in reply to the introduction.
 func (c *Call) chatting() bool {
-	return (c.TextOnly || c.Replied || c.UnansweredText() != "" || c.Page != "") && !c.isVoicemail(c.Leg)
+	return (c.TextOnly || c.Replied || c.UnansweredText() != "" || c.Page != "") && c.Answerer != Mailbox
 }
 
 // ProxyLost reports when any proxy of the cluster last failed. A PBX may have accepted a line of the

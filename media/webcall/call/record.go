@@ -36,6 +36,11 @@ type Params struct {
 	PageCall string           `cbor:"14,keyasint,omitempty"` // the page's name for the call
 	Closed   bool             `cbor:"15,keyasint,omitempty"` // outside opening hours: no agent is called
 	Headers  []protocol.Field `cbor:"16,keyasint,omitempty"` // see SetHeaders
+
+	Confirm bool       `cbor:"17,keyasint,omitempty"` // an agent accepts the call by a key
+	Cluster bool       `cbor:"18,keyasint,omitempty"` // the agents are the cluster's own, whose mailboxes and menus say what they are
+	Hunts   bool       `cbor:"19,keyasint,omitempty"` // the agent is its ring group, which may end at a mailbox
+	Address netip.Addr `cbor:"20,keyasint,omitzero"`  // of the visitor
 }
 
 // leg is the SIP side of a call towards one agent.
@@ -59,16 +64,22 @@ type leg struct {
 	Doubted time.Time `cbor:"15,keyasint,omitzero"`  // Since of the last Doubt that the party was told
 	Bounced string    `cbor:"16,keyasint,omitempty"` // ID of the line that was refused for it
 
-	NotifyDue ua.Outcome `cbor:"17,keyasint,omitzero"` // set by save
+	NotifyDue ua.Outcome `cbor:"17,keyasint,omitzero"`  // set by save
+	Inviting  uint32     `cbor:"18,keyasint,omitempty"` // likewise
 
 	session       *ua.Session
 	referral      *ua.Referral // nil unless an agent asked for this leg
+	transferor    *ua.Session  // that has sent referral
+	held          bool         // by the peer's last SDP
 	left          bool         // it had the call, and has it no more
 	restored      bool         // the peer does not know this node yet
 	answeredFirst bool         // see agents.Entry
 
 	// What the provisional responses have told.
 	progressed, rang, queued, earlyMedia bool
+
+	actor              string // cdr.AnsweredBy of the message that has named the party
+	prompted, accepted bool   // see askToAccept
 
 	noFastUpdate bool // one is in progress, or was refused
 }
@@ -96,12 +107,14 @@ type record struct {
 
 	Target      string `cbor:"21,keyasint,omitempty"` // of a blind transfer, while it rings
 	Unconfirmed bool   `cbor:"20,keyasint,omitempty"` // established or ended without the page's first ACK
-	ByVoicemail bool   `cbor:"25,keyasint,omitempty"` // the first answer was the group's voicemail
+	ByVoicemail bool   `cbor:"25,keyasint,omitempty"` // see writeAnswerer
 	Away        bool   `cbor:"26,keyasint,omitempty"` // the agent has been told that the page is
-	InTransfer  bool   `cbor:"27,keyasint,omitempty"` // a transferor has left, and no agent has answered since
+
+	Answerer Answerer  `cbor:"28,keyasint,omitempty"` // the last one; "" before an answer
+	Served   time.Time `cbor:"29,keyasint,omitzero"`  // when a person first had the call
 
 	// Set by save.
-	Cancels [][]byte  `cbor:"8,keyasint"` // for the INVITEs in progress
+	Cancels [][]byte  `cbor:"8,keyasint"` // for the INVITEs in progress, and BYEs for the answers that await a key
 	Media   []byte    `cbor:"9,keyasint"`
 	Saved   time.Time `cbor:"40,keyasint,omitzero"` // by the clock of Since
 }
@@ -130,11 +143,14 @@ func (c *Call) save(saved func()) {
 		return
 	}
 	r := c.record
+	r.writeAnswerer()
 	r.Media, r.Saved = c.media.State(), c.Since.Add(time.Since(c.Since))
 	for _, l := range c.legs {
 		if l == c.Leg {
 			st := l.session.State()
-			l.Dialog, l.Timer, l.NotifyDue = st.Dialog, st.Timer, st.NotifyDue
+			l.Dialog, l.Timer, l.NotifyDue, l.Inviting = st.Dialog, st.Timer, st.NotifyDue, st.Inviting
+		} else if l.awaitsKey() {
+			r.Cancels = append(r.Cancels, c.bye(l))
 		} else if invite := l.session.Invite(); invite != nil {
 			r.Cancels = append(r.Cancels, dialog.Cancel(invite).Bytes())
 		}
@@ -152,9 +168,12 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 	if err := cbor.Unmarshal(saved, &c.record); err != nil {
 		return nil, fmt.Errorf("read the record of a web call: %w", err)
 	}
+	c.readAnswerer()
 	for _, raw := range c.Cancels {
 		if cancel, err := sipmsg.Parse(raw); err == nil {
-			env.Send(cancel, nil)
+			if env.Send(cancel, nil); c.Cluster && cancel.Method() == "CANCEL" {
+				env.Release(cancel.CallID())
+			}
 		}
 	}
 	c.confirmed = !c.Answer.IsZero() && !c.Unconfirmed
@@ -166,7 +185,8 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 		c.State = Established
 		c.addLeg(c.Leg)
 		c.Leg.session.Restore(ua.State{
-			Dialog: c.Leg.Dialog, Phase: phase, Caller: !c.Leg.Incoming, Timer: c.Leg.Timer, Party: c.Leg.Party, NotifyDue: c.Leg.NotifyDue,
+			Dialog: c.Leg.Dialog, Phase: phase, Caller: !c.Leg.Incoming, Timer: c.Leg.Timer, Party: c.Leg.Party,
+			NotifyDue: c.Leg.NotifyDue, Inviting: c.Leg.Inviting,
 		})
 		c.Leg.Since = cmp.Or(c.Leg.Since, c.Answer) // an old record has none
 		if c.Leg.restored = true; c.Leg.Incoming {

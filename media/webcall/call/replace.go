@@ -3,6 +3,7 @@ package call
 import (
 	"slices"
 
+	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/ua"
 	"bellwether/cscf/ua/dialog"
 )
@@ -28,9 +29,9 @@ func (c *Call) Replace(r dialog.Request) {
 }
 
 func (c *Call) replace(old *leg, r dialog.Request) {
-	l := &leg{Agent: old.Agent, CallerID: old.CallerID, Source: r.Source, Incoming: true}
+	l := &leg{Agent: old.Agent, CallerID: old.CallerID, Source: r.Source, Incoming: true, actor: cdr.AnsweredBy(r.Message)}
 	if old != c.Leg { // the pickup of a transfer's target completes the transfer
-		l.referral = old.referral
+		l.referral, l.transferor = old.referral, old.transferor
 	}
 	c.addLeg(l)
 	if c.env.Route(r.CallID()); l.session.Receive(r) {

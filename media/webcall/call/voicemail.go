@@ -5,8 +5,6 @@ import "time"
 // voicemailTimeout is how long the voicemail URI may ring: its user's phones ring first.
 const voicemailTimeout = 3 * time.Minute
 
-func (c *Call) isVoicemail(l *leg) bool { return l.Agent == c.Voicemail }
-
 // turnAwayIfClosed keeps a call outside opening hours from the agents.
 func (c *Call) turnAwayIfClosed() {
 	if c.Closed && c.seeking() {

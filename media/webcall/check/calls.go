@@ -44,7 +44,8 @@ type Progress struct {
 	Sound, Echo bool   // anything but silence; the tone
 	Key         bool
 
-	lasted time.Duration // from the first ring or the answer to the end
+	lasted  time.Duration // from the first ring or the answer to the end
+	rangFor time.Duration // until the answer
 }
 
 func (p Progress) twoWay() bool { return p.Echo || p.Key && p.Sound }
@@ -63,7 +64,7 @@ func (c Check) agents(byPresence bool) (uris []string) {
 	seen := map[string]bool{}
 	for _, g := range c.Groups {
 		for _, uri := range g.Agents {
-			if key := agents.Key(uri); !seen[key] && (c.Group == "" || c.Group == g.Name) && (g.Presence || !byPresence) {
+			if key := agents.Key(uri); !seen[key] && (c.Group == "" || c.Group == g.Name) && (!byPresence || g.Presence && !slices.Contains(c.Own, uri)) {
 				seen[key], uris = true, append(uris, uri)
 			}
 		}
@@ -98,7 +99,7 @@ func (c Check) calls(ctx context.Context) (all []finding) {
 		results = c.ring(ctx, uris)
 	}
 	for _, r := range results {
-		all = append(all, r.reached("agent"))
+		all = append(all, c.agent(r))
 	}
 	if c.Server != "" && len(results) > 0 {
 		all = append(all, identity(results))
@@ -156,10 +157,14 @@ func follow(ctx context.Context, call Call, listen bool, enough *atomic.Bool) Pr
 	var p Progress
 	for since := time.Now(); ; {
 		before := p
-		if p = call.Progress(); p.Answered != before.Answered || p.Rang != before.Rang {
+		p = call.Progress()
+		if p.rangFor = before.rangFor; before.Rang && !before.Answered {
+			p.rangFor = time.Since(since)
+		}
+		if p.Answered != before.Answered || p.Rang != before.Rang {
 			since = time.Now()
 		}
-		if p.twoWay() || p.Answered && before.Rang && !before.Answered { // not by a queue or a mailbox
+		if p.twoWay() {
 			enough.Store(true)
 		}
 		if p.lasted = time.Since(since); p.lasted >= p.patience(listen, enough.Load()) {

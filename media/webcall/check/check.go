@@ -47,9 +47,11 @@ type Check struct {
 	Server  string // "": agents are called directly
 	Account string
 	Groups  []state.AgentGroup
-	Calls   bool // this proxy is the Caller
+	Own     []string // the agents that are numbers of the proxy's own cluster
+	Calls   bool     // this proxy is the Caller
 	Site    Site
-	Webhook *webhook.Queue // nil: there is none
+
+	Webhook, Mail *webhook.Queue
 }
 
 type finding = api.WebFinding
@@ -74,7 +76,7 @@ func (c Check) Run(ctx context.Context) []api.WebFinding {
 	var wg sync.WaitGroup
 	wg.Go(func() { site = c.Site.check(ctx) })
 	wg.Go(func() { sip = c.sip(ctx) })
-	wg.Go(func() { hook = []finding{c.webhook(ctx)} })
+	wg.Go(func() { hook = append([]finding{c.webhook(ctx)}, c.mail(ctx)...) })
 	wg.Wait()
 	return slices.Concat(site, sip, hook)
 }
@@ -92,11 +94,11 @@ func (c Check) sip(ctx context.Context) []finding {
 }
 
 func (c Check) webhook(ctx context.Context) finding {
-	if c.Webhook == nil {
+	status := c.Webhook.Status()
+	if status.Host == "" {
 		return skipped("webhook", "webcall.webhook is not set", "")
 	}
-	status := c.Webhook.Status()
-	err := c.Webhook.Test(ctx)
+	err := c.Webhook.Test(ctx, "")
 	do := "start the receiver, or correct webcall.webhook"
 	switch code, _ := errors.AsType[httppost.Status](err); {
 	case err == nil && status.Late():
@@ -112,4 +114,27 @@ func (c Check) webhook(ctx context.Context) finding {
 		do = "check the path of webcall.webhook and the receiver's log; it must answer 2xx, also to the type test"
 	}
 	return failed("webhook", fmt.Sprintf("%s does not take a test event: %v", status.Host, err), do)
+}
+
+// mail sends each address a test mail, from the proxy that places the calls.
+func (c Check) mail(ctx context.Context) (all []finding) {
+	var addresses []string
+	for _, g := range c.Groups {
+		if c.Calls && (c.Group == "" || c.Group == g.Name) {
+			addresses = append(addresses, g.Email...)
+		}
+	}
+	if c.Calls && len(addresses) == 0 {
+		return []finding{skipped("e-mail", "no group has an address for its visitors' messages", "give one with 'bellwether webcall group set NAME --email ADDRESS'")}
+	}
+	slices.Sort(addresses)
+	for _, to := range slices.Compact(addresses) {
+		attempt, cancel := context.WithTimeout(ctx, 2*responseTimeout)
+		err := c.Mail.Test(attempt, to)
+		if cancel(); err != nil { // further attempts could get the account locked
+			return append(all, failed("e-mail", fmt.Sprintf("no test mail was sent to %s: %v", to, err), "correct the address or the mail server's settings"))
+		}
+		all = append(all, ok("e-mail", "the mail server has taken a test mail for "+to))
+	}
+	return all
 }

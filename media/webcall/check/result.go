@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
+
+	"bellwether/controller/state"
 )
 
 // reached says whether the call got to a phone.
@@ -27,6 +30,21 @@ func (r result) reached(what string) finding {
 		return ok(what, name+" rings")
 	}
 	return warning(what, name+" plays music or an announcement, and reports no ringing", "if no phone rang, call it from a phone and listen")
+}
+
+// agent is reached, but warns of an answer that may be a mailbox's: a PBX need not tell it from a person's.
+func (c Check) agent(r result) finding {
+	const margin = 2 * time.Second // between the group's ring time and the mailbox's
+	exposed := slices.ContainsFunc(c.Groups, func(g state.AgentGroup) bool { return !g.Confirm && slices.Contains(g.Agents, r.uri) })
+	if !r.Answered || !r.Rang || r.twoWay() || r.noG711 || c.Echo != "" || c.Server == "" || slices.Contains(c.Own, r.uri) || !exposed {
+		return r.reached("agent")
+	}
+	do := "have its agents accept by a key, with 'bellwether webcall group set NAME --confirm'"
+	if ring := r.rangFor.Round(time.Second) - margin; ring >= 5*time.Second {
+		do = fmt.Sprintf("give the group --ring %v or, since a declined call still goes there, %s", ring, do)
+	}
+	return warning("agent", fmt.Sprintf("%s is answered after %.0f s, and nobody pressed a key: if that is a mailbox, it takes visitors while other agents are free",
+		nameOf(r.uri), r.rangFor.Seconds()), do)
 }
 
 // identity says whether the PBX names the connected party.

@@ -135,6 +135,9 @@ func (c Check) unusedPresence(ctx context.Context) (all []finding) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	offered := func(uri string) bool {
+		if slices.Contains(c.Own, uri) { // the cluster knows its own phones
+			return false
+		}
 		presence, err := c.Phone.Presence(ctx, uri)
 		return err == nil && (presence == agents.Open || presence == agents.Busy)
 	}

@@ -31,7 +31,7 @@ const (
 	Redirect  Type = "Redirect"  // URI, Ticket, TTL
 	Queue     Type = "Queue"     // Position, ETA
 	Wait      Type = "Wait"      // Code, Token, Backup
-	OK        Type = "OK"        // Agent, SDP, Token, Backup
+	OK        Type = "OK"        // Agent, Answerer, SDP, Token, Backup
 	ACK       Type = "ACK"       // SDP
 	EndCall   Type = "EndCall"   // Code, Reason
 	Reject    Type = "Reject"    // Code, Reason, Retry
@@ -72,6 +72,8 @@ type Message struct {
 	Code   int // 100 to 699, as in SIP
 	Reason string
 	Retry  uint32 // seconds until another call makes sense
+
+	Answerer string // Mailbox or PBXQueue; "": a person
 
 	Token  string // resumes the call
 	Backup string // URI of the proxy's partner
@@ -141,3 +143,9 @@ func (f *Fault) Error() string {
 func (f *Fault) Message() Message {
 	return Message{Type: Error, Call: f.Call, Code: f.Code, Reason: f.Reason, Ref: f.Seq}
 }
+
+// The values of Message.Answerer.
+const (
+	Mailbox  = "mailbox"
+	PBXQueue = "queue"
+)

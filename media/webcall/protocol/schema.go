@@ -99,7 +99,8 @@ func newSchema() map[Type]*element {
 		Wait: {attributes: []attribute{call, required("code", code), token, backup}},
 		OK: {
 			attributes: []attribute{
-				call, optional("agent", text(maxShort, func(m *Message) *string { return &m.Agent })), token, backup,
+				call, optional("agent", text(maxShort, func(m *Message) *string { return &m.Agent })),
+				optional("answerer", text(maxShort, func(m *Message) *string { return &m.Answerer })), token, backup,
 			},
 			children: []choice{maybe(sdp)},
 		},

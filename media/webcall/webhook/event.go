@@ -1,5 +1,6 @@
 // Package webhook reports web calls and visitors' messages to an operator's URL, signed as the
-// Standard Webhooks specification says. docs/reference/webhook.md has the events.
+// Standard Webhooks specification says. docs/reference/webhook.md has the events. A second Queue
+// delivers the messages by e-mail.
 //
 // It does not decide what is an event; package webcall does.
 //
@@ -75,7 +76,7 @@ type Field struct {
 // Record is a pending event. Its CBOR keys are stored.
 type Record struct {
 	ID   string `cbor:"1,keyasint" json:"id"`
-	Call string `cbor:"2,keyasint" json:"call"` // events that share it are sent in order
+	Call string `cbor:"2,keyasint" json:"call"` // events that share it are sent in order; of a mail, its recipient
 	Type Type   `cbor:"3,keyasint" json:"type"`
 	At   int64  `cbor:"4,keyasint" json:"at"` // Unix ms
 	Body []byte `cbor:"5,keyasint" json:"body"`
@@ -85,6 +86,12 @@ func (e Event) record() Record {
 	e.At, e.Data.Start, e.Data.Answer = e.At.UTC(), e.Data.Start.UTC(), e.Data.Answer.UTC()
 	body, _ := json.Marshal(e) // its types always encode
 	return Record{ID: string(e.Type) + "_" + e.Data.ID, Call: cmp.Or(e.Data.Call, e.Data.ID), Type: e.Type, At: e.At.UnixMilli(), Body: body}
+}
+
+func (e Event) recordFor(recipient string) Record {
+	r := e.record()
+	r.ID, r.Call = r.ID+"_"+recipient, recipient
+	return r
 }
 
 // rank orders the events of a call, whose times may be of different nodes' clocks.

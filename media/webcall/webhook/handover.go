@@ -60,7 +60,7 @@ func (q *Queue) Adopt(records []Record) (err error) {
 	}
 	if len(q.pending)+len(records) > maxEvents || size > maxBytes {
 		q.mu.Unlock()
-		return errors.New("the queue of webhook events is full")
+		return errors.New("the queue of " + q.what + "s is full")
 	}
 	for _, r := range records {
 		q.store(r, func(err error) { stored <- err })

@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"slices"
 	"strings"
@@ -16,22 +17,30 @@ import (
 )
 
 const (
-	keyPrefix = "webhook/" // of a record, before the event's ID
 	maxEvents = 10_000
 	maxBytes  = 16 << 20 // of their bodies
 	// recordLifetime clears the store of a group that no longer has a webhook.
 	recordLifetime = 30 * 24 * time.Hour
 )
 
+// Target is where the events of a Queue go.
+type Target interface {
+	// Host names it without a secret.
+	Host() string
+	// Send makes one attempt: for one record, or with Config.Mail for some of one recipient.
+	Send(ctx context.Context, records []Record) error
+}
+
 // Config describes the queue of one group.
 type Config struct {
 	Clock *ha.SteadyClock // by which events age; nil: the time of day
 
-	Receiver *Receiver
-	Group    uint32
-	Store    ha.Store
-	Serving  func() bool // nothing is sent while it is false
-	Log      *slog.Logger
+	Target  func() Target // nil while there is none; events then wait
+	Mail    bool
+	Group   uint32
+	Store   ha.Store
+	Serving func() bool // nothing is sent while it is false
+	Log     *slog.Logger
 }
 
 // Queue has the pending events of a group. It is safe for concurrent use.
@@ -39,6 +48,9 @@ type Queue struct {
 	cfg              Config
 	wake             chan struct{}
 	failLog, dropLog rate.Sometimes
+	what, prefix     string        // an event in the log; a record's key, before the event's ID
+	requests, digest int           // at a time; events in one
+	sent, refusals   *rate.Limiter // of all requests by those that succeed; of the repeats of refused events
 
 	mu      sync.Mutex
 	pending []*entry            // in the order of arrival
@@ -61,14 +73,20 @@ type entry struct {
 // Open returns the queue with the events that the store has.
 func Open(cfg Config) *Queue {
 	q := &Queue{cfg: cfg, wake: make(chan struct{}, 1), calls: map[string][]*entry{}}
+	q.what, q.prefix, q.requests, q.digest = "webhook event", "webhook/", maxRequests, 1
+	limit := rate.Inf
+	if cfg.Mail {
+		q.what, q.prefix, q.requests, q.digest, limit = "mail", "mail/", 1, maxDigest, rate.Every(mailInterval)
+	}
+	q.sent, q.refusals = rate.NewLimiter(limit, mailBurst), rate.NewLimiter(limit, mailBurst)
 	q.failLog.Interval, q.dropLog.Interval = time.Minute, time.Second
 	cfg.Store.Range(cfg.Group, func(stored ha.Record) bool {
-		if !strings.HasPrefix(stored.Key, keyPrefix) {
+		if !strings.HasPrefix(stored.Key, q.prefix) {
 			return true
 		}
 		var r Record
 		if err := cbor.Unmarshal(stored.Value, &r); err != nil {
-			cfg.Log.Error("read a pending webhook event", "key", stored.Key, "err", err)
+			cfg.Log.Error("read a pending "+q.what, "key", stored.Key, "err", err)
 		} else {
 			q.insert(r)
 		}
@@ -79,13 +97,17 @@ func Open(cfg Config) *Queue {
 }
 
 // Add queues an event. It does not block.
-func (q *Queue) Add(e Event) {
-	r := e.record()
+func (q *Queue) Add(e Event) { q.add(e.record()) }
+
+// AddFor is Add for the mail to one recipient.
+func (q *Queue) AddFor(recipient string, e Event) { q.add(e.recordFor(recipient)) }
+
+func (q *Queue) add(r Record) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.store(r, func(err error) {
 		if err != nil {
-			q.cfg.Log.Warn("a webhook event is not replicated", "id", r.ID, "err", err)
+			q.cfg.Log.Warn("a "+q.what+" is not replicated", "id", r.ID, "err", err)
 		}
 	})
 	for len(q.pending) > maxEvents || q.bytes > maxBytes {
@@ -93,11 +115,15 @@ func (q *Queue) Add(e Event) {
 	}
 }
 
-// Status returns the state, and the counters since Open.
+// Status returns the state, and the counters since Open. It is zero while there is no Target.
 func (q *Queue) Status() api.WebhookStatus {
+	to := q.cfg.Target()
+	if to == nil {
+		return api.WebhookStatus{}
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	s := api.WebhookStatus{Host: q.cfg.Receiver.Host(), Pending: len(q.pending), Delivered: q.delivered, Failed: q.failed, Dropped: q.dropped}
+	s := api.WebhookStatus{Host: to.Host(), Pending: len(q.pending), Delivered: q.delivered, Failed: q.failed, Dropped: q.dropped}
 	now := time.Now().UnixMilli()
 	for _, e := range q.pending {
 		s.DelaySeconds = max(s.DelaySeconds, int((now-e.At)/1000))
@@ -119,7 +145,7 @@ func (q *Queue) signal() {
 
 func (q *Queue) store(r Record, durable func(error)) {
 	value, _ := cbor.Marshal(q.insert(r).Record) // its types always encode
-	q.cfg.Store.Share(q.cfg.Group, keyPrefix+r.ID, value, time.Now().Add(recordLifetime), durable)
+	q.cfg.Store.Share(q.cfg.Group, q.prefix+r.ID, value, time.Now().Add(recordLifetime), durable)
 	q.signal()
 }
 
@@ -149,13 +175,13 @@ func (q *Queue) remove(e *entry) {
 	if q.calls[e.Call] = slices.DeleteFunc(q.calls[e.Call], func(o *entry) bool { return o == e }); len(q.calls[e.Call]) == 0 {
 		delete(q.calls, e.Call)
 	}
-	q.cfg.Store.Delete(q.cfg.Group, keyPrefix+e.ID, nil)
+	q.cfg.Store.Delete(q.cfg.Group, q.prefix+e.ID, nil)
 }
 
 func (q *Queue) drop(e *entry, cause string) {
 	q.remove(e)
 	q.dropped++
 	q.dropLog.Do(func() {
-		q.cfg.Log.Error("a webhook event is dropped", "id", e.ID, "cause", cause, "dropped", q.dropped)
+		q.cfg.Log.Error("a "+q.what+" is dropped", "id", e.ID, "cause", cause, "dropped", q.dropped)
 	})
 }

@@ -67,7 +67,7 @@ func (s *server) gets(t *testing.T, within time.Duration, want ...string) {
 func config(t *testing.T, s *server) Config {
 	store := ha.Memory()
 	t.Cleanup(func() { _ = store.Close() })
-	return Config{Receiver: &Receiver{Poster: s}, Group: 1, Store: store, Serving: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
+	return Config{Target: func() Target { return &Receiver{Poster: s} }, Group: 1, Store: store, Serving: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
 }
 
 func run(ctx context.Context, cfg Config) *Queue {
@@ -117,7 +117,7 @@ func TestABacklogNeitherFloodsTheReceiverNorDelaysNewEvents(t *testing.T) {
 		s.gets(t, 1100*time.Millisecond, "message_new")
 		time.Sleep(10 * time.Minute)
 		s.fail("", nil)
-		err := q.Test(t.Context())
+		err := q.Test(t.Context(), "")
 		if time.Sleep(2 * time.Second); err != nil || q.Status().Pending != 0 {
 			t.Errorf("after a success: %v, %+v", err, q.Status())
 		}
@@ -167,8 +167,8 @@ func TestAFullQueueDropsItsOldestEvents(t *testing.T) {
 			q.Add(Event{Type: Message, At: time.Now().Add(time.Hour), Data: Data{ID: fmt.Sprint(i), Text: text}})
 		}
 		want := api.WebhookStatus{Host: "crm.test", Pending: events, Dropped: 2}
-		if first, _ := q.next(); q.Status() != want || first.ID != "message_2" || Open(cfg).Status().Pending != events {
-			t.Errorf("status %+v, the first is %s", q.Status(), first.ID)
+		if first, _ := q.next(q.cfg.Target()); q.Status() != want || first[0].ID != "message_2" || Open(cfg).Status().Pending != events {
+			t.Errorf("status %+v, the first is %s", q.Status(), first[0].ID)
 		}
 		if q.Adopt([]Record{{ID: "more", Body: []byte(text)}}) == nil {
 			t.Error("a full queue adopts events")

@@ -54,8 +54,9 @@ type Receiver struct {
 	Key []byte
 }
 
-// send makes one attempt.
-func (to *Receiver) send(ctx context.Context, r Record) error {
+// Send implements Target.
+func (to *Receiver) Send(ctx context.Context, records []Record) error {
+	r := records[0]
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := to.Post(ctx, sign(to.Key, r.ID, time.Now(), r.Body), r.Body)

@@ -14,6 +14,7 @@ import (
 	"log"
 	"mime"
 	"mime/multipart"
+	"mime/quotedprintable"
 	"net"
 	"net/mail"
 	"testing"
@@ -35,7 +36,8 @@ const (
 // Mail is one that the server has taken.
 type Mail struct {
 	mail.Header
-	WAV []byte
+	Text string // of a mail without an attachment
+	WAV  []byte
 }
 
 // Server has the settings that reach it.
@@ -147,8 +149,12 @@ func (s *session) Data(r io.Reader) error {
 		return err
 	}
 	wav, err := attachment(msg)
+	var text []byte
+	if err == nil && wav == nil {
+		text, err = io.ReadAll(quotedprintable.NewReader(msg.Body))
+	}
 	if err == nil {
-		s.server.Mails <- Mail{msg.Header, wav}
+		s.server.Mails <- Mail{msg.Header, string(text), wav}
 	}
 	return err
 }

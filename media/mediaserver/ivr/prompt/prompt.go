@@ -108,6 +108,9 @@ var (
 	InvalidNumber   = define("Sorry, that is not a valid number.")
 )
 
+// AcceptWebCall asks an agent for the key.
+var AcceptWebCall = define("Web call. To accept, press 1.")
+
 // The prompts of a conference room.
 var (
 	ConferencePIN      = define("Please enter the conference pin, then press the pound key.")

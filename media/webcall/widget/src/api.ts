@@ -119,7 +119,7 @@ export type Phrase =
   | "unread" | "devices" | "microphone" | "speaker" | "close" | "minimize" | "expand" | "send" | "message" | "noLines" | "pending"
   | "undelivered" | "agent" | "visitor" | "star" | "hash" | "selfView" | "farView" | "sound" | "available" | "allBusy" | "away"
   | "closed" | "opens" | "formIntro" | "name" | "number" | "email" | "subject" | "details" | "required" | "invalid" | "tooLong"
-  | "numberOrText" | "leave" | "voicemail" | "sending" | "thanks" | "sent" | "notSent" | "connecting" | "allowMic" | "ringing"
+  | "numberOrText" | "numberOrEmail" | "leave" | "voicemail" | "mailbox" | "sending" | "thanks" | "sent" | "notSent" | "connecting" | "allowMic" | "ringing"
   | "waiting" | "queued" | "position" | "etaShort" | "eta" | "connected" | "held" | "reconnecting" | "offline" | "ended"
   | "chatEnded" | "moved" | "busy" | "nobody" | "forbidden" | "unverified" | "unknown" | "tooMany" | "noMedia" | "unavailable"
   | "timeout" | "unreachable" | "lost" | "noNetwork" | "failed" | "retrySeconds" | "retryMinutes" | "micRefused" | "micPolicy"

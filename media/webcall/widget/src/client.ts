@@ -17,6 +17,8 @@ const DIAL_PAUSE = 300;
 const RESUME_TIMEOUT = 30_000;
 const CHAT_RESUME_TIMEOUT = 300_000;
 const ICE_TIMEOUT = 4000;
+/** With three round trips, how long an answered call without video or TURN waits for the first response of ICE. */
+const ICE_SILENCE = 700;
 /** Two failures of ICE within this time lead to frame mode. */
 const ICE_FAILURE_WINDOW = 30_000;
 /** About 300 ms of audio frames, in bytes. */
@@ -46,6 +48,8 @@ export interface Call {
   textOnly?: boolean;
   /** Audio goes over the WebSocket. */
   frames: boolean;
+  /** What has the call in place of a person, as the proxy says. */
+  answerer?: string;
   token?: string;
   backup?: string;
   proxy?: string;
@@ -104,6 +108,8 @@ export class Client {
   /** An OK waits for its ACK. */
   private unconfirmed = false;
   private iceDeadline?: number;
+  /** Since when ICE has had no response at all. */
+  private iceSilent?: number;
   private iceFailedAt = -Infinity;
   private wantFrames = false;
   /** The ids of the Texts sent on the link, by seq. */
@@ -191,8 +197,17 @@ export class Client {
     this.liveness?.media();
   }
 
+  /** ICE is checking, and would have a response soon if the proxy's ports could be reached. */
+  iceChecking(): void {
+    this.iceSilent = this.liveness?.awake;
+  }
+
+  iceResponded(): void {
+    this.iceSilent = undefined;
+  }
+
   iceConnected(): void {
-    this.iceDeadline = undefined;
+    this.iceDeadline = this.iceSilent = undefined;
   }
 
   iceFailed(): void {
@@ -204,6 +219,7 @@ export class Client {
   }
 
   networkChanged(): void {
+    this.iceFailedAt = -Infinity;
     if (!this.over && this.call.token) this.resume();
   }
 
@@ -223,7 +239,7 @@ export class Client {
     this.cancelTimer?.();
     this.cancelKeepAlive?.();
     this.search?.stop();
-    this.search = this.iceDeadline = this.lastAnswer = undefined;
+    this.search = this.iceDeadline = this.iceSilent = this.lastAnswer = undefined;
   }
 
   private finish(outcome: Outcome): void {
@@ -366,7 +382,8 @@ export class Client {
     this.liveness = liveness;
     const tick = () => {
       this.schedule(TICK, tick);
-      if (liveness.awake >= (this.iceDeadline ?? Infinity)) this.wantFrames = true;
+      const silence = this.audible && !this.call.video ? (this.iceSilent ?? Infinity) + ICE_SILENCE + 3 * liveness.roundTrip : Infinity;
+      if (liveness.awake >= Math.min(silence, this.iceDeadline ?? Infinity)) this.wantFrames = true;
       if (!liveness.tick(this.state === "connected" && !this.call.textOnly)) this.recover();
       else if (this.wantFrames && !this.call.frames && this.call.token) this.resume();
     };
@@ -396,6 +413,7 @@ export class Client {
     switch (name) {
       case "Wait":
         this.earlyMedia = code === 183;
+        this.call.answerer = "queue";
         // A queue of the PBX, which may follow, tells no position.
         if (code !== 182) this.queue = undefined;
         return this.enter(code === 182 ? "queued" : "ringing");
@@ -405,6 +423,7 @@ export class Client {
       case "OK":
         this.confirm();
         this.agentName = attrs.agent || undefined;
+        this.call.answerer = attrs.answerer;
         return this.enter("connected");
       case "Media": {
         const frame = child(message, "frame");

@@ -2,7 +2,7 @@
 
 import type { Events, Field, Mode, Options, State, Visitor } from "./api";
 import { browser, pageUrl, visitorToken, warn } from "./browser";
-import { answers, entryProblem, short, toField } from "./fields";
+import { answers, entryProblem, hasContact, hasElement, MAX_FIELDS, short, toField } from "./fields";
 import { Phone, type PhoneEvents } from "./phone";
 import { Service } from "./service";
 import { type Draft, load, loadDraft, type Saved, saveDraft } from "./store";
@@ -68,9 +68,20 @@ export class Controller {
 
   /** The site's own fields are asked unless they were answered before the call. */
   get messageFields(): Field[] {
-    const contact = ["name", "number"].map((name) => this.fields.find((field) => field.name === name) ?? { name });
-    const own = this.fields.filter((field) => !contact.includes(field) && (!this.draft.call || entryProblem(field, this.draft.values)));
-    return [...contact, ...own.filter((field) => !field.checkbox), { name: "text" }, ...own.filter((field) => field.checkbox)];
+    const { contactFields } = this;
+    const own = this.fields.filter((field) => !contactFields.includes(field) && (!this.draft.call || entryProblem(field, this.draft.values)));
+    return [...contactFields, ...own.filter((field) => !field.checkbox), { name: "text" }, ...own.filter((field) => field.checkbox)];
+  }
+
+  /** Nobody could reply to the message. A site that issues tokens knows its visitors. */
+  get lacksContact(): boolean {
+    const { visitor, visitorUrl } = this.options;
+    return !visitor && !visitorUrl && !hasContact([...this.contactFields, ...this.fields], this.values);
+  }
+
+  private get contactFields(): Field[] {
+    const room = this.fields.filter((field) => !hasElement(field)).length < MAX_FIELDS;
+    return ["name", "number", "email"].flatMap((name) => this.fields.find((field) => field.name === name) ?? (room || name !== "email" ? { name } : []));
   }
 
   /** What the visitor has entered, over what the site has given. */
@@ -148,7 +159,7 @@ export class Controller {
       text: values.text?.trim(),
       subject: short(values.subject),
       page: pageUrl(),
-      fields: answers(this.fields, { ...values, number: "" }),
+      fields: answers([...new Set([...this.fields, ...this.contactFields])], { ...values, number: "" }),
       visitor: await visitorToken(this.options),
     });
     const stored = status === 204;
@@ -232,8 +243,8 @@ export class Controller {
   private show(panel?: Panel): void {
     this.panel = panel;
     if (panel !== "message" && this.delivery === "notSent") this.delivery = undefined;
-    const { text, number } = this.draft.values;
-    this.draft.open = panel === "message" && this.takesMessages && !!(this.draft.open || text || number);
+    const { text, number, email } = this.draft.values;
+    this.draft.open = panel === "message" && this.takesMessages && !!(this.draft.open || text || number || email);
     this.saveDraft();
     this.changed();
   }

@@ -3,7 +3,7 @@
 import type { Field } from "./api";
 import { isWebUrl } from "./links";
 
-const MAX_FIELDS = 8;
+export const MAX_FIELDS = 8;
 
 /** What the visitor has entered, by the field's name. "text" is the message. */
 export type Values = Record<string, string | undefined>;
@@ -22,7 +22,7 @@ export const toField = (field: Field | string): Field =>
   typeof field === "string" ? { name: field.replace(/\*$/, ""), required: field.endsWith("*") } : field;
 
 /** The protocol has elements of their own for these. */
-const hasElement = ({ name }: Field) => name === "name" || name === "subject";
+export const hasElement = ({ name }: Field) => name === "name" || name === "subject";
 
 /** Returns what is wrong with a site's form. */
 export function fieldsProblem(form: unknown): string | undefined {
@@ -50,6 +50,10 @@ export function entryProblem({ name, required }: Field, values: Values): "requir
   // People read the number, so "030 1234, after 5" is fine.
   return (name === "number" && !/\p{Nd}/u.test(value)) || (name === "email" && !/^\S+@\S+$/.test(value)) ? "invalid" : undefined;
 }
+
+/** Reports whether the owner could reply: to a number, an address, or what the site's own text fields have. */
+export const hasContact = (fields: Field[], values: Values) =>
+  fields.some((field) => !hasElement(field) && !field.options && !field.checkbox && field.name !== "text" && values[field.name]?.trim());
 
 export function answers(fields: Field[], values: Values): Answer[] {
   return fields.flatMap((field) => {

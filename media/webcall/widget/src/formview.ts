@@ -80,7 +80,8 @@ export class FormView {
   private validate(all: boolean): Control | undefined {
     let first;
     for (const { field, control, error } of this.rows) {
-      const problem = (all || error.textContent) && entryProblem(field, this.controller.values);
+      const lacksContact = this.kind === "message" && field.name === "number" && this.controller.lacksContact;
+      const problem = (all || error.textContent) && (entryProblem(field, this.controller.values) ?? (lacksContact && "numberOrEmail"));
       setText(error, problem ? this.t(problem, maxLength(field.name)) : "");
       set(control, "aria-invalid", !!problem);
       if (problem) first ??= control;

@@ -13,7 +13,7 @@ function reports(iceConnectionState: string, connectionState?: string): string[]
     },
   });
   const events: string[] = [];
-  const peer = new Peer([], [], { track: ignore, media: ignore, audio: ignore, connected: () => events.push("connected"), failed: () => events.push("failed") });
+  const peer = new Peer([], [], { track: ignore, checking: ignore, responded: ignore, media: ignore, audio: ignore, connected: () => events.push("connected"), failed: () => events.push("failed") });
   pc.oniceconnectionstatechange();
   peer.close();
   return events;

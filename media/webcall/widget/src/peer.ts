@@ -6,6 +6,10 @@ import { TICK } from "./liveness";
 
 export interface PeerEvents {
   track(track: MediaStreamTrack): void;
+  /** The checks of ICE have begun, and no TURN server may delay them. */
+  checking(): void;
+  /** One of them has succeeded. */
+  responded(): void;
   /** ICE and DTLS have both succeeded. */
   connected(): void;
   failed(): void;
@@ -44,6 +48,8 @@ export class Peer {
     pc.ontrack = ({ track }) => events.track(track);
     pc.oniceconnectionstatechange = pc.onconnectionstatechange = () => {
       if (this.retired) return;
+      if (pc.iceConnectionState !== "checking") events.responded();
+      else if (!iceServers.length) events.checking();
       const state = pc.connectionState ?? pc.iceConnectionState; // older Firefox has only the latter
       if (state === "failed" || /disconnected|failed/.test(pc.iceConnectionState)) this.fail();
       else if (/^connected|completed/.test(state)) events.connected();

@@ -112,14 +112,18 @@ export class Phone {
     return Math.max(0, (this.ended ?? Date.now()) - (this.saved.started ?? Infinity));
   }
 
-  /** A person has answered. A queue of the PBX may answer first, but has only a number and writes no line. */
+  /** A person has the call. */
   get attended(): boolean {
-    const { started, chat, call } = this.saved;
-    return !!started && (chat.some((line) => line.from === "agent") || (!call.textOnly && /\p{L}/u.test(this.client.agentName ?? "")));
+    return !!this.saved.started && !this.saved.call.answerer;
+  }
+
+  /** A mailbox has the call. It sends nothing while it records. */
+  get recording(): boolean {
+    return this.saved.call.answerer === "mailbox";
   }
 
   get keptWaiting(): boolean {
-    return !this.attended && (this.client.state === "queued" || browser.now() - this.began >= LONG_RINGING);
+    return !this.attended && !this.recording && (this.client.state === "queued" || browser.now() - this.began >= LONG_RINGING);
   }
 
   /** What is amiss in a call that goes on. */
@@ -128,7 +132,7 @@ export class Phone {
     if (!this.ready) return undefined;
     if (!audio) return "allowMic";
     if (this.soundBlocked) return "soundBlocked";
-    if (this.silence.noAudio) return "noAudio";
+    if (this.silence.noAudio && !this.recording) return "noAudio";
     if (this.saved.minimized) return undefined;
     return this.notice ?? (video && this.client.noFarVideo && !this.client.held ? "noFarVideo" : undefined);
   }
@@ -280,6 +284,8 @@ export class Phone {
         attach(track.kind === "audio" ? this.output.audio : this.output.remoteVideo, track);
         this.play();
       },
+      checking: () => this.client.iceChecking(),
+      responded: () => this.client.iceResponded(),
       connected: () => this.client.iceConnected(),
       failed: () => this.client.iceFailed(),
       media: () => this.client.mediaArrived(),
@@ -315,9 +321,7 @@ export class Phone {
   }
 
   private applyTone(): void {
-    // A voicemail sends nothing while it records.
-    const recording = this.service.config.voicemail && this.client.state === "connected" && !this.client.held && !this.attended;
-    const tone = recording ? undefined : this.silence.tone;
+    const tone = this.recording ? undefined : this.silence.tone;
     if (tone === this.tone || !this.context) return;
     this.stopTone?.();
     this.tone = tone;

@@ -146,7 +146,7 @@ export class View {
     const { started, minimized, muted, unread = 0 } = phone?.saved ?? {};
     const chat = (phone ?? this.controller).mode === "chat";
     let image: Icon = state === "error" ? "alert" : minimized && muted ? "microphoneOff" : started && !phone?.ended ? "person" : chat ? "chat" : "handset";
-    let title = phone?.client.agentName ?? (chat ? t("chat") : (options.label ?? t("title")));
+    let title = phone?.recording ? t("mailbox") : phone?.client.agentName ?? (chat ? t("chat") : (options.label ?? t("title")));
     // "Available now" would mock a visitor whom nobody has answered.
     let status = phone ? this.describe(phone) : draft.call && service.availability === "available" ? "" : this.describeAvailability();
     if (panel === "sent") [image, title, status] = ["check", t("thanks"), t("sent")];
