@@ -89,6 +89,9 @@ func (s *chainStage) prepare(f chain.Fault) (strike func() chain.Damage) {
 
 // serving returns the node that has a role.
 func (s *chainStage) serving(role, user string) *node {
+	if role == "proxy" {
+		return s.proxyOf(user)
+	}
 	if user != "" && s.passwords[user] == "" {
 		return s.all[0]
 	}

@@ -19,6 +19,7 @@ import (
 	"bellwether/appliance/test/sim/chain"
 	"bellwether/appliance/test/sim/deskphone"
 	"bellwether/appliance/test/sim/operator"
+	"bellwether/appliance/test/sim/webpage"
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/virtual"
@@ -42,6 +43,7 @@ type chainStage struct {
 	agents map[string]*deskphone.Agent
 	hosts  map[string]*virtual.Host
 	began  time.Time
+	pages  []*webpage.Page
 
 	passwords map[string]string        // of the users who exist
 	former    map[string][]formerPhone // by number
@@ -73,7 +75,9 @@ func newChainStage(t *testing.T, story *story, site chain.Site, seed uint64) *ch
 	if habits.Has("ring") {
 		s.bootRing()
 	} else {
-		s.pairs = []string{"v"}
+		if s.pairs = []string{"v"}; site[chain.Web] != nil {
+			s.pairs = append(s.pairs, "w")
+		}
 		s.boot()
 		s.admin = s.all[0].admin
 		s.set(state.GivebackSetting, "manual") // a fault of its own
@@ -95,6 +99,9 @@ func newChainStage(t *testing.T, story *story, site chain.Site, seed uint64) *ch
 	}
 	for name, a := range s.agents {
 		s.await(name+" is registered", func() error { return wantTrue(a.Registered()) })
+	}
+	if site[chain.Web] != nil {
+		s.openSite()
 	}
 	time.Sleep(time.Second)
 	s.watchAll()
@@ -155,6 +162,9 @@ func (s *chainStage) openParty(name string, i int) {
 }
 
 func (s *chainStage) closeParties() {
+	for _, p := range s.pages {
+		p.Do(chain.Action{Verb: "close"})
+	}
 	for _, a := range s.allAgents() {
 		a.Close()
 	}
@@ -244,6 +254,8 @@ func (s *chainStage) begin(a chain.Action) error {
 	switch user, former := chain.FormerOf(a.Party); {
 	case former:
 		s.beginFormer(user, a)
+	case slices.Contains(chain.Visitors, a.Party):
+		s.beginVisit(a)
 	case a.Party == chain.Operator:
 		return s.operate(a)
 	case a.IsSetting():
@@ -269,7 +281,13 @@ func (s *chainStage) Listen(d time.Duration) map[string]chain.View {
 	for _, name := range s.present() {
 		s.party(name).Listen()
 	}
+	for _, p := range s.pages {
+		p.Listen()
+	}
 	time.Sleep(d)
+	for _, p := range s.pages {
+		p.Hear(int(d.Seconds() * chain.Rate))
+	}
 	views := map[string]chain.View{}
 	for _, name := range s.present() {
 		views[name] = s.party(name).View(int(d.Seconds() * chain.Rate))
@@ -283,6 +301,8 @@ func (s *chainStage) Listen(d time.Duration) map[string]chain.View {
 func (s *chainStage) HangUp(party string, ringing bool) {
 	if slices.Contains(s.present(), party) {
 		s.party(party).HangUp(ringing)
+	} else if p := s.page(party); p != nil {
+		p.Do(chain.Action{Verb: "hangup"})
 	}
 }
 

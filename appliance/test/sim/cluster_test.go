@@ -183,7 +183,7 @@ func nodeSpec(i int) localcluster.NodeSpec {
 func (c *cluster) addMachine(f *localcluster.Node) *node {
 	cfg, err := config.Load(f.ConfigFile())
 	c.must(err)
-	cfg.Node.SyncCalls = c.syncCalls
+	cfg.Node.SyncCalls, cfg.WebCall.BalancerPort = c.syncCalls, 0 // the balancer has only real sockets
 	if c.diameter.Host != "" {
 		cfg.Diameter = c.diameter
 	}

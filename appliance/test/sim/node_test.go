@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
@@ -55,6 +57,8 @@ type node struct {
 	host  *virtual.Host
 	admin *api.Client
 	busy  busy
+
+	reloaded atomic.Pointer[config.Config] // nil: cfg applies
 
 	mu        sync.Mutex
 	processes map[string]*virtual.Process // the newest of each name
@@ -152,7 +156,7 @@ func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual
 	}
 }
 
-func (n *node) current() *config.Config { return n.cfg }
+func (n *node) current() *config.Config { return cmp.Or(n.reloaded.Load(), n.cfg) }
 
 func (n *node) kinds() []role.Kind {
 	all := kinds.All(n.current)

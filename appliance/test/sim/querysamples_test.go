@@ -23,6 +23,7 @@ import (
 	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/service/replace"
+	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/voicemailworker"
 	"bellwether/media/relay/control"
 	"bellwether/media/webcall"
@@ -58,6 +59,7 @@ var samples = []sample{
 
 	pin(adminquery.Media, state.Voicemail, `{"op":"voicemail list","user":""}`, `{"result":{}}`),
 	pin(adminquery.VerifyAudio, state.Voicemail, "verify audio", "true"),
+	pin(email.ServerQuery, state.Voicemail, "mail server", `{"address":"mail.example.org:587","tls":"","from":""}`),
 	pin(service.RoomQuery, state.Voicemail, "room 800", "true"),
 	pin(service.CallQuery, state.Voicemail, "call a@b", "false"),
 	pin(voicemailworker.OptionsQuery, state.Voicemail, "options", `{"language":"de","changed":"0001-01-01T00:00:00Z"}`),
@@ -71,6 +73,8 @@ var samples = []sample{
 	pin(webcall.RegisterQuery, state.WebCall, `{"register":true}`, "true"),
 	pin(webcall.LeaveQuery, state.WebCall, `{"leave":{"entry":{"id":"","kind":"","time":"0001-01-01T00:00:00Z"},"visitor":"a"}}`, `{"code":429,"reason":"a","retry":2}`),
 	pin(webcall.EventsQuery, state.WebCall, `{"events":[{"id":"","call":"","type":"","at":0,"body":null}]}`, "{}").refused("has no webhook"),
+	pin(webcall.MailsQuery, state.WebCall, `{"mails":[{"id":"","call":"a@b","type":"","at":0,"body":null}]}`, "{}").refused("has no webhook"),
+	pin(webcall.OriginQuery, state.WebCall, `{"origin":"https://a"}`, "true"),
 	pin(webcall.SenderQuery, state.WebCall, `{"sender":{"uri":"sip:a@b","source":"192.0.2.9"}}`, `[{"proxy":4,"call":"","agent":"","match":0,"since":"0001-01-01T00:00:00Z"}]`),
 	pin(webcall.ChatQuery, state.WebCall, `{"chat":{"call":"a","message":"TUVTU0FHRSBzaXA6YSBTSVAvMi4wDQp2OlNJUC8yLjAvVURQIGI7YnJhbmNoPXo5aEc0YksxDQpmOnNpcDpiO3RhZz0xDQp0OnNpcDphDQppOmENCkNTZXE6MSBNRVNTQUdFDQoNCg=="}}`, `"U0lQ"`),
 	pin(webcall.BounceQuery, state.WebCall, `{"bounce":{"to":{"uri":"sip:a@b","source":"192.0.2.9"},"reason":"a"}}`, "true"),

@@ -93,3 +93,8 @@ func TestRandomChains(t *testing.T) {
 func TestRandomChainsWithOperator(t *testing.T) {
 	playChains(t, chain.DrawWithOperator, number(t, "SIM_SEED", rand.Uint64N(1e9)), number(t, "SIM_CHAINS", 30))
 }
+
+// TestRandomChainsWithVisitors is TestRandomChains for those with web visitors.
+func TestRandomChainsWithVisitors(t *testing.T) {
+	playChains(t, chain.DrawWithVisitors, number(t, "SIM_SEED", rand.Uint64N(1e9)), number(t, "SIM_CHAINS", 30))
+}

@@ -5,6 +5,8 @@ package webcall
 import (
 	"crypto/rand"
 	"fmt"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +22,8 @@ const (
 	asteriskHost = 10 // of the company's LAN; the agents follow
 )
 
-// officeDialPlan takes the options of Dial and Queue. 1003 and 1004 have no phone.
+// officeDialPlan takes the options of Dial and Queue, and the guide's line against mailboxes. 1003 and
+// 1004 have no phone. 110X calls 100X and then a mailbox, and 120X has that line in between.
 const officeDialPlan = `include => internal
 [internal]
 exten => _100X,1,Dial(PJSIP/${EXTEN},,%[1]s)
@@ -36,6 +39,14 @@ exten => 700,1,Progress()
 exten => 800,1,Answer()
  same => n,Echo()
 exten => 801,1,Busy()
+exten => 602,1,Set(CONNECTEDLINE(all)=Sales <602>)
+ same => n,Goto(601,1)
+exten => _110X,1,Dial(PJSIP/100${EXTEN:3},8)
+ same => n,Goto(mailbox,1)
+exten => _120X,1,Dial(PJSIP/100${EXTEN:3},8)
+ %[2]s
+ same => n,Goto(mailbox,1)
+exten => mailbox,1,VoiceMail(1001,s)
 `
 
 // Numbers of officeDialPlan.
@@ -43,6 +54,7 @@ const (
 	ringGroup      = "500"
 	earlyQueue     = "600" // plays its music before the answer
 	answeringQueue = "601"
+	namedQueue     = "602" // answers as Sales
 	earlyMenu      = "700" // asks for an extension
 	echoTest       = "800"
 )
@@ -77,6 +89,9 @@ func startAsterisk(t *testing.T, s asteriskSetup) *asteriskOffice {
 	if s.noPAI {
 		web = strings.Replace(web, "send_pai=yes", "", 1)
 	}
+	guide, err := os.ReadFile("../../../docs/guides/" + pbxGuide)
+	must(t, err)
+	noMailbox := regexp.MustCompile("same => n,ExecIf[^`]*").Find(guide)
 	features := "t"
 	if s.direct {
 		features = ""
@@ -86,10 +101,12 @@ func startAsterisk(t *testing.T, s asteriskSetup) *asteriskOffice {
 		endpoints += asterisk.Account(fmt.Sprint(1001+i), fmt.Sprintf("callerid=%s <%d>", name, 1001+i), "allow=vp8", "message_context=messages")
 	}
 	o.pbx = asterisk.Start(t, company.NewHost(t, asteriskHost), "PBX", asterisk.Config{
-		Endpoints: endpoints, DialPlan: fmt.Sprintf(officeDialPlan, features) + messages,
+		Endpoints: endpoints, DialPlan: fmt.Sprintf(officeDialPlan, features, noMailbox) + messages,
+		Modules: "app_exec app_voicemail func_callerid res_adsi res_smdi res_pjsip_header_funcs",
 		Files: process.Files{
-			"features.conf": "[featuremap]\natxfer=*2\n",
-			"queues.conf":   "[support]\nautofill=yes\nringinuse=no\ntimeout=120\nretry=1\nmember=PJSIP/1001\nmember=PJSIP/1002\n",
+			"voicemail.conf": "[general]\nformat=wav\n[default]\n1001 => 4711,Alice\n",
+			"features.conf":  "[featuremap]\natxfer=*2\n",
+			"queues.conf":    "[support]\nautofill=yes\nringinuse=no\ntimeout=120\nretry=1\nmember=PJSIP/1001\nmember=PJSIP/1002\n",
 		},
 	})
 	agent := func(n int, hz float64) (p *phone) {

@@ -3,8 +3,11 @@
 package webcall
 
 import (
+	"fmt"
 	"testing"
 	"time"
+
+	"bellwether/appliance/trust/identity"
 )
 
 // clickToRinging presses the button, and yields the milliseconds until the widget rings.
@@ -16,8 +19,25 @@ const clickToRinging = `new Promise((resolve) => {
 
 // TestCallSetupTimes measures how long a visitor waits, each time on a new page.
 func TestCallSetupTimes(t *testing.T) {
-	w := startDirect(t)
-	var ringing, sound []time.Duration
+	ringing, sound := startDirect(t).setupTimes(t)
+	judge(t, "click to ringing", ringing, 700*time.Millisecond)
+	judge(t, "answer to sound", sound, 300*time.Millisecond)
+}
+
+func TestCallSetupTimesWithHTTPSAlone(t *testing.T) {
+	w := newInternet(t)
+	url := fmt.Sprintf("https://%v/call/", w.public.Addr(nginxHost))
+	w.start(t, url, func(node int) string {
+		return fmt.Sprintf(`url: "%sn%d/", trusted_proxies: [%v/32]`, url, node, w.company.Private.Addr(nginxHost))
+	})
+	startNginx(t, w.newServer(t, nginxHost), identity.Dir(w.Node("n3").DataDir()))
+	w.home.Block(t, "th dport != 443")
+	_, sound := w.setupTimes(t)
+	judge(t, "answer to sound", sound, 1500*time.Millisecond)
+}
+
+// setupTimes has the agent answer at once.
+func (w *internet) setupTimes(t *testing.T) (ringing, sound []time.Duration) {
 	for range trials {
 		visitor := w.browser.open(t, w.url, "data-group=sales")
 		ringing = append(ringing, time.Duration(evaluate[float64](t, visitor, clickToRinging)*float64(time.Millisecond)))
@@ -30,6 +50,5 @@ func TestCallSetupTimes(t *testing.T) {
 		w.hangUp(t, visitor, w.alice)
 		visitor.close()
 	}
-	judge(t, "click to ringing", ringing, 700*time.Millisecond)
-	judge(t, "answer to sound", sound, 300*time.Millisecond)
+	return ringing, sound
 }

@@ -236,6 +236,7 @@ func (s shop) unanswered(t *testing.T) {
 	s.agent.Send(t, "hangup", "")
 	visitor.until(t, "there is a way to a message", `part("[name=text]") || part("[data-action=give-up]").checkVisibility()`)
 	visitor.press(t, "give-up")
+	visitor.fill(t, "email", "ann@shop.test")
 	s.leave(t, visitor, "sales", func(m api.MissedCall) bool {
 		return m.Name == "Ann" && m.Subject == "Order 7" && m.Text == "Anybody there?" && m.Chat
 	})
@@ -248,7 +249,7 @@ func (s shop) closed(t *testing.T) {
 	visitor.shows(t, "Opens ")
 	visitor.press(t, "call")
 	visitor.press(t, "leave")
-	visitor.shows(t, "Enter a phone number or a message.")
+	visitor.shows(t, "Enter a phone number or an email address.")
 	visitor.fill(t, "number", "+49 30 1234")
 	visitor.fill(t, "text", text)
 	visitor.has(t, "prompts", "0")

@@ -78,6 +78,9 @@ func Play(s Script, stage Stage, pace Pace) (r Result) {
 		}
 	}
 	time.Sleep(pace.Slack)
+	if s.Site[Web] != nil {
+		return playVisits(s, stage.(WebStage), pace)
+	}
 	p := &player{world: newWorld(s.Site, pace), stage: stage, began: time.Now()}
 	for _, a := range s.Actions {
 		time.Sleep(p.awaitQuiet(p.now(), p.guard(a)) - p.now())

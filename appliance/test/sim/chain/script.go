@@ -34,7 +34,7 @@ type Action struct {
 // Fault happens during an action.
 type Fault struct {
 	Name  string
-	At    string // a node by its role: "p-cscf of 21", "s-cscf of 21", "pn of 21", "trunk" or "media server"
+	At    string // a node by its role: "p-cscf of 21", "s-cscf of 21", "pn of 21", "trunk", "media server" or "proxy of v1"
 	After int    // so many SIP messages of the parties
 }
 
@@ -54,7 +54,7 @@ func (a Action) String() string {
 func (s Script) String() string {
 	var b strings.Builder
 	for _, subject := range s.Site.subjects() {
-		if habits := s.Site[subject]; len(habits) > 0 || subject == SecondPhone {
+		if habits := s.Site[subject]; len(habits) > 0 || subject == SecondPhone || subject == Web {
 			fmt.Fprintln(&b, strings.Join(append([]string{subject + ":"}, habits...), " "))
 		}
 	}
@@ -90,6 +90,10 @@ func (s Site) has(a Action) bool {
 	_, isTask := taskNamed(a.Verb)
 	_, isVerb := verbNamed(a.Verb)
 	switch _, former := FormerOf(a.Party); {
+	case slices.Contains(Visitors, a.Party):
+		return s[Web] != nil && slices.Contains(visitorVerbs, a.Verb)
+	case a.Verb == "write":
+		return s[Web] != nil && slices.Contains(s.Phones(), a.Party)
 	case former:
 		return a.Verb == "dial" || a.Verb == "register"
 	case a.Party == Operator:

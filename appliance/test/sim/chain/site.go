@@ -198,6 +198,8 @@ func (s Site) check(subject string) error {
 	switch {
 	case subject == "site":
 		known, further = siteHabits, []string{"ring", "nodes"}
+	case subject == Web:
+		known, further = webHabits, []string{"agents", "draw"}
 	case subject == "provider":
 		known = providerHabits
 	case subject == Group || subject == Route:

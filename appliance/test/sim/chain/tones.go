@@ -21,7 +21,7 @@ func sources() []string {
 	for _, user := range Users {
 		all = append(all, MailboxPrefix+user)
 	}
-	return all
+	return append(all, Visitors...)
 }
 
 // Hz returns the tone of a party, of the Menu's prompt, or of a mailbox's greeting. It is above

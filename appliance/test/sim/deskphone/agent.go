@@ -65,6 +65,8 @@ type Agent struct {
 	complaints []error
 	refusals   []refusal
 
+	written, received []string // by MESSAGE; see Lines
+
 	registration dialog
 	registered   bool
 	disowned     bool             // its user is removed

@@ -12,6 +12,9 @@ import (
 
 func (a *Agent) serve(s *server) {
 	m := s.request
+	if m.Method() == "MESSAGE" && (m.ToTag() == "" || a.lineOf(m) != nil) {
+		a.received = append(a.received, string(m.Body()))
+	}
 	switch method := m.Method(); {
 	case method == "CANCEL":
 		a.serveCancel(s)

@@ -73,6 +73,8 @@ func (p *Party) Do(a chain.Action) {
 			selected.refer(p.uri(number), &transfer{leaves: p.habits.Has("leaves")})
 		case "join":
 			p.join()
+		case "write":
+			selected.writeLine()
 		case "key":
 			selected.press(a.Target)
 		default:
