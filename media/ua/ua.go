@@ -134,7 +134,7 @@ func Listen(cfg Config) (*UA, error) {
 	u.cfg.Store(&cfg)
 	u.servers.DNS, u.after, u.layers = cfg.DNS, time.AfterFunc, u.newLayers(nil)
 	u.byName, u.byAddr = map[string]layers{}, map[netip.AddrPort]layers{}
-	socket := &socket{UDPConn: udp, admit: u.admit, closed: cancel, reading: make(chan struct{})}
+	socket := &socket{UDPConn: udp, admit: u.admit, closed: cancel, refusals: refusals{}, reading: make(chan struct{})}
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = u.transport.ServeUDP(socket) })
 	wg.Go(func() {
@@ -198,10 +198,11 @@ func (u *UA) closeLate() {
 // socket drops the datagrams of sources that are not admitted.
 type socket struct {
 	machine.UDPConn
-	admit   func(netip.AddrPort) bool
-	closed  func() // keeps sipgo from opening another socket
-	once    sync.Once
-	reading chan struct{}
+	admit    func(netip.AddrPort) bool
+	closed   func() // keeps sipgo from opening another socket
+	refusals refusals
+	once     sync.Once
+	reading  chan struct{}
 }
 
 func (s *socket) ReadFrom(b []byte) (int, net.Addr, error) {
@@ -211,7 +212,8 @@ func (s *socket) ReadFrom(b []byte) (int, net.Addr, error) {
 		if errors.Is(err, net.ErrClosed) {
 			s.closed()
 		}
-		if err != nil || s.admit(from) {
+		pass := err != nil || s.admit(from) && s.refusals.pass(b[:n], time.Now())
+		if pass {
 			return n, net.UDPAddrFromAddrPort(from), err
 		}
 	}
