@@ -110,6 +110,8 @@ export class Client {
   private iceDeadline?: number;
   /** Since when ICE has had no response at all. */
   private iceSilent?: number;
+  /** ICE has connected before. After a change of network its checks may begin late. */
+  private iceWorked = false;
   private iceFailedAt = -Infinity;
   private wantFrames = false;
   /** The ids of the Texts sent on the link, by seq. */
@@ -199,7 +201,7 @@ export class Client {
 
   /** ICE is checking, and would have a response soon if the proxy's ports could be reached. */
   iceChecking(): void {
-    this.iceSilent = this.liveness?.awake;
+    if (!this.iceWorked) this.iceSilent = this.liveness?.awake;
   }
 
   iceResponded(): void {
@@ -207,6 +209,7 @@ export class Client {
   }
 
   iceConnected(): void {
+    this.iceWorked = true;
     this.iceDeadline = this.iceSilent = undefined;
   }
 
