@@ -185,6 +185,11 @@ func TestEveryReplyArrivesWithOneContactForThreeProxies(t *testing.T) {
 		for range 8 {
 			for i, member := range members {
 				last[member] = pbx.write(t, member, pbx.registered(), 200)
+				if replies < len(members) {
+					if ok := visitors[i].expect(t, protocol.OK); ok.Answerer != "" {
+						t.Errorf("after the first reply the answerer is %q", ok.Answerer)
+					}
+				}
 				visitors[i].reads(t, last[member])
 				replies++
 			}
@@ -232,7 +237,9 @@ func TestEveryReplyArrivesWithOneContactForThreeProxies(t *testing.T) {
 
 	d := pbx.replace(t, "carol", "dave")
 	visitors[2].answeredBy(t, "dave")
-	visitors[2].reads(t, pbx.write(t, "dave", pbx.registered(), 200))
+	reply := pbx.write(t, "dave", pbx.registered(), 200)
+	visitors[2].answeredBy(t, "dave") // now as a person
+	visitors[2].reads(t, reply)
 	pbx.write(t, "carol", pbx.registered(), 480)
 	pbx.send(t, d, pbx.Account().Request(d, "BYE"), 200)
 	visitors[2].expect(t, protocol.EndCall)
