@@ -382,7 +382,7 @@ func TestFailuresAreOneLineAndTellWhatToDo(t *testing.T) {
 		return fmt.Errorf("read configuration: %w", &fs.PathError{Op: "open", Path: file, Err: fs.ErrNotExist})
 	}}
 	run(t, h, "", "node").is(t, "",
-		"bellwether: there is no /etc/bellwether/bellwether.yaml; name a configuration with -c FILE or $BELLWETHER_CONFIG, or write that file as docs/start/install.md shows\n", Failed)
+		"bellwether: there is no /etc/bellwether/bellwether.yaml; name a configuration with -c FILE or $BELLWETHER_CONFIG, or write that file as docs/reference/installation.md shows\n", Failed)
 	for op, want := range map[string]string{"open": "as a user with permission", "mkdir": "name a directory of your own in the configuration"} {
 		h.Node = func(context.Context, string) error {
 			return fmt.Errorf("save it: %w", &fs.PathError{Op: op, Path: "/var/lib/x", Err: fs.ErrPermission})

@@ -73,7 +73,7 @@ func explain(err error) (api.Code, []string) {
 	case errors.Is(err, context.Canceled):
 		return interrupted, []string{prefix + "interrupted"}
 	case errors.As(err, &file) && file.Path == DefaultConfig && errors.Is(err, fs.ErrNotExist):
-		return failed, []string{prefix + "there is no " + DefaultConfig + "; name a configuration with -c FILE or $" + configVariable + ", or write that file as docs/start/install.md shows"}
+		return failed, []string{prefix + "there is no " + DefaultConfig + "; name a configuration with -c FILE or $" + configVariable + ", or write that file as docs/reference/installation.md shows"}
 	}
 	text := strings.ReplaceAll(err.Error(), "\n", "; ")
 	switch denied := file != nil && errors.Is(err, fs.ErrPermission); {

@@ -29,14 +29,15 @@ var recipe = regexp.MustCompile("(?m)^Keys: (.*)\n\n```text\n((?:[^`].*\n|\n)*)`
 var inTicks = regexp.MustCompile("`([^`]+)`")
 
 // TestTheHandbookShowsTheScreens presses the keys of each recipe and compares the
-// window with its picture; -update writes the pictures.
+// window with its picture; -update writes the pictures. testdata/recipes.md has the
+// recipes of which the handbook only names the keys.
 func TestTheHandbookShowsTheScreens(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := 0
-	for _, page := range pages {
+	for _, page := range append(pages, "testdata/recipes.md") {
 		found += checkRecipes(t, page)
 	}
 	if found < 17 {
@@ -79,7 +80,7 @@ func checkRecipes(t *testing.T, page string) int {
 // TestTheHandbookExplainsTheColumns of the workers as the help does; -update writes
 // the table.
 func TestTheHandbookExplainsTheColumns(t *testing.T) {
-	const handbook = "../../docs/operate/terminal-ui.md"
+	const handbook = "../../docs/reference/terminal-ui.md"
 	want := "| column | meaning |\n| --- | --- |\n"
 	for _, x := range cluster.NewWorkers().Legend() {
 		want += "| " + x.Title + " | " + x.Means + " |\n"

@@ -190,7 +190,7 @@ func TestAlarmsAndMetricsTellOfPNsThatAreDown(t *testing.T) {
 		must(t, err)
 		page, err := io.ReadAll(resp.Body)
 		must(t, errors.Join(err, resp.Body.Close()))
-		manual, err := os.ReadFile("../../../docs/operate/monitoring.md")
+		manual, err := os.ReadFile("../../../docs/reference/metrics.md")
 		must(t, err)
 		for _, want := range []string{
 			fmt.Sprintf("bellwether_node_up{node=%q} 0\n", down), fmt.Sprintf("bellwether_node_up{node=%q} 1\n", st.Node),

@@ -28,7 +28,7 @@ func Possible(file string) error {
 		return fmt.Errorf("this node is already set up; 'bellwether check' checks %s; remove that file to start over", file)
 	}
 	if run("systemctl", "cat", Unit) != nil {
-		return errors.New("setup needs the Debian package, under systemd; without them write a configuration as docs/start/install.md shows")
+		return errors.New("setup needs the Debian package, under systemd; without them write a configuration as docs/reference/installation.md shows")
 	}
 	if os.Geteuid() != 0 {
 		return errors.New("only root can set a node up; run 'sudo bellwether setup'")

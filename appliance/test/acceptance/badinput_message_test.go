@@ -109,7 +109,7 @@ func (s *siege) endure(t *testing.T, kinds ...func(w *wire) string) {
 }
 
 // recovers waits until a stranger is served. Overload control outlasts a flood by 500 ms
-// (docs/operate/overload.md), and its 503 is the only other answer allowed.
+// (docs/internals/message-path.md), and its 503 is the only other answer allowed.
 func recovers(t *testing.T, w *wire) {
 	t.Helper()
 	eventually.NoError(t, soak.Timeout(5*time.Second), func() error {

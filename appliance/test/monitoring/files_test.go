@@ -20,7 +20,7 @@ const (
 	configFile    = "../../../packaging/monitoring/prometheus/prometheus.yml"
 	rulesFile     = "../../../packaging/monitoring/prometheus/alerts.yml"
 	dashboardFile = "../../../packaging/monitoring/grafana/dashboards/bellwether.json"
-	manualFile    = "../../../docs/operate/monitoring.md"
+	manualFile    = "../../../docs/reference/metrics.md"
 	ruleTestsFile = "testdata/alerts_test.yml"
 )
 
