@@ -193,11 +193,12 @@ func (a *app) root() *cobra.Command {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	tidy(root)
+	arrange(root)
 	if a.distant != nil {
 		confine(root)
 	}
 	narrow(root)
-	wrapFlags(root)
+	tidyUsage(root)
 	a.hideAtStandalone(root)
 	return root
 }

@@ -30,8 +30,9 @@ func versionFlag(root *cobra.Command, version string) {
 	}
 }
 
-// wrapFlags wraps the descriptions of flags in the usage of every command.
-func wrapFlags(root *cobra.Command) {
+// tidyUsage wraps the descriptions of flags in the usage of every command, and drops the title
+// of a group whose commands are all hidden.
+func tidyUsage(root *cobra.Command) {
 	standard := root.UsageFunc()
 	root.SetUsageFunc(func(c *cobra.Command) error {
 		var unwrapped strings.Builder
@@ -44,6 +45,9 @@ func wrapFlags(root *cobra.Command) {
 		usage := unwrapped.String()
 		for _, flags := range []*pflag.FlagSet{c.LocalFlags(), c.InheritedFlags()} {
 			usage = strings.Replace(usage, flags.FlagUsages(), flags.FlagUsagesWrapped(columns), 1)
+		}
+		for _, g := range c.Groups() {
+			usage = strings.Replace(usage, "\n\n"+g.Title+"\n\n", "\n\n", 1)
 		}
 		_, err := fmt.Fprint(out, usage)
 		return err

@@ -23,7 +23,7 @@ func TestEveryCommandHasHelp(t *testing.T) {
 			}
 		}
 	}
-	if r := run(t, Hooks{}, ""); r.code != OK || !strings.Contains(r.out, "Available Commands:") {
+	if r := run(t, Hooks{}, ""); r.code != OK || !strings.Contains(r.out, "Everyday:\n  status ") {
 		t.Errorf("bellwether alone = %+v", r)
 	}
 }

@@ -16,10 +16,11 @@ func Remote(ctx context.Context, args []string, stdio IO, version string, client
 	return execute(ctx, args, stdio, Hooks{Version: version}, client)
 }
 
-// confine refuses every command that does not run by SSH.
-func confine(root *cobra.Command) {
-	for _, sub := range leaves(root) {
-		if placesOf(sub)&bySSH != 0 {
+// confine refuses every command that does not run by SSH, and has none below it that does.
+func confine(parent *cobra.Command) {
+	for _, sub := range parent.Commands() {
+		confine(sub)
+		if placesOf(sub)&bySSH != 0 || sub.HasAvailableSubCommands() {
 			continue
 		}
 		sub.Hidden, sub.DisableFlagParsing = true, true

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"io"
 	"os"
 	"slices"
@@ -85,8 +86,8 @@ func commandLine(where places) screens.CommandLine {
 			line.Commands = append(line.Commands, screens.Command{Words: wordsOf(sub), Takes: takes, Does: sub.Short, Flags: flags(sub)})
 		}
 	}
-	slices.SortStableFunc(line.Commands, func(a, b screens.Command) int { // "check" before "attendant check"
-		return min(strings.Count(a.Words, " "), 1) - min(strings.Count(b.Words, " "), 1)
+	slices.SortFunc(line.Commands, func(a, b screens.Command) int { // "check" before "attendant check"
+		return cmp.Or(min(strings.Count(a.Words, " "), 1)-min(strings.Count(b.Words, " "), 1), cmp.Compare(a.Words, b.Words))
 	})
 	return line
 }

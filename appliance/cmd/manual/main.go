@@ -69,22 +69,33 @@ func commands(root *cobra.Command) string {
 	fmt.Fprintf(b, head, "BELLWETHER", 8, "bellwether", root.Short)
 	fmt.Fprintf(b, ".SH SYNOPSIS\n\\fBbellwether\\fR [\\fIcommand\\fR] [\\fIflags\\fR]\n.SH DESCRIPTION\n%s\n.SH OPTIONS\n", roff(root.Long))
 	root.PersistentFlags().VisitAll(flag)
-	b.WriteString(".SH COMMANDS\n")
 	var walk func(*cobra.Command)
-	walk = func(parent *cobra.Command) {
-		for _, c := range parent.Commands() {
-			if c.Hidden || c.Name() == "completion" {
-				continue
+	walk = func(c *cobra.Command) {
+		if c.Hidden || c.Name() == "completion" {
+			return
+		}
+		fmt.Fprintf(b, ".SS \"%s\"\n%s\n", roff(c.Parent().CommandPath()+" "+c.Use), roff(cmp.Or(c.Long, c.Short+".")))
+		for _, g := range c.Groups() {
+			var names []string
+			for _, sub := range members(c, g) {
+				names = append(names, sub.Name())
 			}
-			fmt.Fprintf(b, ".SS \"%s\"\n%s\n", roff(parent.CommandPath()+" "+c.Use), roff(cmp.Or(c.Long, c.Short+".")))
-			c.LocalFlags().VisitAll(flag)
-			if c.Example != "" {
-				fmt.Fprintf(b, ".PP\n.nf\n%s\n.fi\n", roff(c.Example))
-			}
+			fmt.Fprintf(b, ".TP\n%s\n%s\n", roff(g.Title), roff(strings.Join(names, ", ")))
+		}
+		c.LocalFlags().VisitAll(flag)
+		if c.Example != "" {
+			fmt.Fprintf(b, ".PP\n.nf\n%s\n.fi\n", roff(c.Example))
+		}
+		for _, sub := range c.Commands() {
+			walk(sub)
+		}
+	}
+	for _, g := range root.Groups() {
+		fmt.Fprintf(b, ".SH \"COMMANDS: %s\"\n", strings.ToUpper(g.ID))
+		for _, c := range members(root, g) {
 			walk(c)
 		}
 	}
-	walk(root)
 	b.WriteString(".SH EXIT STATUS\n" +
 		"0: success. 1: failure. 2: usage error. 78: the cluster rejects this node's configuration.\n" +
 		".SH SEE ALSO\n" +
@@ -92,6 +103,11 @@ func commands(root *cobra.Command) string {
 		".I /usr/share/doc/bellwether/start/install.md\n" +
 		".br\n.I /usr/share/doc/bellwether/guides/webcall\\-pbx.md\n")
 	return b.String()
+}
+
+// members returns the subcommands of c that are in a group.
+func members(c *cobra.Command, g *cobra.Group) []*cobra.Command {
+	return slices.DeleteFunc(slices.Clone(c.Commands()), func(sub *cobra.Command) bool { return sub.GroupID != g.ID })
 }
 
 var key = regexp.MustCompile("(?m)^\\| `([a-z0-9_.]+)` \\| ([^|]+) \\| (restart|reload) \\| (.*) \\|$")
