@@ -179,6 +179,7 @@ func (a *app) accessRevoke() *cobra.Command {
 		Annotations: runs(onNode | bySSH),
 		Long: "Revoke an operator's remote access. Open connections close within a second on every node that\n" +
 			"reaches a quorum.",
+		Example:    "  bellwether access revoke alice",
 		SuggestFor: []string{"remove", "delete"},
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 			if err := c.Revoke(ctx, args[0]); err != nil {

@@ -181,6 +181,7 @@ func (a *app) agentGroupShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show NAME", Short: "Show an agent group", Args: exactly(agentGroupArg),
 		Annotations:       runs(onNode | bySSH),
+		Example:           "  bellwether webcall group show sales",
 		ValidArgsFunction: a.completed(agentGroupNames),
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.AgentGroup, error) {
 			return c.AgentGroup(ctx, args[0])
@@ -222,6 +223,7 @@ func (a *app) agentGroupRemove() *cobra.Command {
 		Use: "remove NAME", Short: "Remove an agent group", Args: exactly(agentGroupArg),
 		Annotations:       runs(onNode | bySSH),
 		Long:              "Remove an agent group. Pages can no longer call the group. With --json the removed group is printed.",
+		Example:           "  bellwether webcall group remove sales",
 		ValidArgsFunction: a.completed(agentGroupNames),
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 			g, err := c.AgentGroup(ctx, args[0])

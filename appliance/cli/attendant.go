@@ -96,6 +96,7 @@ func (a *app) attendantCheck() *cobra.Command {
 	return &cobra.Command{
 		Use: "check FILE", Short: "Check a menu and its prompts, and store nothing", Args: exactly(menuArg),
 		Annotations: runs(onNode | onPN),
+		Example:     "  bellwether attendant check menu.yaml",
 		SuggestFor:  []string{"validate", "test"}, ValidArgsFunction: menuFiles,
 		RunE: func(c *cobra.Command, args []string) error {
 			change, err := a.readMenu(c.Context(), args[0])
@@ -116,6 +117,7 @@ func (a *app) attendantShow() *cobra.Command {
 		Use: "show NUMBER", Short: "Show the menu of a number", Args: exactly(attendantArg), SuggestFor: []string{"get"},
 		Annotations: runs(onNode | bySSH | onPN),
 		Long:        "Show the menu of a number. The output is a menu file; its first lines are comments.",
+		Example:     "  bellwether attendant show 100",
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Attendant, error) {
 		return s.Attendant(ctx, args[0])
 	}, func(at api.Attendant) error {
@@ -135,6 +137,7 @@ func (a *app) attendantRemove() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "remove NUMBER", Short: "Remove the menu of a number, with its prompts", Args: exactly(attendantArg),
 		Annotations: runs(onNode | bySSH | onPN),
+		Example:     "  bellwether attendant remove 100",
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Attendant, error) {
 		at, err := s.Attendant(ctx, args[0])
 		if err != nil {

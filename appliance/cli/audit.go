@@ -66,6 +66,7 @@ func (a *app) alarmCommands() *cobra.Command {
 		return &cobra.Command{
 			Use: verb + " KEY", Short: short, Args: exactly("the KEY of an alarm, as bellwether alarm list shows it"),
 			Annotations: runs(onNode | bySSH | onPN),
+			Example:     "  bellwether alarm " + verb + " node_down:n3",
 			RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 				st, err := c.Status(ctx)
 				if err != nil {

@@ -129,6 +129,7 @@ func (a *app) backupList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list [FOLDER]", Short: "List the backups of this node, or of a folder", Args: between(0, "a FOLDER"),
 		Annotations: runs(onNode | onPN),
+		Example:     "  bellwether backup list\n  bellwether backup list /var/backups",
 		PreRunE:     a.readsData,
 		RunE: func(_ *cobra.Command, args []string) error {
 			all, err := backup.List(append(args, backup.Dir(a.dataDir()))[0])
@@ -177,6 +178,7 @@ func (a *app) backupVerify() *cobra.Command {
 		Use: "verify FILE", Short: "Verify a backup and show its contents", Args: exactly("a FILE"),
 		Annotations: runs(onNode | onPN),
 		Long:        "Check and decrypt all of a backup, and count what it would restore. No running node is needed.",
+		Example:     "  bellwether backup verify /var/backups/bellwether-monday.tar",
 		SuggestFor:  []string{"check", "test", "show"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			b, err := a.openBackup(cmd.Context(), args[0], key)

@@ -131,6 +131,7 @@ func (a *app) banRemove() *cobra.Command {
 		Annotations: runs(onNode | bySSH),
 		Long: "Remove the operator's ban or allow entry for exactly this address or network, and lift the automatic\n" +
 			"bans within it.",
+		Example:    "  bellwether ban remove 192.0.2.7\n  bellwether ban remove 198.51.100.0/24",
 		SuggestFor: []string{"lift", "clear", "unban"},
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 			p, err := api.ParsePrefix(args[0])

@@ -15,6 +15,7 @@ func (a *app) callers() *cobra.Command {
 	return plural(c, "callers", &cobra.Command{
 		Use: "list [USER]", Short: "List the users with their own settings, or one user", Args: between(0, "a USER"),
 		Annotations:       runs(onNode | bySSH | onPN),
+		Example:           "  bellwether caller list\n  bellwether caller list 21",
 		ValidArgsFunction: a.completed(impis), SuggestFor: []string{"show"},
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) ([]api.Caller, error) {
 			return c.Callers(ctx, strings.Join(args, ""))

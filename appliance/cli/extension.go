@@ -17,7 +17,7 @@ const extensionArg = "a NUMBER, such as 60"
 
 func (a *app) ringGroups() *cobra.Command {
 	c := group("group", "Manage ring groups: one number for several phones", []string{"ring-group", "hunt", "team"},
-		a.ringGroupSet(), a.extensionRemove(api.ExtensionGroup, "Remove a ring group with its opening hours"))
+		a.ringGroupSet(), a.extensionRemove(api.ExtensionGroup, "60", "Remove a ring group with its opening hours"))
 	heads := []string{"NUMBER", "NAME", "MEMBERS", "RING", "OVERFLOW"}
 	return plural(c, "groups", a.extensionList(api.ExtensionGroup, "ring groups", heads, func(e api.Extension) []any {
 		return []any{e.Number, e.Name, e.Group.MemberList(), e.Group.Ringing(), e.Group.Overflow.String()}
@@ -26,7 +26,7 @@ func (a *app) ringGroups() *cobra.Command {
 
 func (a *app) rooms() *cobra.Command {
 	c := group("room", "Manage audio conference rooms", []string{"conference"},
-		a.roomSet(), a.extensionRemove(api.ExtensionRoom, "Remove a conference room with its opening hours"))
+		a.roomSet(), a.extensionRemove(api.ExtensionRoom, "70", "Remove a conference room with its opening hours"))
 	return plural(c, "rooms", a.extensionList(api.ExtensionRoom, "conference rooms", []string{"NUMBER", "NAME", "PIN"}, func(e api.Extension) []any {
 		return []any{e.Number, e.Name, yes(e.Room.HasPIN)}
 	}))
@@ -34,7 +34,7 @@ func (a *app) rooms() *cobra.Command {
 
 func (a *app) openingHours() *cobra.Command {
 	return group("hours", "Manage opening hours and night switches", []string{"night", "schedule"},
-		a.hoursSet(), a.hoursNight(), a.extensionRemove(api.ExtensionHours, "Remove the opening hours of a number"),
+		a.hoursSet(), a.hoursNight(), a.extensionRemove(api.ExtensionHours, "60", "Remove the opening hours of a number"),
 		a.extensionList(api.ExtensionHours, "opening hours", []string{"NUMBER", "NOW", "OPEN", "WHEN CLOSED", "NIGHT BY"}, func(e api.Extension) []any {
 			return []any{e.Number, e.Hours.State(), e.Hours.Schedule(), e.Hours.Closed.String(), e.Hours.NightUsers()}
 		}))
@@ -63,10 +63,11 @@ func (a *app) extensionList(part, noun string, heads []string, row func(api.Exte
 	}
 }
 
-func (a *app) extensionRemove(part, short string) *cobra.Command {
+func (a *app) extensionRemove(part, example, short string) *cobra.Command {
 	return &cobra.Command{
 		Use: "remove NUMBER", Short: short, Args: exactly(extensionArg), ValidArgsFunction: a.completed(services.Numbers(part)),
 		Annotations: runs(onNode | bySSH | onPN),
+		Example:     "  bellwether " + part + " remove " + example,
 		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
 			return c.RemoveExtension(ctx, api.ExtensionRemoval{Number: args[0], Part: part})
 		}),

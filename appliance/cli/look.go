@@ -102,6 +102,7 @@ func (a *app) workerShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show ID", Short: "Show a worker", Args: exactly("the ID of a worker"),
 		Annotations: runs(onNode | bySSH),
+		Example:     "  bellwether worker show p1",
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.Worker, error) {
 			return c.Worker(ctx, args[0])
 		},

@@ -72,6 +72,7 @@ func (a *app) supportBundle() *cobra.Command {
 		Long: "Write the version, checks, configuration, status, metrics and log of this node or PN into a new .tar.gz.\n" +
 			"Identities, credentials, URLs and all addresses but those of nodes are masked. If a secret is found in what\n" +
 			"is left, nothing is written. Nothing is sent anywhere.",
+		Example: "  sudo bellwether support-bundle\n  sudo bellwether support-bundle n1-support.tar.gz",
 		PreRunE: a.readsNodeOrPN,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := append(args, time.Now().UTC().Format("bellwether-support-20060102T150405.tar.gz"))[0]

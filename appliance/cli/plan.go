@@ -369,6 +369,7 @@ func (a *app) controllers() *cobra.Command {
 		Use: "transfer [NAME]", Short: "Transfer the leadership to another controller", Args: between(0, "the NAME of a controller"),
 		Annotations: runs(onNode | bySSH),
 		Long:        "Transfer the leadership to the named controller, or to the most up-to-date one. Calls are not affected.",
+		Example:     "  bellwether controller transfer n2",
 		SuggestFor:  []string{"move", "switch", "handover", "promote"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
 	remove := a.plans(api.ControllerRemove, &cobra.Command{
@@ -378,6 +379,7 @@ func (a *app) controllers() *cobra.Command {
 			"Its certificate stays valid; bellwether node remove and bellwether node replace revoke it.\n" +
 			"A replacement joins under the same name with a new token (see bellwether cluster token --help). The old\n" +
 			"machine can rejoin too, by bellwether recover.",
+		Example:    "  bellwether controller remove n3 --dry-run\n  bellwether controller remove n3",
 		SuggestFor: []string{"kick", "drop", "forget"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
 	return plural(ofCluster(group("controller", "List the controllers, and choose the leader", []string{"leader", "raft", "quorum"}, transfer, remove)), "controllers", a.controllerList())

@@ -58,6 +58,7 @@ func (a *app) nodeResume() *cobra.Command {
 		Use: "resume NAME", Short: "Put a drained node back into service", Args: exactly("the NAME of a node"),
 		Annotations: runs(onNode | bySSH),
 		Long:        "Put the workers of a drained node back into service, and give it its service addresses back.\nThis also cancels a removal.",
+		Example:     "  bellwether node resume n2",
 		SuggestFor:  []string{"undrain", "enable"}, ValidArgsFunction: a.completed(nodeNames),
 	}, "", nil)
 }

@@ -102,6 +102,7 @@ func (a *app) pnLookup(dir *string) *cobra.Command {
 	return askPN(a, dir, &cobra.Command{
 		Use: "lookup USER", Short: "Show a user's owner, the lookup path, and the user's phones", Args: exactly(pnUserArg), SuggestFor: []string{"find"},
 		Annotations: runs(onPN),
+		Example:     "  bellwether pn lookup 21",
 	}, func(ctx context.Context, c p2p.Client, args []string) (api.RingUser, error) {
 		r, _ := c.Ring(ctx) // without it the PNs are shown by address
 		names = r.Names()

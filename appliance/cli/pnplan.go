@@ -53,6 +53,7 @@ func (a *app) pnLeave(dir *string) *cobra.Command {
 		Annotations: runs(onPN),
 		Long: "Make a PN, by default this one, hand its users over to the others, stop, and delete its settings. Phones that\n" +
 			"registered through it must register at another PN. Calls over its media relay or its trunks are released.",
+		Example: "  bellwether pn leave munich --dry-run\n  bellwether pn leave munich",
 	}, "has left the ring", ring.PlanLeave, func(ctx context.Context, c p2p.Client, pn string) error { return c.LeaveRing(ctx, pn, force) })
 	c.Flags().BoolVar(&force, "force", false, "leave even as the last super node or with queued call records, and lose that data; end emergency calls too")
 	return c
@@ -63,5 +64,6 @@ func (a *app) pnPromote(dir *string) *cobra.Command {
 		Use: "promote [PN]", Short: "Make an ordinary node a super node",
 		Annotations: runs(onPN),
 		Long:        "Promote an ordinary node, by default this one, to own a share of the ring's users. Phones and calls are not interrupted.",
+		Example:     "  bellwether pn promote munich",
 	}, "is a super node", ring.PlanPromote, func(ctx context.Context, c p2p.Client, pn string) error { return c.Promote(ctx, pn) })
 }

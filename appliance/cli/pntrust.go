@@ -168,18 +168,21 @@ func (a *app) pnCA(dir *string) *cobra.Command {
 			Annotations: runs(onPN),
 			Long: "Install the CA of a token that 'bellwether pn ca replace' or 'bellwether pn token' has printed. It also readmits a PN\n" +
 				"that was locked out. Other users of this machine can see an argument, so better set " + pnTokenVariable + ".",
+			Example: "  BELLWETHER_PN_TOKEN=$(<token) bellwether pn ca install",
 		}, &api.RingTrustChange{Op: api.InstallCAOp}, nil),
 		a.pnTrustChange(dir, &cobra.Command{
 			Use: "add-holder PN", Short: "Give the CA's key to another PN", Args: exactly(pnArg),
 			Annotations: runs(onPN),
 			Long: "Give the CA's key to a PN that is up. A holder creates tokens, admits PNs and removes them; if it is stolen, the CA\n" +
 				"must be replaced. Run this at a holder.",
+			Example: "  bellwether pn ca add-holder hamburg",
 		}, &api.RingTrustChange{Op: api.AddHolderOp}, nil),
 		a.pnTrustChange(dir, &cobra.Command{
 			Use: "remove-holder PN", Short: "Have a PN delete the CA's key", Args: exactly(pnArg),
 			Annotations: runs(onPN),
 			Long: "Have a holder delete the CA's key; one that is down does so when it is back. Run this at a holder. It does not\n" +
 				"help against a thief: see 'bellwether pn ca replace'.",
+			Example: "  bellwether pn ca remove-holder hamburg",
 		}, &api.RingTrustChange{Op: api.RemoveHolderOp}, nil))
 }
 

@@ -56,12 +56,14 @@ func (a *app) settings() *cobra.Command {
 	keep := changes(&cobra.Command{
 		Use: "confirm NAME", Short: "Keep a value that was set with --confirm", Args: exactly("the NAME of a setting"), SuggestFor: []string{"keep", "commit"},
 		Annotations: runs(onNode | bySSH),
+		Example:     "  bellwether settings set ha.giveback manual --confirm 60s\n  bellwether settings confirm ha.giveback",
 	}, func(ctx context.Context, c *api.Client, args []string) (api.Setting, error) {
 		return c.ConfirmSetting(ctx, args[0], time.Time{})
 	})
 	back := changes(&cobra.Command{
 		Use: "rollback NAME", Short: "Roll back a value that was set with --confirm", Args: exactly("the NAME of a setting"), SuggestFor: []string{"revert", "undo"},
 		Annotations: runs(onNode | bySSH),
+		Example:     "  bellwether settings rollback ha.giveback",
 	}, func(ctx context.Context, c *api.Client, args []string) (api.Setting, error) {
 		return c.RollBackSetting(ctx, args[0], time.Time{})
 	})

@@ -207,6 +207,7 @@ func (a *app) subscriberShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show IMPI", Short: "Show a subscriber, named by its IMPI or a public identity", Args: exactly("the IMPI or a public identity of a subscriber"),
 		Annotations: runs(onNode | bySSH | onPN),
+		Example:     "  bellwether subscriber show 21\n  bellwether subscriber show tel:+49305550122",
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.Subscriber, error) {
 			return subscriber(ctx, c, args[0])
 		}, func(s api.Subscriber) error {
@@ -254,6 +255,7 @@ func (a *app) subscriberRemove() *cobra.Command {
 		Use: "remove IMPI", Short: "Remove a subscriber, named by its IMPI or a public identity", Args: exactly("the IMPI or a public identity of a subscriber"),
 		Annotations: runs(onNode | bySSH | onPN),
 		Long:        "Remove a subscriber, named by its IMPI or a public identity. At a terminal it asks first.\nIts calls end within 10 s, except emergency calls.\nIts mailbox is set aside until its retention ends; the number's next holder does not get it.",
+		Example:     "  bellwether subscriber remove 21@example.org",
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error { // time to think
 			s, err := subscriber(ctx, c, args[0])
 			if err != nil {

@@ -73,6 +73,7 @@ func (a *app) trunkShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show NAME", Short: "Show a trunk, and the address to give its provider", Args: exactly(trunkArg),
 		Annotations:       runs(onNode | bySSH | onPN),
+		Example:           "  bellwether trunk show acme",
 		ValidArgsFunction: a.completed(trunks.Names),
 		RunE: show(a, func(ctx context.Context, c *api.Client, args []string) (api.Trunk, error) {
 			return c.Trunk(ctx, args[0])
@@ -93,6 +94,7 @@ func (a *app) trunkTest() *cobra.Command {
 		Use: "test NAME", Short: "Resolve, probe and register a trunk now", Args: exactly(trunkArg),
 		Annotations:       runs(onNode | bySSH | onPN),
 		Long:              "Look the trunk up in DNS, send OPTIONS, and register if the trunk does. No call is made.\nThe exit code is 1 unless the trunk is up.",
+		Example:           "  bellwether trunk test acme",
 		ValidArgsFunction: a.completed(trunks.Names),
 		RunE: a.askWithin(api.TrunkTestTimeout, func(ctx context.Context, c *api.Client, args []string) error {
 			t, err := c.TestTrunk(ctx, args[0])
@@ -121,6 +123,7 @@ func (a *app) trunkRemove() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove NAME", Short: "Remove a trunk, and end its calls", Args: exactly(trunkArg), ValidArgsFunction: a.completed(trunks.Names),
 		Annotations: runs(onNode | bySSH | onPN),
+		Example:     "  bellwether trunk remove acme",
 		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
 			return c.RemoveTrunk(ctx, api.TrunkRemoval{Name: args[0], Force: force})
 		}),

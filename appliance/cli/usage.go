@@ -203,6 +203,7 @@ func help(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
 		Use:         "help [COMMAND]",
 		Short:       "Help about a command",
+		Example:     "  bellwether help user add",
 		Annotations: runs(onNode | bySSH | onPN),
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, rest, err := root.Find(args)

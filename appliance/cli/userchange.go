@@ -245,5 +245,6 @@ func (a *app) userRemove() *cobra.Command {
 	cmd.Long = "Remove a user, with password, services and registrations. At a terminal it shows all that names the user, and asks.\n" +
 		"Calls end within 10 s, except emergency calls. The mailbox is set aside until its retention ends.\n" +
 		"The number's next holder gets none of this, and no calls of the groups and routes that named this one."
+	cmd.Example = "  bellwether user remove 22 --dry-run\n  bellwether user remove 22"
 	return cmd
 }

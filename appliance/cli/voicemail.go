@@ -101,6 +101,7 @@ func (a *app) voicemailShow() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "show USER", Short: "Show a mailbox with its messages", Args: exactly(pnUserArg), SuggestFor: []string{"status"},
 		Annotations: runs(onNode | bySSH | onPN),
+		Example:     "  bellwether voicemail show 21",
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Mailbox, error) {
 		return s.Mailbox(ctx, args[0])
 	}, a.printMailbox)
@@ -204,6 +205,7 @@ func (a *app) voicemailDelete() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "delete USER ID", Short: "Delete a message", Args: exactly(pnUserArg, messageArg),
 		Annotations: runs(onNode | bySSH | onPN),
+		Example:     "  bellwether voicemail delete 21 q3k7m2ab",
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.VoiceMessage, error) {
 		m, err := findMessage(ctx, s, args[0], args[1])
 		if err != nil {
@@ -218,6 +220,7 @@ func (a *app) voicemailRemove() *cobra.Command {
 	c := askMedia(a, &cobra.Command{
 		Use: "remove USER", Short: "Remove a mailbox", Args: exactly(pnUserArg), SuggestFor: []string{"disable"},
 		Annotations: runs(onNode | bySSH | onPN),
+		Example:     "  bellwether voicemail remove 21\n  bellwether voicemail remove 21 --force    # with its messages",
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.Mailbox, error) {
 		b, err := s.Mailbox(ctx, args[0])
 		if err != nil {

@@ -86,6 +86,7 @@ func (a *app) voicemailTestEmail() *cobra.Command {
 	return askMedia(a, &cobra.Command{
 		Use: "test-email ADDRESS", Short: "Send a test mail, and name the cause of a failure", Args: exactly("an e-mail address"),
 		Annotations: runs(onNode | bySSH | onPN),
+		Example:     "  bellwether voicemail test-email anna@example.org",
 	}, func(ctx context.Context, s api.MediaCatalog, args []string) (api.TestEmail, error) {
 		return api.TestEmail{To: args[0]}, s.SendTestEmail(ctx, args[0])
 	}, func(t api.TestEmail) error {

@@ -17,6 +17,7 @@ func (a *app) webcallBan() *cobra.Command {
 		Annotations: runs(onNode | bySSH),
 		Long: "Ban a visitor's address from web calls and messages, and end its calls. Phones at that address are\n" +
 			"not affected. 'bellwether ban list' shows the ban, and 'bellwether ban remove' lifts it.",
+		Example:           "  bellwether webcall ban 5f0c2a91",
 		SuggestFor:        []string{"block"},
 		ValidArgsFunction: a.completed(webCallIDs),
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {

@@ -15,6 +15,7 @@ func (a *app) webcallHangUp() *cobra.Command {
 		Use: "hangup CALL-ID|--all", Short: "End a web call, for the visitor and the agent",
 		Annotations: runs(onNode | bySSH),
 		Long:        "End a web call, for the visitor and the agent. 'bellwether webcall status' shows the Call-IDs.\nWith --json the ended calls are printed.",
+		Example:     "  bellwether webcall hangup a84b4c76e66710\n  bellwether webcall hangup --all",
 		SuggestFor:  []string{"end", "kill", "drop"},
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 || all == (len(args) == 1) {

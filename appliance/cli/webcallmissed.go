@@ -142,6 +142,7 @@ func (a *app) missedShow() *cobra.Command {
 	return &cobra.Command{
 		Use: "show ID", Short: "Show a missed call with its whole message", Args: exactly("ID"),
 		Annotations:       runs(onNode | bySSH),
+		Example:           "  bellwether webcall missed show 5f0c2a91",
 		ValidArgsFunction: a.completed(webcalls.MissedIDs),
 		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 			m, err := c.MissedCall(ctx, args[0])
@@ -165,6 +166,7 @@ func (a *app) missedDone() *cobra.Command {
 		Use: "done ID...", Short: "Mark missed calls as done, or as open again",
 		Annotations: runs(onNode | bySSH),
 		Long:        "Mark missed calls as done, which takes them off the list. Who did it, and when, is kept with the\ncall and in the audit log.",
+		Example:     "  bellwether webcall missed done 5f0c2a91 a27be610\n  bellwether webcall missed done 5f0c2a91 --undo",
 		SuggestFor:  []string{"undo", "undone", "reopen", "close", "remove", "delete", "ack"},
 		Args: func(c *cobra.Command, args []string) error {
 			return exactly("ID")(c, args[:min(len(args), 1)])
