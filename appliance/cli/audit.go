@@ -124,9 +124,9 @@ func (a *app) alarmCommands() *cobra.Command {
 				if al.Known != "" {
 					known = ", acknowledged by " + clean(al.Known)
 				}
-				fmt.Fprintf(a.out, "%s  %s since %s%s\n  %s\n", clean(al.Key), clean(al.Level()), stamp(al.Since), known, clean(al.Text))
+				fmt.Fprintf(a.folded(), "%s  %s since %s%s\n  %s\n", clean(al.Key), clean(al.Level()), stamp(al.Since), known, clean(al.Text))
 				if al.WhatToDo != "" {
-					fmt.Fprintf(a.out, "  what to do: %s\n", clean(al.WhatToDo))
+					fmt.Fprintf(a.folded(), "  what to do: %s\n", clean(al.WhatToDo))
 				}
 				for _, c := range al.Consequences {
 					text := c.Text
@@ -136,7 +136,7 @@ func (a *app) alarmCommands() *cobra.Command {
 					if al.WhatToDo == "" {
 						text += "; " + c.WhatToDo
 					}
-					fmt.Fprintf(a.out, "    %s  %s\n", clean(c.Key), clean(text))
+					fmt.Fprintf(a.folded(), "    %s  %s\n", clean(c.Key), clean(text))
 				}
 			}
 			return nil

@@ -139,7 +139,7 @@ func (a *app) backupList() *cobra.Command {
 			if a.json {
 				return a.print(all)
 			}
-			t := newTable(a.out, "FILE", "VERSION", "SUBSCRIBERS", "MESSAGES", "MB", "NOTE")
+			t := a.table(a.out, "FILE", "VERSION", "SUBSCRIBERS", "MESSAGES", "MB", "NOTE").spared("MESSAGES", "SUBSCRIBERS", "MB")
 			for _, b := range all {
 				var notes []string
 				if len(b.Contents.Lacks) > 0 {

@@ -18,7 +18,7 @@ import (
 // printItem prints an item of a plan, and nothing without lines.
 func (a *app) printItem(label string, lines ...string) {
 	for _, line := range lines {
-		_, _ = fmt.Fprintf(a.out, "%-12s %s\n", label, clean(line))
+		_, _ = fmt.Fprintf(a.folded(), "%-12s %s\n", label, clean(line))
 		label = ""
 	}
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -11,13 +10,8 @@ import (
 	"bellwether/tui/draw"
 )
 
-const wideUsage = "at a terminal, print all columns and whole URIs, as into a pipe"
-
 // isBrief reports whether a list of calls is for a person, who wants numbers and who talks.
-func (a *app) isBrief(wide bool) bool {
-	tty, ok := a.direct.(*os.File)
-	return !wide && ok && isTerminal(tty)
-}
+func (a *app) isBrief() bool { return a.width() > 0 }
 
 func (a *app) briefCalls(calls []api.Call) *table {
 	audio := audioHeads(calls, func(c api.Call) api.Audio { return c.Audio })

@@ -23,7 +23,7 @@ func (a *app) callers() *cobra.Command {
 			if len(callers) == 0 {
 				return a.printWithWarnings(nil, trunks.NoCallers)
 			}
-			t := a.table(a.out, "USER", "CLASS", "CALLER ID", "MAX CALLS", "MAX MINUTES").keyed("USER")
+			t := a.table(a.out, "USER", "CLASS", "CALLER ID", "MAX CALLS", "MAX MINUTES")
 			for _, c := range callers {
 				class, id := trunks.CallerTexts(c)
 				calls, minutes := trunks.LimitTexts(c)

@@ -59,7 +59,7 @@ func parseDuration(text string) (time.Duration, error) {
 func (a *app) callRecords() *cobra.Command {
 	var q api.CallRecordQuery
 	var since sinceFlag
-	limit, after, asCSV, wide := 100, "", false, false
+	limit, after, asCSV := 100, "", false
 	list := &cobra.Command{
 		Use: "list", Short: "List call records, newest first", Args: exactly(),
 		Annotations: runs(onNode | bySSH | onPN),
@@ -83,7 +83,6 @@ func (a *app) callRecords() *cobra.Command {
 	list.Flags().StringVar(&after, "after", "", "continue a list at the `NEXT` of its JSON")
 	list.Flags().IntVar(&limit, "limit", limit, "at most this `NUMBER` of calls")
 	list.Flags().BoolVar(&asCSV, "csv", false, "print CSV with the fields of the JSON, safe to open in a spreadsheet")
-	list.Flags().BoolVar(&wide, "wide", false, wideUsage)
 	list.RunE = a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
 		switch {
 		case asCSV && a.json:
@@ -127,16 +126,16 @@ func (a *app) callRecords() *cobra.Command {
 			}
 			return writeCallRecords(a.out, all, q.ByCall)
 		}
-		return a.printCallRecords(all, wide)
+		return a.printCallRecords(all)
 	})
 	return group("cdr", "Show the records of ended calls", []string{"record", "billing"}, list)
 }
 
 func trunkCell(r api.CallRecord) string { return strings.Trim(r.TrunkIn+" > "+r.TrunkOut, " >") }
 
-func (a *app) printCallRecords(l api.CallRecordPage, wide bool) error {
+func (a *app) printCallRecords(l api.CallRecordPage) error {
 	t := a.wideCallRecords(l)
-	if a.isBrief(wide) {
+	if a.isBrief() {
 		t = a.briefCallRecords(l.Calls)
 	}
 	if err := t.end(); err != nil {

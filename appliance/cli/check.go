@@ -100,7 +100,7 @@ func (a *app) printSummary(s configSummary) error {
 		workers = append(workers, w.ID+" ("+w.Kind+")")
 	}
 	fmt.Fprintf(a.out, "%s is ok\n", clean(s.File))
-	t := newTable(a.out, "Node", s.Node+", isolation "+s.Isolation)
+	t := newTable(a.folded(), "Node", s.Node+", isolation "+s.Isolation)
 	t.add("Data", s.DataDir)
 	t.add("Admin socket", s.AdminSocket)
 	if s.Standalone {

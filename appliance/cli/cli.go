@@ -150,6 +150,7 @@ type app struct {
 	socket string
 	dir    string // of a PN; the commands of bellwether pn have a flag of their own
 	json   bool
+	wide   bool
 	atPN   bool // the command asks a PN
 
 	pnNames api.PNNames // see learnPNNames
@@ -164,7 +165,7 @@ func (a *app) root() *cobra.Command {
 		Short: "A SIP/IMS core that runs as a cluster of small machines",
 		Long: "Bellwether is a SIP/IMS core (P-, I- and S-CSCF) that runs as a cluster of small machines.\n\n" +
 			"Try it with bellwether demo. Make this machine a node with sudo bellwether setup, or without the package run one with bellwether node -c FILE.\n\n" +
-			"On a terminal, tables are truncated to fit; through a pipe, and with --json, they are complete.",
+			"At a terminal, lists are shortened to fit; with --wide, through a pipe and with --json they are complete.",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noSuchCommand,
@@ -183,6 +184,7 @@ func (a *app) root() *cobra.Command {
 		f.StringVar(&a.pass, "access", "", "access `FILE` for a remote cluster; also $"+accessVariable)
 	}
 	f.BoolVar(&a.json, "json", false, "print JSON")
+	f.BoolVar(&a.wide, "wide", false, "at a terminal, print lists whole, as into a pipe")
 	root.AddCommand(
 		a.accesses(), a.setup(), a.check(), a.supportBundle(), a.banner(),
 		a.node(), a.hiddenProcess("front-process", a.hooks.Front), a.hiddenProcess("worker-process", a.hooks.Worker), a.hiddenProcess("console-process", a.hooks.Console),

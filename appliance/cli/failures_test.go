@@ -13,7 +13,7 @@ func TestAnEmptyListOfFailuresPointsToTheRefusals(t *testing.T) {
 func TestANarrowTableShortensIdentitiesBeforeItCutsTheCause(t *testing.T) {
 	for width, want := range map[int]string{
 		0:  "sip:alice@example.org  callee not registered\ntel:+4930              -\n",
-		32: "alice@…    callee not registered\ntel:+4930  -\n",
+		32: "alice@…    callee not registered\ntel:+4930  -\nAdd --wide to see all.\n",
 	} {
 		var out strings.Builder
 		table := newTable(&out, "FROM", "CAUSE")

@@ -57,7 +57,7 @@ func (a *app) printHSSPeers(all api.HSSPeers) error {
 	if err := t.end(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprint(a.out, notes)
+	_, err := fmt.Fprint(a.folded(), notes)
 	return err
 }
 

@@ -38,7 +38,7 @@ func (a *app) printIncidents(all []api.Incident) error {
 		return err
 	}
 	for _, in := range all { // too wide for a table
-		if _, err := fmt.Fprintf(a.out, "%s  %s (%s)\n  outage %s; kept: %s; lost: %s\n", stamp(in.Start), clean(in.Title()), in.Lasted(), in.Outage(), in.Kept(), in.Lost()); err != nil {
+		if _, err := fmt.Fprintf(a.folded(), "%s  %s (%s)\n  outage %s; kept: %s; lost: %s\n", stamp(in.Start), clean(in.Title()), in.Lasted(), in.Outage(), in.Kept(), in.Lost()); err != nil {
 			return err
 		}
 	}

@@ -147,7 +147,7 @@ func mode(w api.Worker) string {
 
 func (a *app) calls() *cobra.Command {
 	var q api.CallQuery
-	limit, wide := 0, false
+	limit := 0
 	list := &cobra.Command{
 		Use: "list", Short: "List the calls in progress", Args: exactly(),
 		Annotations: runs(onNode | bySSH | onPN),
@@ -163,7 +163,6 @@ func (a *app) calls() *cobra.Command {
 	list.Flags().BoolFunc("newest", "the newest first, as with --sort -started", func(string) error { q.Sort = "-started"; return nil })
 	list.Flags().StringVar(&q.After, "after", "", "continue a truncated list from the `NEXT` value of its JSON")
 	list.Flags().IntVar(&limit, "limit", 0, "at most this `NUMBER` of calls; 0: all")
-	list.Flags().BoolVar(&wide, "wide", false, wideUsage)
 	list.RunE = a.askWithin(moveIn, func(ctx context.Context, c *api.Client, _ []string) error {
 		if limit < 0 {
 			return usagef("--limit is %d; write how many calls to list, or 0 for all", limit)
@@ -190,16 +189,16 @@ func (a *app) calls() *cobra.Command {
 		if a.json {
 			return a.print(out)
 		}
-		return a.printCalls(out, wide)
+		return a.printCalls(out)
 	})
 	calls := plural(group("call", "List, trace and end calls", []string{"dialog"}), "calls", list)
 	calls.AddCommand(a.trace(), a.failures(), a.callHangUp())
 	return calls
 }
 
-func (a *app) printCalls(list api.CallList, wide bool) error {
+func (a *app) printCalls(list api.CallList) error {
 	t := a.wideCalls(list)
-	if a.isBrief(wide) {
+	if a.isBrief() {
 		t = a.briefCalls(list.Calls)
 	}
 	if err := t.end(); err != nil {

@@ -47,7 +47,7 @@ func (a *app) voicemailList() *cobra.Command {
 		if len(l.Mailboxes) == 0 {
 			return cmp.Or(a.printLine("No mailbox found; make one with 'bellwether voicemail set'."), a.printStorage(l.Storage))
 		}
-		t := a.table(a.out, "MAILBOX", "NEW", "MESSAGES", "AUDIO", "PIN", "GREETING", "STATE", "NAME").keyed("MAILBOX").spared("GREETING", "PIN").optional("NAME")
+		t := a.table(a.out, "MAILBOX", "NEW", "MESSAGES", "AUDIO", "PIN", "GREETING", "STATE", "NAME").spared("GREETING", "PIN", "AUDIO").optional("NAME")
 		for _, b := range l.Mailboxes {
 			t.add(b.User, b.New, fmt.Sprint(b.Messages, " of ", b.MaxMessages), voicemail.Size(b.Bytes), yes(b.HasPIN), greetingKind(b.OwnGreeting), voicemail.State(b, time.Local), b.Name)
 		}
@@ -72,7 +72,7 @@ func (a *app) attendantList() *cobra.Command {
 			return cmp.Or(a.printLine("No attendant found; make one with 'bellwether attendant set'."), a.printStorage(l.Storage))
 		}
 		var warnings []string
-		t := a.table(a.out, "ATTENDANT", "OPEN NOW", "PROMPTS", "AUDIO").keyed("ATTENDANT")
+		t := a.table(a.out, "ATTENDANT", "OPEN NOW", "PROMPTS", "AUDIO")
 		for _, at := range l.Attendants {
 			if t.add(at.Number, yes(at.Open), at.Prompts, voicemail.Size(at.Bytes)); at.Error != "" {
 				warnings = append(warnings, at.Error)

@@ -66,7 +66,8 @@ func (a *app) pnList(dir *string) *cobra.Command {
 			"A second table lists the pairs of PNs without a direct link, and the PN that forwards between them.",
 	}, listPNs, func(l api.Ring) error {
 		names := l.Names()
-		t := a.table(a.out, "PN", "SITE", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS", "AUDIO", "TRAFFIC").optional("SITE")
+		t := a.table(a.out, "PN", "SITE", "STATE", "TIER", "SIP", "SHARE", "USERS", "REPLICAS", "CALL RECORDS", "AUDIO", "TRAFFIC").optional("SITE").
+			spared("TRAFFIC", "AUDIO", "CALL RECORDS", "REPLICAS", "SHARE")
 		for _, m := range l.PNs {
 			if m.Site == m.Address {
 				m.Site = ""

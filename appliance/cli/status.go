@@ -83,22 +83,23 @@ func refused(s api.Status) string {
 }
 
 func (a *app) printStatus(s api.Status) error {
-	head(a.out, s)
-	printCallbacks(a.out, s.Callbacks)
+	w := a.folded()
+	head(w, s)
+	printCallbacks(w, s.Callbacks)
 	if o := s.Offload; o != nil {
-		fmt.Fprintf(a.out, "RTP offload  %s\n", clean(strings.TrimSuffix(o.Summary()+": "+o.Cause, ": ")))
+		fmt.Fprintf(w, "RTP offload  %s\n", clean(strings.TrimSuffix(o.Summary()+": "+o.Cause, ": ")))
 	}
 	if in := s.Incident; in != nil {
-		fmt.Fprintf(a.out, "Incidents    %d in 24 h; %s %s\n", s.Incidents, stamp(in.Start), clean(in.Summary()))
+		fmt.Fprintf(w, "Incidents    %d in 24 h; %s %s\n", s.Incidents, stamp(in.Start), clean(in.Summary()))
 	}
-	fmt.Fprintln(a.out)
-	if err := a.printMembers(a.out, s); err != nil {
+	fmt.Fprintln(w)
+	if err := a.printMembers(w, s); err != nil {
 		return err
 	}
 	if len(s.Alarms) > 0 {
-		fmt.Fprintln(a.out)
+		fmt.Fprintln(w)
 	}
-	printAlarms(a.out, s.Alarms)
+	printAlarms(w, s.Alarms)
 	return nil
 }
 

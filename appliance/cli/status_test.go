@@ -183,13 +183,13 @@ func TestNoRowOfATableIsWiderThanTheTerminal(t *testing.T) {
 		rows int
 		has  string
 	}{
-		"worker list": {7, "p9 in sync"},
+		"worker list": {8, "p9 in sync"},
 		"node list":   {3, "leader"},
 		"call list":   {5, "11-30 12:00:01"},
 		"cdr list":    {4, "answered"},
-		"audit":       {4, "moves"},
+		"audit":       {5, "moves"},
 		// What the next command needs is whole.
-		"call trace --user alice": {4, "  " + src.CallList[2].CallID + "@192.0.2.7"},
+		"call trace --user alice": {5, "  " + src.CallList[2].CallID + "@192.0.2.7"},
 		"worker show p1":          {12, "STANDBY  p9 in sync"}, // whole, a line for each column
 	} {
 		lines := shown(t, append(strings.Fields(command), "--socket", socket)...)

@@ -33,6 +33,6 @@ func (a *app) printStandaloneStatus(ctx context.Context, c *api.Client, s api.St
 	if in := s.Incident; in != nil {
 		a.printItem("Incidents", fmt.Sprintf("%d in 24 h; %s %s", s.Incidents, stamp(in.Start), in.Summary()))
 	}
-	printAlarms(a.out, s.Alarms)
+	printAlarms(a.folded(), s.Alarms)
 	return err
 }

@@ -188,7 +188,7 @@ func (a *app) subscriberList() *cobra.Command {
 }
 
 func (a *app) printSubscribers(all []api.Subscriber) error {
-	t := a.table(a.out, "IMPI", "NAME", "REALM", "SECRET", "AKA", "IDENTITIES", "SITE").spared("REALM", "AKA").optional("NAME", "SITE")
+	t := a.table(a.out, "IMPI", "NAME", "REALM", "SECRET", "AKA", "IDENTITIES", "SITE").spared("REALM", "AKA", "SECRET").optional("NAME", "SITE")
 	for _, s := range all {
 		aka := "no"
 		if s.AKA != nil {

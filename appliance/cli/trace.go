@@ -127,7 +127,7 @@ func (a *app) printSteps(steps []export.Step) error {
 
 // printExchanges prints a line for each call and registration.
 func (a *app) printExchanges(all []ladder.Exchange) error {
-	t := a.table(a.out, "LAST", "TYPE", "FROM", "TO", "STATE", "DURATION", "MESSAGES", "CALL-ID").spared("MESSAGES", "DURATION").keyed("CALL-ID")
+	t := a.table(a.out, "LAST", "TYPE", "FROM", "TO", "STATE", "DURATION", "MESSAGES", "CALL-ID").spared("MESSAGES", "DURATION", "TYPE", "LAST").keyed("CALL-ID")
 	for _, x := range all {
 		t.add(x.Last, x.What(), uriCell(x.From), uriCell(x.To), x.State, x.Last.Sub(x.Began).Round(time.Second).String(), strconv.Itoa(x.Messages), x.CallID)
 	}

@@ -69,7 +69,7 @@ func (a *app) userShow() *cobra.Command {
 }
 
 func (a *app) printUser(u shownUser) error {
-	t := newTable(a.out, "Identity", clean(u.Identity))
+	t := newTable(a.folded(), "Identity", clean(u.Identity))
 	if u.Name != "" {
 		t.add("Name", u.Name)
 	}

@@ -69,7 +69,7 @@ func (a *app) printServices(users []api.UserServices) error {
 		return a.printWithWarnings(nil, "No user has a service; see 'bellwether user services --help'.")
 	}
 	if u := users[0]; u.Line != nil {
-		t := newTable(a.out, "User", clean(u.IMPI))
+		t := newTable(a.folded(), "User", clean(u.IMPI))
 		if u.Name != "" {
 			t.add("Name", u.Name)
 		}
@@ -78,7 +78,7 @@ func (a *app) printServices(users []api.UserServices) error {
 		}
 		return t.end()
 	}
-	t := a.table(a.out, "USER", "SERVICE", "NAME").keyed("USER").optional("NAME")
+	t := a.table(a.out, "USER", "SERVICE", "NAME").optional("NAME")
 	for _, u := range users {
 		for _, s := range u.Texts() {
 			t.add(u.IMPI, strings.ToLower(s.Name)+" "+s.Value, u.Name)

@@ -104,7 +104,7 @@ func (a *app) printWebCalls(s api.WebCallStatus, groups int, now time.Time) erro
 	if groups == 0 {
 		out.WriteString("There is no agent group; " + adviseAgentGroup + ".\n")
 	}
-	_, err := fmt.Fprintln(a.out, strings.TrimRight(out.String(), "\n"))
+	_, err := fmt.Fprintln(a.folded(), strings.TrimRight(out.String(), "\n"))
 	return err
 }
 
@@ -149,7 +149,7 @@ func (a *app) queueTable(out *strings.Builder, queue []api.WebCall, now time.Tim
 
 func (a *app) webCallTable(out *strings.Builder, calls []api.WebCall, now time.Time) *table {
 	t := a.table(out, "FROM", "GROUP", "AGENT", "STATE", "FOR", "CODEC", "LOSS", "JITTER", "MOS", "PROXY", "CALL-ID", "SUBJECT").
-		spared("CALL-ID", "SUBJECT", "PROXY", "GROUP", "FOR")
+		spared("SUBJECT", "PROXY", "JITTER", "CODEC", "GROUP", "LOSS", "FOR").keyed("CALL-ID")
 	for _, c := range calls {
 		state := c.State
 		switch {
