@@ -17,9 +17,6 @@ const (
 // wideDialogWidth lets a dialog over panels take fewer lines.
 const wideDialogWidth = 120
 
-// minDetail is the height of the smallest detail panel below a list.
-const minDetail = 8
-
 // geometry is where a screen's own lines are in the body of the window.
 type geometry struct {
 	x, y, w, h     int
@@ -71,7 +68,7 @@ func (m Model) page(l layer) []string {
 		if right := detail(m.w-left, h); right != nil {
 			return draw.Beside(frame(left, h), right, left)
 		}
-	case g.detail && h-top >= minDetail:
+	case g.detail && h-top >= view.MinDetail:
 		if bottom := detail(m.w, h-top); bottom != nil {
 			return slices.Concat(frame(m.w, top), bottom)
 		}

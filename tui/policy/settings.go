@@ -99,6 +99,14 @@ func (s Settings) above(c *view.Context, w, h int) []string {
 	return draw.Crop(lines, w, h/2)
 }
 
+// listHeight leaves room for the detail below the list, since only that has the whole description.
+func (s Settings) listHeight(c *view.Context, w, h int) int {
+	if c.Detail && !c.Split {
+		return h - len(s.above(c, w, h)) - view.MinDetail
+	}
+	return h - len(s.above(c, w, h))
+}
+
 // Keys change a setting, and confirm that.
 func (s Settings) Keys(c *view.Context) []view.Key {
 	items := s.items(c)
@@ -130,7 +138,7 @@ func (s Settings) Keys(c *view.Context) []view.Key {
 		end("c", "confirm", "%s stays %s", (*api.Client).ConfirmSetting)
 		end("r", "roll back", "%s is %s again", (*api.Client).RollBackSetting)
 	}
-	return append(keys, s.list.Keys(items, c.Height-len(s.above(c, c.Width, c.Height)), func(l view.List) view.Screen { s.list = l; return s })...)
+	return append(keys, s.list.Keys(items, s.listHeight(c, c.Width, c.Height), func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
 // editor is the form in which a setting gets a value. A ring has no trials.
@@ -230,7 +238,7 @@ func (s Settings) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) 
 	var asks []view.Ask
 	s.Reader, asks = s.Poll(c, m, func(ctx context.Context, c *api.Client) ([]api.Setting, error) { return c.Settings(ctx) })
 	n := len(s.above(c, c.Width, c.Height))
-	s.list = s.list.Update(s.items(c), n, c.Height-n, m)
+	s.list = s.list.Update(s.items(c), n, s.listHeight(c, c.Width, c.Height), m)
 	return s, asks
 }
 
@@ -240,7 +248,7 @@ func (s Settings) View(c *view.Context, w, h int) []string {
 	if len(s.Value) == 0 {
 		return draw.Crop(lines, w, h)
 	}
-	return draw.Crop(append(lines, s.list.View(s.items(c), w, h-len(lines))...), w, h)
+	return draw.Crop(append(lines, s.list.View(s.items(c), w, s.listHeight(c, w, h))...), w, h)
 }
 
 // Detail describes the selected setting and the values that it takes.

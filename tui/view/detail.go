@@ -8,6 +8,9 @@ import (
 	"bellwether/tui/draw"
 )
 
+// MinDetail is the height of the smallest detail panel below a list.
+const MinDetail = 8
+
 // Property is a labelled value in a detail.
 type Property struct {
 	Label string
