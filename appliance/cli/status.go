@@ -25,9 +25,9 @@ func (a *app) status() *cobra.Command {
 		case a.json:
 			return a.print(s)
 		case view.Standalone(s):
-			return a.printStandaloneStatus(ctx, c, s)
+			return cmp.Or(a.printStandaloneStatus(ctx, c, s), a.printFirstSteps(ctx, c, s))
 		}
-		return a.printStatus(s)
+		return cmp.Or(a.printStatus(s), a.printFirstSteps(ctx, c, s))
 	})
 	c := &cobra.Command{
 		Use: "status", Short: "Show the state of the cluster or ring, and its alarms", Args: exactly(),

@@ -6,6 +6,7 @@
 package overview
 
 import (
+	"context"
 	"slices"
 
 	"bellwether/controller/api"
@@ -22,10 +23,13 @@ type Screen struct {
 	selected string      // node; "": the first
 	audit    audit
 	past     past
+	groups   view.Reader[[]api.AgentGroup] // read only while there are no users or trunks
 }
 
 // New returns the overview; failures lists the failed requests.
-func New(failures view.Screen) Screen { return Screen{failures: failures} }
+func New(failures view.Screen) Screen {
+	return Screen{failures: failures, groups: view.Reader[[]api.AgentGroup]{Name: "groups"}}
+}
 
 // Title is the name of the page.
 func (Screen) Title() string { return "overview" }
@@ -101,6 +105,10 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 			s.past, asks = s.past.take(m)
 			return s, asks
 		}
+		if s.groups.Reads(m) {
+			s.groups, _ = s.groups.Poll(c, m, readGroups)
+			return s, nil
+		}
 	case view.Tick:
 		s.past, more = s.past.refresh(c)
 	case view.Click:
@@ -108,13 +116,32 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	case view.Wheel:
 		return s.move(c, max(-1, min(1, m.Lines))), nil
 	}
+	var groups []view.Ask
+	if view.FirstSteps(c.Status, 0) != nil {
+		s.groups, groups = s.groups.Poll(c, m, readGroups)
+	}
 	s.audit, asks = s.audit.update(c, m)
-	return s, append(asks, more...)
+	return s, slices.Concat(asks, more, groups)
+}
+
+func readGroups(ctx context.Context, c *api.Client) ([]api.AgentGroup, error) {
+	return c.AgentGroups(ctx)
+}
+
+// firstSteps is the panel above all others in an empty installation.
+func (s Screen) firstSteps(c *view.Context, w, h int) []string {
+	if !s.groups.Read {
+		return nil
+	}
+	return view.FirstStepsPanel(c.Status, len(s.groups.Value), w, h)
 }
 
 func (s Screen) click(c *view.Context, at view.Click) (view.Screen, []view.Ask) {
-	l := newLayout(c.Status, c.Width, c.Height)
+	top := len(s.firstSteps(c, c.Width, c.Height))
+	l := newLayout(c.Status, c.Width, c.Height-top)
+	at.Y -= top
 	switch y := at.Y - l.graphs - l.incident; {
+	case at.Y < 0:
 	case y < 0 && at.Y >= l.graphs:
 		return journal.IncidentsKey(s).Do()
 	case y < 0:
@@ -140,13 +167,15 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	if c.At.IsZero() {
 		return nil
 	}
-	l := newLayout(c.Status, w, h)
+	steps := s.firstSteps(c, w, h)
+	l := newLayout(c.Status, w, h-len(steps))
 	nodes := nodeTable
 	if l.cards {
 		nodes = cards
 	}
-	bottom := h - l.graphs - l.incident - l.nodes
+	bottom := h - len(steps) - l.graphs - l.incident - l.nodes
 	return draw.Crop(slices.Concat(
+		steps,
 		graphs(c, s.past, w, l.graphs),
 		incidentLine(c, w),
 		nodes(c, s.selection(c), w, l.nodes),

@@ -21,9 +21,17 @@ type layout struct {
 	cuts                int
 }
 
-func (s Screen) layout(w, h int) (l layout) {
+// above are the lines over the panels. At a PN this page is the overview.
+func (s Screen) above(c *view.Context, w, h int) []string {
+	if !c.NoCluster {
+		return s.ring.State(w)
+	}
+	return append(s.ring.State(w), view.FirstStepsPanel(c.Status, 0, w, h)...)
+}
+
+func (s Screen) layout(c *view.Context, w, h int) (l layout) {
 	const frame, minTable, minArcs = 2, 4, 4
-	l.top = len(s.ring.State(w))
+	l.top = len(s.above(c, w, h))
 	h -= l.top
 	l.left, l.circle = circleSize(w, h)
 	l.right, l.events = w-l.left, h-l.circle
@@ -57,8 +65,8 @@ func (s Screen) View(c *view.Context, w, h int) []string {
 	if !s.ring.Read {
 		return draw.Panel("Ring", "", draw.Indent(s.unread(max(1, min(w-4, 80)))), w, h)
 	}
-	lines := s.ring.State(w)
-	m, l := s.ring.Value, s.layout(w, h)
+	lines := s.above(c, w, h)
+	m, l := s.ring.Value, s.layout(c, w, h)
 	pn, _ := s.chosen()
 	var left []string
 	if l.left > 0 {

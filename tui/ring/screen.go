@@ -129,7 +129,7 @@ func (s Screen) Keys(c *view.Context) []view.Key {
 			return s, nil
 		}})
 	}
-	return append(keys, s.table().Keys(s.items(0), s.layout(c.Width, c.Height).table-2, func(l view.List) view.Screen { s.list = l; return s })...)
+	return append(keys, s.table().Keys(s.items(0), s.layout(c, c.Width, c.Height).table-2, func(l view.List) view.Screen { s.list = l; return s })...)
 }
 
 // Update reads the ring, and the user that is looked up, each second.
@@ -146,7 +146,7 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 			return s.typed(c, m)
 		}
 	case view.Click:
-		if m.X < s.layout(c.Width, c.Height).left {
+		if m.X < s.layout(c, c.Width, c.Height).left {
 			return s, nil
 		}
 	}
@@ -168,7 +168,7 @@ func (s Screen) Update(c *view.Context, m view.Msg) (view.Screen, []view.Ask) {
 	if s.user != "" {
 		s, more = s.pollLookup(c, m)
 	}
-	l := s.layout(c.Width, c.Height)
+	l := s.layout(c, c.Width, c.Height)
 	s.list = s.table().Update(s.items(0), l.top+1, l.table-2, m)
 	return s, append(asks, more...)
 }

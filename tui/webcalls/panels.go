@@ -26,6 +26,9 @@ func (s Screen) layout(c *view.Context, w, h int) layout {
 	const beside, below = 110, 7 // the width from which the detail is beside the list, and its height otherwise
 	l := layout{above: draw.Crop(draw.Indent(s.notices(c, w-1)), w, h/4), listW: w}
 	title, standalone := "Load balancer", view.Standalone(c.Status)
+	if standalone && !s.at.IsZero() { // there this page is the overview
+		l.above = append(l.above, view.FirstStepsPanel(c.Status, len(s.data.groups), w, h)...)
+	}
 	if standalone {
 		title = "This machine"
 	}
