@@ -94,6 +94,11 @@ func decodeUTF16(data []byte) string {
 	return string(utf16.Decode(units))
 }
 
+// Text returns a file that a person wrote as UTF-8, without a byte order mark, and with line feeds.
+func Text(data []byte) string {
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(decodeUTF16(data), "\ufeff"))
+}
+
 var lineEnd = regexp.MustCompile(`\r\n?|\n`)
 
 func splitLines(text string) []string { return lineEnd.Split(strings.TrimPrefix(text, "\ufeff"), -1) }

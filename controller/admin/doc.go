@@ -42,6 +42,8 @@ type Source interface {
 	Media(ctx context.Context, q api.MediaQuery) (any, error)
 	// DialPlan returns the trunks, routes and callers, for one request.
 	DialPlan() api.DialPlanSource
+	// Configuration returns all that an operator sets, as a whole.
+	Configuration() api.ConfigSource
 
 	// Settings lists what there is to set, and Set gives one a value; an empty
 	// value is the default. With a time to confirm it in, it goes back after that

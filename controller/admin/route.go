@@ -61,6 +61,7 @@ func (h *handler) sections() []Section {
 		{"subscribers", h.subscriberRoutes()},
 		{"bans", resource(h, banRoutes, errBans)},
 		{"settings", slices.Concat(h.settingRoutes(), resource(h, trialRoutes, ErrTrial))},
+		{"configuration", h.configRoutes()},
 		{"access", slices.Concat(h.accessRoutes(), resource(h, grantRoutes, errRemote))},
 		{"node", slices.Concat(h.nodeRoutes(), resource(h, tokenRoutes, errToken),
 			resource(h, reloadRoutes, errReload), resource(h, upgradeRoutes, errUpgrade))},

@@ -76,3 +76,6 @@ func (c *Client) RemoveAgentGroup(ctx context.Context, name string) error {
 	}
 	return resp.Body.Close()
 }
+
+// WebCallUser is the subscriber as which the web-call proxies call the users of their own cluster.
+const WebCallUser = "webcall-proxy"

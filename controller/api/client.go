@@ -339,10 +339,12 @@ func post[T any](ctx context.Context, c *Client, method, path string, v any) (T,
 	return decode[T](resp)
 }
 
-func decode[T any](resp *http.Response) (T, error) {
+func decode[T any](resp *http.Response) (T, error) { return decodeUpTo[T](resp, maxAnswer) }
+
+func decodeUpTo[T any](resp *http.Response, limit int64) (T, error) {
 	defer resp.Body.Close()
 	var v T
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&v); err != nil {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, limit)).Decode(&v); err != nil {
 		return v, fmt.Errorf("read the node's answer: %w", err)
 	}
 	return v, nil

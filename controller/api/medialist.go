@@ -128,6 +128,12 @@ func (q MediaQuery) askCatalog(ctx context.Context, s MediaSource) (any, error) 
 	if r, ok := s.(ReferenceSource); ok && q.Op == ListReferences {
 		return r.References(ctx, q.User)
 	}
+	switch c, ok := s.(MediaConfigSource); {
+	case ok && q.Op == ExportMedia:
+		return c.ExportMedia(ctx, q.List)
+	case ok && q.Op == CompareMedia:
+		return c.CompareMedia(ctx, q)
+	}
 	switch c, ok := s.(MediaCatalog); {
 	case !ok:
 	case q.Op == ListMailboxes:

@@ -2,11 +2,7 @@ package api
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"strings"
 	"unicode"
 	"unicode/utf8"
 )
@@ -57,17 +53,6 @@ const (
 	// SetUser refuses a subscriber that is not stored.
 	SetUser Intent = "set"
 )
-
-// LockedCredentials returns credentials that no password fits. They mark a user whose addition
-// is not finished.
-func LockedCredentials() Credentials {
-	secret := sha256.Sum256([]byte(rand.Text()))
-	text := hex.EncodeToString(secret[:])
-	return Credentials{MD5: text[:32], SHA256: text}
-}
-
-// Locked reports whether c is from LockedCredentials.
-func (c Credentials) Locked() bool { return c.MD5 != "" && strings.HasPrefix(c.SHA256, c.MD5) }
 
 // MaxNameLength is the limit of a user's name, in characters.
 const MaxNameLength = 64

@@ -58,6 +58,9 @@ type MailboxChange struct {
 	EmailOnly *bool    `json:"email_only,omitempty"` // delete a message once it is mailed
 	Members   []string `json:"members,omitzero"`     // subscribers who share the mailbox; an empty list removes all
 
+	NoPIN   bool `json:"no_pin,omitempty"`   // remove the PIN
+	LockPIN bool `json:"lock_pin,omitempty"` // ask for a PIN, and accept none until one is set
+
 	// Restore names a mailbox that is set aside, USER@DOMAIN~ID. Its messages join those of this one, and it ends.
 	Restore string `json:"restore,omitempty"`
 }

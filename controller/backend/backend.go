@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/configure"
 	"bellwether/controller/backend/missed"
 	"bellwether/controller/consensus"
 	"bellwether/controller/coordinator"
@@ -51,6 +52,8 @@ type Config struct {
 	EmergencyNumbers []string // sip.emergency_numbers of this node
 
 	Offload func() *api.Offload // may be nil
+
+	SavedConfig configure.Store
 }
 
 // Backend is what the admin API reads and changes: all of admin.Source that
@@ -63,15 +66,16 @@ type Backend struct {
 	leasing  sync.Mutex             // held while the lease of upgrades changes
 	planning atomic.Pointer[string] // the plan that is carried out, and by whom; nil: none
 
-	traceReaders traceReaders
-	missed       *missed.List
+	traceReaders  traceReaders
+	missed        *missed.List
+	configuration *configure.System
 }
 
 // New returns a Backend that answers other controllers through cfg.Controller
 // and cfg.Hub.
 func New(cfg Config) *Backend {
 	s := &Backend{cfg: cfg, board: newBoard()}
-	s.missed = s.newMissedList()
+	s.missed, s.configuration = s.newMissedList(), s.newConfiguration()
 	s.alone = newAlone(s)
 	s.trials = &trials{ctl: cfg.Controller, log: cfg.Log, busy: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	runs.serve(s)

@@ -10,7 +10,9 @@ import (
 )
 
 // FilterCriteria returns the criteria of the current state, for one request.
-func (s *Backend) FilterCriteria() api.IFCSource {
+func (s *Backend) FilterCriteria() api.IFCSource { return s.profiles() }
+
+func (s *Backend) profiles() *profiles.Admin {
 	st := s.cfg.Controller.State()
 	return &profiles.Admin{
 		State: st, Home: s.home(), Propose: s.Propose, Record: s.Record,

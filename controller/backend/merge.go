@@ -2,13 +2,11 @@ package backend
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
 	"slices"
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/merge"
-	"bellwether/controller/backend/trunking"
 	"bellwether/controller/backend/userdetails"
 	"bellwether/controller/state"
 )
@@ -151,7 +149,7 @@ func (s *Backend) commitMerge(ctx context.Context, all []api.SubscriberUpdate, p
 // mergeCommands returns the subscribers that a batch replaces, and the commands that
 // store them in that order. The last commands change only names.
 func (s *Backend) mergeCommands(m *merge.Import, st *state.State, batch []api.SubscriberUpdate) ([]api.NewSubscriber, []state.Command, error) {
-	changed, err := m.Merge(mergeStore{st}, batch)
+	changed, err := m.Merge(merge.State{State: st}, batch)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -173,29 +171,4 @@ func (s *Backend) mergeCommands(m *merge.Import, st *state.State, batch []api.Su
 	}
 	cmds, err := imports(subs)
 	return changed, append(cmds, renames...), err
-}
-
-// mergeStore is the cluster state as a merge.Store.
-type mergeStore struct{ st *state.State }
-
-func (s mergeStore) Owner(uri string) (string, bool) {
-	sub, ok := s.st.SubscriberByIdentity(uri)
-	return sub.IMPI, ok
-}
-
-func (s mergeStore) Service(uri string) string { return trunking.ServiceAt(s.st, uri) }
-
-// Subscriber leaves out the offset of the sequence numbers, which the state keeps
-// for as long as the keys are the same.
-func (s mergeStore) Subscriber(impi string) (api.NewSubscriber, bool) {
-	sub, ok := s.st.Subscriber(impi)
-	if !ok {
-		return api.NewSubscriber{}, false
-	}
-	credentials := func(h state.HA1) api.Credentials { return api.Credentials{MD5: h["MD5"], SHA256: h["SHA-256"]} }
-	out := api.NewSubscriber{IMPI: sub.IMPI, Name: sub.Name, Realm: sub.Realm, Identities: shown(sub).Identities, HA1: credentials(sub.HA1), ShortHA1: credentials(sub.ShortHA1)}
-	if a := sub.AKA; a != nil {
-		out.AKA = &api.AKA{K: hex.EncodeToString(a.K), OPc: hex.EncodeToString(a.OPc), AMF: hex.EncodeToString(a.AMF[:])}
-	}
-	return out, true
 }

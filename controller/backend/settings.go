@@ -3,6 +3,7 @@ package backend
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,27 +89,29 @@ func (s *Backend) EndTrial(ctx context.Context, name string, until time.Time, co
 	return s.change(ctx, settingChange{Name: name, Until: until, Confirm: confirm, RollBack: !confirm})
 }
 
-func (s *Backend) change(ctx context.Context, c settingChange) (api.Setting, error) {
+// parseSetting returns the value to store for one of settings.
+func parseSetting(st *state.State, x api.Setting, value string) (string, error) {
+	err := state.CheckMediaSetting(x.Name, value)
+	switch {
+	case x.Words != nil && value != "" && !slices.Contains(x.Words, value):
+		err = fmt.Errorf("%.40q is not %s", value, strings.Join(x.Words, " or "))
+	case x.Name == state.TrustedPeersSetting:
+		_, err = state.ParsePeers(value)
+	case x.Name == ipsec.OptionalSetting:
+		err = ipsec.CheckOptional(value)
+	}
+	if err != nil {
+		return "", err
+	}
+	return dialplan.ParseSetting(st, x.Name, value)
+}
+
+func (s *Backend) change(ctx context.Context, c settingChange) (_ api.Setting, err error) {
 	i := slices.IndexFunc(settings, func(x api.Setting) bool { return x.Name == c.Name })
 	if i < 0 {
 		return api.Setting{}, api.Errorf(api.NotFound, "there is no setting %q", c.Name).Advise("list them with 'bellwether settings list'; other keys are in each node's configuration file")
 	}
-	if words := settings[i].Words; words != nil && c.Value != "" && !slices.Contains(words, c.Value) {
-		return api.Setting{}, api.Errorf(api.Invalid, "setting %s: %.40q is not %s", c.Name, c.Value, strings.Join(words, " or "))
-	}
-	if c.Name == state.TrustedPeersSetting {
-		if _, err := state.ParsePeers(c.Value); err != nil {
-			return api.Setting{}, api.Errorf(api.Invalid, "setting %s: %v", c.Name, err)
-		}
-	}
-	err := state.CheckMediaSetting(c.Name, c.Value)
-	if c.Name == ipsec.OptionalSetting {
-		err = ipsec.CheckOptional(c.Value)
-	}
-	if err == nil {
-		c.Value, err = dialplan.ParseSetting(s.cfg.Controller.State(), c.Name, c.Value)
-	}
-	if err != nil {
+	if c.Value, err = parseSetting(s.cfg.Controller.State(), settings[i], c.Value); err != nil {
 		return api.Setting{}, api.Errorf(api.Invalid, "setting %s: %v", c.Name, err)
 	}
 	// Whoever asked may be gone before it is done.

@@ -45,21 +45,6 @@ func (s *Backend) raiseSchema(ctx context.Context, to int) (bool, error) {
 	return err == nil, nil
 }
 
-// hashes returns credentials as the state keeps them; nil for none.
-func hashes(c api.Credentials) state.HA1 {
-	if c == (api.Credentials{}) {
-		return nil
-	}
-	h := state.HA1{}
-	if c.MD5 != "" {
-		h["MD5"] = c.MD5
-	}
-	if c.SHA256 != "" {
-		h["SHA-256"] = c.SHA256
-	}
-	return h
-}
-
 // digestAlgorithms lists the algorithms for which a subscriber has a hash, sorted.
 func digestAlgorithms(sub state.Subscriber) []string {
 	all := []string{}

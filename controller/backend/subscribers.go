@@ -10,11 +10,11 @@ import (
 	"slices"
 
 	"bellwether/controller/api"
+	"bellwether/controller/backend/merge"
 	"bellwether/controller/backend/trunking"
 	"bellwether/controller/hub"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
-	"bellwether/cscf/sipmsg"
 )
 
 func shown(sub state.Subscriber) api.Subscriber {
@@ -44,39 +44,8 @@ func (s *Backend) Subscriber(_ context.Context, name string) (api.Subscriber, er
 	return api.Subscriber{}, noSubscriber(name)
 }
 
-// stored turns what an operator gives into what the state keeps.
 func (s *Backend) stored(n api.NewSubscriber) (state.Subscriber, *api.Error) {
-	out := state.Subscriber{IMPI: n.IMPI, Name: n.Name, Realm: n.Realm, HA1: hashes(n.HA1), ShortHA1: hashes(n.ShortHA1)}
-	if out.Realm == "" {
-		out.Realm = s.cfg.Domain
-	}
-	if n.AKA != nil {
-		var err *api.Error
-		if out.AKA, err = keys(n); err != nil {
-			return out, err
-		}
-	}
-	for _, id := range n.Identities {
-		u, err := sipmsg.ParseURI(id.URI)
-		if err != nil {
-			return out, api.Errorf(api.Invalid, "identity %q of %s cannot be read", id.URI, n.IMPI).Advise("write it as sip:user@domain or tel:+number")
-		}
-		out.Identities = append(out.Identities, state.Identity{URI: u.AOR(), Set: id.Set, Barred: id.Barred})
-	}
-	return out, nil
-}
-
-// keys reads the keys of a USIM, and keeps them out of its error.
-func keys(n api.NewSubscriber) (*state.AKA, *api.Error) {
-	out := &state.AKA{}
-	k, err1 := hex.DecodeString(n.AKA.K)
-	opc, err2 := hex.DecodeString(n.AKA.OPc)
-	amf, err3 := hex.DecodeString(n.AKA.AMF)
-	if err1 != nil || err2 != nil || err3 != nil || len(amf) != len(out.AMF) {
-		return nil, api.Errorf(api.Invalid, "the keys of the USIM of %s are malformed", n.IMPI).Advise("write K and OPc as 32 hex digits, AMF as 4")
-	}
-	out.K, out.OPc, out.AMF = k, opc, [2]byte(amf)
-	return out, nil
+	return merge.Stored(n, s.cfg.Domain)
 }
 
 func (s *Backend) AddSubscriber(ctx context.Context, n api.NewSubscriber, replace bool) error {

@@ -21,14 +21,14 @@ const mediaTimeout = 25 * time.Second
 // idempotentMediaOps read or set. A second removal would fail, and a second test would send a second mail.
 var idempotentMediaOps = []api.MediaOp{
 	api.ListMailboxes, api.ShowMailbox, api.GetMessage, api.GetGreeting,
-	api.ListAttendants, api.ShowAttendant, api.GetPrompt, api.ShowVoicemailSettings, api.ListReferences,
+	api.ListAttendants, api.ShowAttendant, api.GetPrompt, api.ShowVoicemailSettings, api.ListReferences, api.ExportMedia, api.CompareMedia,
 	api.SetMailbox, api.SetAttendant, api.SetVoicemailSettings,
 }
 
 // Media has the voicemail worker answer a query. Changes, and the reading of a
 // recording, are audited.
 func (s *Backend) Media(ctx context.Context, q api.MediaQuery) (_ any, err error) {
-	lists := q.Op == api.ListMailboxes || q.Op == api.ListAttendants || q.Op == api.ShowVoicemailSettings
+	lists := q.Op == api.ListMailboxes || q.Op == api.ListAttendants || q.Op == api.ShowVoicemailSettings || q.Op == api.ExportMedia || q.Op == api.CompareMedia
 	if !lists && q.Op != api.SetVoicemailSettings && q.Op != api.SendTestEmail {
 		explain := func(err error) error { return err }
 		if q.Op == api.SetMailbox {
@@ -85,6 +85,8 @@ func withoutVoicemailWorker(op api.MediaOp) (any, error) {
 		return api.VoicemailSettings{Language: api.PromptLanguages()[0]}, nil
 	case api.SendTestEmail:
 		return nil, api.Errorf(api.Conflict, "no mail server is set").Advise("see bellwether voicemail configure")
+	case api.ExportMedia:
+		return api.MediaConfigPage{}, nil
 	case api.ListReferences:
 		return []api.Reference{}, nil
 	case api.ListAttendants:
@@ -169,6 +171,8 @@ func mediaDetail(q api.MediaQuery) string {
 	add(q.Op == api.GetPrompt, "prompt %s", q.ID)
 	add(c.Restore != "", "the messages of %.100s", c.Restore)
 	add(c.PIN != "", "new PIN")
+	add(c.NoPIN, "no PIN")
+	add(c.LockPIN, "the PIN is missing")
 	add(c.RingSeconds != 0, "ring %ds", c.RingSeconds)
 	add(c.MaxMessages != 0, "max messages %d", c.MaxMessages)
 	add(c.RetentionDays != 0, "keep %d days", c.RetentionDays)

@@ -150,3 +150,17 @@ func Key(text string) (aka.Key, bool) {
 	}
 	return aka.Key(b), true
 }
+
+// ParseUSIM reads K=HEX and OPc=HEX or OP=HEX, white space between them.
+func ParseUSIM(text string) (u USIM, _ error) {
+	for _, f := range strings.Fields(text) {
+		name, value, _ := strings.Cut(f, "=")
+		dst := map[string]*string{"K": &u.K, "OPC": &u.OPc, "OP": &u.OP}[strings.ToUpper(name)]
+		if dst == nil || *dst != "" || value == "" {
+			// The text may be a secret: it is not repeated.
+			return USIM{}, errors.New("the input holds no keys of a USIM; write K=HEX and OPc=HEX, or K=HEX and OP=HEX")
+		}
+		*dst = value
+	}
+	return u, nil
+}

@@ -19,6 +19,7 @@ tags:
   - name: subscribers
   - name: bans
   - name: settings
+  - name: configuration
   - name: access
   - name: node
   - name: web calls
@@ -508,6 +509,80 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/HangUpResult'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/config:
+    get:
+      operationId: getConfig
+      summary: Get the whole configuration, without secrets
+      tags: [configuration]
+      x-role: administrator
+      parameters:
+        - name: saved
+          in: query
+          description: 'true: the one that a rollback would apply, with its audio.'
+          schema: {type: string}
+          example: "false"
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Config'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/config/apply:
+    post:
+      operationId: applyConfig
+      summary: Apply a whole configuration, with progress
+      description: The request needs the basis of its plan. The last line of the response has result or failed.
+      tags: [configuration]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              config:
+                rooms:
+                  - name: Meeting
+                    number: "70"
+            schema:
+              $ref: '#/components/schemas/ConfigRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                $ref: '#/components/schemas/ConfigApplyLine'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/config/plan:
+    post:
+      operationId: planConfig
+      summary: Check a whole configuration, and list what applying it would change
+      tags: [configuration]
+      x-role: administrator
+      requestBody:
+        content:
+          application/json:
+            example:
+              config:
+                rooms:
+                  - name: Meeting
+                    number: "70"
+            schema:
+              $ref: '#/components/schemas/ConfigRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ConfigPlan'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -3714,6 +3789,1158 @@ components:
         - old
         - new
       type: object
+    Config:
+      properties:
+        agent_groups:
+          items:
+            $ref: '#/components/schemas/ConfigAgentGroup'
+          type: array
+        attendants:
+          items:
+            $ref: '#/components/schemas/ConfigAttendant'
+          type: array
+        groups:
+          items:
+            $ref: '#/components/schemas/ConfigGroup'
+          type: array
+        hours:
+          items:
+            $ref: '#/components/schemas/ConfigHours'
+          type: array
+        ifc:
+          items:
+            $ref: '#/components/schemas/ConfigProfile'
+          type: array
+        mailboxes:
+          items:
+            $ref: '#/components/schemas/ConfigMailbox'
+          type: array
+        pns:
+          items:
+            $ref: '#/components/schemas/ConfigPN'
+          type: array
+        rooms:
+          items:
+            $ref: '#/components/schemas/ConfigRoom'
+          type: array
+        routes:
+          items:
+            $ref: '#/components/schemas/ConfigRoute'
+          type: array
+        settings:
+          items:
+            $ref: '#/components/schemas/ConfigSetting'
+          type: array
+        trunks:
+          items:
+            $ref: '#/components/schemas/ConfigTrunk'
+          type: array
+        users:
+          items:
+            $ref: '#/components/schemas/ConfigUser'
+          type: array
+        voicemail:
+          $ref: '#/components/schemas/ConfigVoicemail'
+      type: object
+    ConfigAgentGroup:
+      properties:
+        agent:
+          items:
+            type: string
+          type: array
+        calls_per_agent:
+          format: int64
+          type: integer
+        closed_days:
+          type: string
+        confirm:
+          type: boolean
+        direct:
+          type: boolean
+        email:
+          items:
+            type: string
+          type: array
+        hours:
+          type: string
+        line:
+          format: int64
+          type: integer
+        max_queue:
+          format: int64
+          type: integer
+        max_wait:
+          format: int64
+          type: integer
+        name:
+          type: string
+        presence:
+          type: boolean
+        ring:
+          format: int64
+          type: integer
+        strategy:
+          type: string
+        timezone:
+          type: string
+        voicemail:
+          type: string
+        wrap_up:
+          format: int64
+          type: integer
+      required:
+        - name
+      type: object
+    ConfigAgentGroupInput:
+      additionalProperties: false
+      properties:
+        agent:
+          items:
+            type: string
+          type: array
+        calls_per_agent:
+          format: int64
+          type: integer
+        closed_days:
+          type: string
+        confirm:
+          type: boolean
+        direct:
+          type: boolean
+        email:
+          items:
+            type: string
+          type: array
+        hours:
+          type: string
+        line:
+          format: int64
+          type: integer
+        max_queue:
+          format: int64
+          type: integer
+        max_wait:
+          format: int64
+          type: integer
+        name:
+          type: string
+        presence:
+          type: boolean
+        ring:
+          format: int64
+          type: integer
+        strategy:
+          type: string
+        timezone:
+          type: string
+        voicemail:
+          type: string
+        wrap_up:
+          format: int64
+          type: integer
+      type: object
+    ConfigApplyLine:
+      properties:
+        failed:
+          $ref: '#/components/schemas/Error'
+        progress:
+          $ref: '#/components/schemas/ConfigProgress'
+        result:
+          $ref: '#/components/schemas/ConfigPlan'
+      type: object
+    ConfigAttendant:
+      properties:
+        ended:
+          items:
+            type: string
+          type: array
+        line:
+          format: int64
+          type: integer
+        menu:
+          type: string
+        number:
+          type: string
+        prompts:
+          additionalProperties:
+            format: byte
+            type: string
+          type: object
+      required:
+        - number
+        - menu
+      type: object
+    ConfigAttendantInput:
+      additionalProperties: false
+      properties:
+        ended:
+          items:
+            type: string
+          type: array
+        line:
+          format: int64
+          type: integer
+        menu:
+          type: string
+        number:
+          type: string
+        prompts:
+          additionalProperties:
+            format: byte
+            type: string
+          type: object
+      type: object
+    ConfigChange:
+      properties:
+        action:
+          type: string
+        fields:
+          items:
+            $ref: '#/components/schemas/FieldChange'
+          type: array
+        object:
+          type: string
+      required:
+        - action
+        - object
+      type: object
+    ConfigCriterion:
+      properties:
+        case:
+          type: string
+        default_handling:
+          type: string
+        header:
+          items:
+            type: string
+          type: array
+        include_register_request:
+          type: boolean
+        include_register_response:
+          type: boolean
+        method:
+          type: string
+        priority:
+          format: int64
+          type: integer
+        registration:
+          type: string
+        sdp:
+          items:
+            type: string
+          type: array
+        server:
+          type: string
+        service_info:
+          type: string
+        uri:
+          items:
+            type: string
+          type: array
+        while:
+          type: string
+      type: object
+    ConfigCriterionInput:
+      additionalProperties: false
+      properties:
+        case:
+          type: string
+        default_handling:
+          type: string
+        header:
+          items:
+            type: string
+          type: array
+        include_register_request:
+          type: boolean
+        include_register_response:
+          type: boolean
+        method:
+          type: string
+        priority:
+          format: int64
+          type: integer
+        registration:
+          type: string
+        sdp:
+          items:
+            type: string
+          type: array
+        server:
+          type: string
+        service_info:
+          type: string
+        uri:
+          items:
+            type: string
+          type: array
+        while:
+          type: string
+      type: object
+    ConfigGroup:
+      properties:
+        line:
+          format: int64
+          type: integer
+        mailbox:
+          $ref: '#/components/schemas/ConfigMailbox'
+        members:
+          items:
+            type: string
+          type: array
+        name:
+          type: string
+        number:
+          type: string
+        overflow:
+          type: string
+        ring:
+          format: int64
+          type: integer
+        strategy:
+          type: string
+      required:
+        - number
+      type: object
+    ConfigGroupInput:
+      additionalProperties: false
+      properties:
+        line:
+          format: int64
+          type: integer
+        mailbox:
+          $ref: '#/components/schemas/ConfigMailboxInput'
+        members:
+          items:
+            type: string
+          type: array
+        name:
+          type: string
+        number:
+          type: string
+        overflow:
+          type: string
+        ring:
+          format: int64
+          type: integer
+        strategy:
+          type: string
+      type: object
+    ConfigHours:
+      properties:
+        closed:
+          type: string
+        closed_days:
+          type: string
+        hours:
+          type: string
+        line:
+          format: int64
+          type: integer
+        night:
+          type: string
+        night_by:
+          items:
+            type: string
+          type: array
+        number:
+          type: string
+        timezone:
+          type: string
+      required:
+        - number
+      type: object
+    ConfigHoursInput:
+      additionalProperties: false
+      properties:
+        closed:
+          type: string
+        closed_days:
+          type: string
+        hours:
+          type: string
+        line:
+          format: int64
+          type: integer
+        night:
+          type: string
+        night_by:
+          items:
+            type: string
+          type: array
+        number:
+          type: string
+        timezone:
+          type: string
+      type: object
+    ConfigInput:
+      additionalProperties: false
+      properties:
+        agent_groups:
+          items:
+            $ref: '#/components/schemas/ConfigAgentGroupInput'
+          type: array
+        attendants:
+          items:
+            $ref: '#/components/schemas/ConfigAttendantInput'
+          type: array
+        groups:
+          items:
+            $ref: '#/components/schemas/ConfigGroupInput'
+          type: array
+        hours:
+          items:
+            $ref: '#/components/schemas/ConfigHoursInput'
+          type: array
+        ifc:
+          items:
+            $ref: '#/components/schemas/ConfigProfileInput'
+          type: array
+        mailboxes:
+          items:
+            $ref: '#/components/schemas/ConfigMailboxInput'
+          type: array
+        pns:
+          items:
+            $ref: '#/components/schemas/ConfigPNInput'
+          type: array
+        rooms:
+          items:
+            $ref: '#/components/schemas/ConfigRoomInput'
+          type: array
+        routes:
+          items:
+            $ref: '#/components/schemas/ConfigRouteInput'
+          type: array
+        settings:
+          items:
+            $ref: '#/components/schemas/ConfigSettingInput'
+          type: array
+        trunks:
+          items:
+            $ref: '#/components/schemas/ConfigTrunkInput'
+          type: array
+        users:
+          items:
+            $ref: '#/components/schemas/ConfigUserInput'
+          type: array
+        voicemail:
+          $ref: '#/components/schemas/ConfigVoicemailInput'
+      type: object
+    ConfigMailbox:
+      properties:
+        audio:
+          format: byte
+          type: string
+        email:
+          items:
+            type: string
+          type: array
+        email_only:
+          type: boolean
+        greeting:
+          type: string
+        keep_days:
+          format: int64
+          type: integer
+        line:
+          format: int64
+          type: integer
+        max_messages:
+          format: int64
+          type: integer
+        members:
+          items:
+            type: string
+          type: array
+        pin:
+          $ref: '#/components/schemas/Secret'
+        ring:
+          format: int64
+          type: integer
+        user:
+          type: string
+      type: object
+    ConfigMailboxInput:
+      additionalProperties: false
+      properties:
+        audio:
+          format: byte
+          type: string
+        email:
+          items:
+            type: string
+          type: array
+        email_only:
+          type: boolean
+        greeting:
+          type: string
+        keep_days:
+          format: int64
+          type: integer
+        line:
+          format: int64
+          type: integer
+        max_messages:
+          format: int64
+          type: integer
+        members:
+          items:
+            type: string
+          type: array
+        pin:
+          $ref: '#/components/schemas/SecretInput'
+        ring:
+          format: int64
+          type: integer
+        user:
+          type: string
+      type: object
+    ConfigPN:
+      properties:
+        area_code:
+          type: string
+        emergency_caller_id:
+          type: string
+        line:
+          format: int64
+          type: integer
+        name:
+          type: string
+        pn:
+          type: string
+        site:
+          type: string
+      required:
+        - pn
+      type: object
+    ConfigPNInput:
+      additionalProperties: false
+      properties:
+        area_code:
+          type: string
+        emergency_caller_id:
+          type: string
+        line:
+          format: int64
+          type: integer
+        name:
+          type: string
+        pn:
+          type: string
+        site:
+          type: string
+      type: object
+    ConfigPlan:
+      properties:
+        basis:
+          type: string
+        changes:
+          items:
+            $ref: '#/components/schemas/ConfigChange'
+          nullable: true
+          type: array
+        extra:
+          items:
+            type: string
+          type: array
+        loses:
+          items:
+            type: string
+          type: array
+        lost:
+          items:
+            type: string
+          type: array
+        missing:
+          items:
+            $ref: '#/components/schemas/MissingSecret'
+          type: array
+        problems:
+          items:
+            $ref: '#/components/schemas/ConfigProblem'
+          type: array
+        risks:
+          items:
+            type: string
+          type: array
+        saved:
+          format: date-time
+          type: string
+        warnings:
+          items:
+            type: string
+          type: array
+      required:
+        - changes
+      type: object
+    ConfigProblem:
+      properties:
+        code:
+          enum:
+            - invalid
+            - forbidden
+            - not_found
+            - no_such_call
+            - conflict
+            - too_large
+            - internal
+            - no_leader
+            - unavailable
+          type: string
+        field:
+          type: string
+        force:
+          description: The request would be accepted with force.
+          type: boolean
+        known:
+          items:
+            type: string
+          type: array
+        line:
+          format: int64
+          type: integer
+        message:
+          description: The cause, for people. The text may change.
+          type: string
+        object:
+          type: string
+        what_to_do:
+          description: Advice, for people. May be empty.
+          type: string
+        word:
+          type: string
+      required:
+        - object
+        - code
+        - message
+        - what_to_do
+      type: object
+    ConfigProfile:
+      properties:
+        criteria:
+          items:
+            $ref: '#/components/schemas/ConfigCriterion'
+          type: array
+        line:
+          format: int64
+          type: integer
+        owner:
+          type: string
+        use_set:
+          items:
+            format: int64
+            type: integer
+          type: array
+        xml:
+          type: string
+      required:
+        - owner
+      type: object
+    ConfigProfileInput:
+      additionalProperties: false
+      properties:
+        criteria:
+          items:
+            $ref: '#/components/schemas/ConfigCriterionInput'
+          type: array
+        line:
+          format: int64
+          type: integer
+        owner:
+          type: string
+        use_set:
+          items:
+            format: int64
+            type: integer
+          type: array
+        xml:
+          type: string
+      type: object
+    ConfigProgress:
+      properties:
+        done:
+          format: int64
+          type: integer
+        total:
+          format: int64
+          type: integer
+      required:
+        - done
+        - total
+      type: object
+    ConfigRequest:
+      additionalProperties: false
+      properties:
+        basis:
+          type: string
+        config:
+          $ref: '#/components/schemas/ConfigInput'
+        prune:
+          type: boolean
+        rollback:
+          type: boolean
+      type: object
+    ConfigRoom:
+      properties:
+        line:
+          format: int64
+          type: integer
+        name:
+          type: string
+        number:
+          type: string
+        pin:
+          $ref: '#/components/schemas/Secret'
+      required:
+        - number
+      type: object
+    ConfigRoomInput:
+      additionalProperties: false
+      properties:
+        line:
+          format: int64
+          type: integer
+        name:
+          type: string
+        number:
+          type: string
+        pin:
+          $ref: '#/components/schemas/SecretInput'
+      type: object
+    ConfigRoute:
+      properties:
+        block:
+          type: boolean
+        class:
+          type: string
+        from_trunk:
+          type: string
+        incoming:
+          type: boolean
+        line:
+          format: int64
+          type: integer
+        match:
+          type: string
+        prepend:
+          type: string
+        priority:
+          format: int64
+          type: integer
+        ring:
+          format: int64
+          type: integer
+        strip:
+          format: int64
+          type: integer
+        subscribers:
+          type: boolean
+        trunk:
+          type: string
+        user:
+          items:
+            type: string
+          type: array
+        voicemail:
+          type: string
+        weight:
+          format: int64
+          type: integer
+      required:
+        - match
+      type: object
+    ConfigRouteInput:
+      additionalProperties: false
+      properties:
+        block:
+          type: boolean
+        class:
+          type: string
+        from_trunk:
+          type: string
+        incoming:
+          type: boolean
+        line:
+          format: int64
+          type: integer
+        match:
+          type: string
+        prepend:
+          type: string
+        priority:
+          format: int64
+          type: integer
+        ring:
+          format: int64
+          type: integer
+        strip:
+          format: int64
+          type: integer
+        subscribers:
+          type: boolean
+        trunk:
+          type: string
+        user:
+          items:
+            type: string
+          type: array
+        voicemail:
+          type: string
+        weight:
+          format: int64
+          type: integer
+      type: object
+    ConfigSetting:
+      properties:
+        line:
+          format: int64
+          type: integer
+        name:
+          type: string
+        secret:
+          $ref: '#/components/schemas/Secret'
+        value:
+          type: string
+      required:
+        - name
+      type: object
+    ConfigSettingInput:
+      additionalProperties: false
+      properties:
+        line:
+          format: int64
+          type: integer
+        name:
+          type: string
+        secret:
+          $ref: '#/components/schemas/SecretInput'
+        value:
+          type: string
+      type: object
+    ConfigTrunk:
+      properties:
+        allow_refer:
+          type: boolean
+        auth_user:
+          type: string
+        ca:
+          type: string
+        called_header:
+          type: string
+        caller_id_header:
+          type: string
+        class:
+          type: string
+        client_cert:
+          $ref: '#/components/schemas/Secret'
+        client_key:
+          $ref: '#/components/schemas/Secret'
+        expires:
+          format: int64
+          type: integer
+        format:
+          type: string
+        from:
+          type: string
+        line:
+          format: int64
+          type: integer
+        max_calls:
+          format: int64
+          type: integer
+        name:
+          type: string
+        number:
+          type: string
+        password:
+          $ref: '#/components/schemas/Secret'
+        pn:
+          type: string
+        probe:
+          format: int64
+          type: integer
+        proxy:
+          type: string
+        register:
+          type: boolean
+        relay:
+          type: string
+        require_srtp:
+          type: boolean
+        server:
+          type: string
+        share:
+          type: boolean
+        share_emergency:
+          type: boolean
+        source:
+          items:
+            type: string
+          type: array
+        spread_media:
+          type: boolean
+        srtp:
+          type: boolean
+        transport:
+          type: string
+        user:
+          type: string
+      required:
+        - name
+      type: object
+    ConfigTrunkInput:
+      additionalProperties: false
+      properties:
+        allow_refer:
+          type: boolean
+        auth_user:
+          type: string
+        ca:
+          type: string
+        called_header:
+          type: string
+        caller_id_header:
+          type: string
+        class:
+          type: string
+        client_cert:
+          $ref: '#/components/schemas/SecretInput'
+        client_key:
+          $ref: '#/components/schemas/SecretInput'
+        expires:
+          format: int64
+          type: integer
+        format:
+          type: string
+        from:
+          type: string
+        line:
+          format: int64
+          type: integer
+        max_calls:
+          format: int64
+          type: integer
+        name:
+          type: string
+        number:
+          type: string
+        password:
+          $ref: '#/components/schemas/SecretInput'
+        pn:
+          type: string
+        probe:
+          format: int64
+          type: integer
+        proxy:
+          type: string
+        register:
+          type: boolean
+        relay:
+          type: string
+        require_srtp:
+          type: boolean
+        server:
+          type: string
+        share:
+          type: boolean
+        share_emergency:
+          type: boolean
+        source:
+          items:
+            type: string
+          type: array
+        spread_media:
+          type: boolean
+        srtp:
+          type: boolean
+        transport:
+          type: string
+        user:
+          type: string
+      type: object
+    ConfigUser:
+      properties:
+        algorithm:
+          type: string
+        also_ring:
+          type: string
+        amf:
+          type: string
+        block:
+          items:
+            type: string
+          type: array
+        block_anonymous:
+          type: string
+        call_waiting:
+          type: string
+        caller_id:
+          type: string
+        class:
+          type: string
+        dnd:
+          type: string
+        external:
+          type: boolean
+        forward:
+          type: string
+        forward_busy:
+          type: string
+        forward_no_answer:
+          type: string
+        forward_unreachable:
+          type: string
+        identities:
+          type: string
+        line:
+          format: int64
+          type: integer
+        mailbox:
+          $ref: '#/components/schemas/ConfigMailbox'
+        max_calls:
+          type: string
+        max_minutes:
+          type: string
+        name:
+          type: string
+        number:
+          items:
+            type: string
+          type: array
+        password:
+          $ref: '#/components/schemas/Secret'
+        pickup_group:
+          type: string
+        realm:
+          type: string
+        ring:
+          format: int64
+          type: integer
+        sim:
+          $ref: '#/components/schemas/Secret'
+        site:
+          type: string
+        user:
+          type: string
+        withhold:
+          type: string
+      required:
+        - user
+      type: object
+    ConfigUserInput:
+      additionalProperties: false
+      properties:
+        algorithm:
+          type: string
+        also_ring:
+          type: string
+        amf:
+          type: string
+        block:
+          items:
+            type: string
+          type: array
+        block_anonymous:
+          type: string
+        call_waiting:
+          type: string
+        caller_id:
+          type: string
+        class:
+          type: string
+        dnd:
+          type: string
+        external:
+          type: boolean
+        forward:
+          type: string
+        forward_busy:
+          type: string
+        forward_no_answer:
+          type: string
+        forward_unreachable:
+          type: string
+        identities:
+          type: string
+        line:
+          format: int64
+          type: integer
+        mailbox:
+          $ref: '#/components/schemas/ConfigMailboxInput'
+        max_calls:
+          type: string
+        max_minutes:
+          type: string
+        name:
+          type: string
+        number:
+          items:
+            type: string
+          type: array
+        password:
+          $ref: '#/components/schemas/SecretInput'
+        pickup_group:
+          type: string
+        realm:
+          type: string
+        ring:
+          format: int64
+          type: integer
+        sim:
+          $ref: '#/components/schemas/SecretInput'
+        site:
+          type: string
+        user:
+          type: string
+        withhold:
+          type: string
+      type: object
+    ConfigVoicemail:
+      properties:
+        language:
+          type: string
+        line:
+          format: int64
+          type: integer
+        operator:
+          type: string
+        smtp_ca:
+          type: string
+        smtp_from:
+          type: string
+        smtp_password:
+          $ref: '#/components/schemas/Secret'
+        smtp_server:
+          type: string
+        smtp_tls:
+          type: string
+        smtp_user:
+          type: string
+      type: object
+    ConfigVoicemailInput:
+      additionalProperties: false
+      properties:
+        language:
+          type: string
+        line:
+          format: int64
+          type: integer
+        operator:
+          type: string
+        smtp_ca:
+          type: string
+        smtp_from:
+          type: string
+        smtp_password:
+          $ref: '#/components/schemas/SecretInput'
+        smtp_server:
+          type: string
+        smtp_tls:
+          type: string
+        smtp_user:
+          type: string
+      type: object
     Contact:
       properties:
         expires:
@@ -4238,6 +5465,17 @@ components:
         - part
         - level
         - text
+      type: object
+    FieldChange:
+      properties:
+        field:
+          type: string
+        new:
+          type: string
+        old:
+          type: string
+      required:
+        - field
       type: object
     Finger:
       properties:
@@ -4957,6 +6195,8 @@ components:
           description: A WAV file.
           format: byte
           type: string
+        lock_pin:
+          type: boolean
         max_messages:
           format: int64
           type: integer
@@ -4964,6 +6204,8 @@ components:
           items:
             type: string
           type: array
+        no_pin:
+          type: boolean
         pin:
           type: string
         restore:
@@ -5204,6 +6446,18 @@ components:
       required:
         - calls
         - open
+      type: object
+    MissingSecret:
+      properties:
+        field:
+          type: string
+        kind:
+          type: string
+        name:
+          type: string
+      required:
+        - kind
+        - field
       type: object
     Move:
       properties:
@@ -6430,6 +7684,29 @@ components:
         - setup_p99_ms
         - nodes
         - loads
+      type: object
+    Secret:
+      properties:
+        ha1:
+          items:
+            type: string
+          type: array
+        none:
+          type: boolean
+        value:
+          type: string
+      type: object
+    SecretInput:
+      additionalProperties: false
+      properties:
+        ha1:
+          items:
+            type: string
+          type: array
+        none:
+          type: boolean
+        value:
+          type: string
       type: object
     ServicesChange:
       additionalProperties: false

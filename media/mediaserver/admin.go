@@ -111,7 +111,7 @@ func CheckMailboxChange(change api.MailboxChange) error {
 func mailboxChange(change api.MailboxChange) voicemail.Change {
 	return voicemail.Change{
 		Settings: voicemail.Settings{RingSeconds: change.RingSeconds, MaxMessages: change.MaxMessages, RetentionDays: change.RetentionDays},
-		PIN:      change.PIN, StockGreeting: change.StockGreeting,
+		PIN:      change.PIN, NoPIN: change.NoPIN, LockPIN: change.LockPIN, StockGreeting: change.StockGreeting,
 		Email: change.Email, EmailOnly: change.EmailOnly, Members: change.Members,
 	}
 }

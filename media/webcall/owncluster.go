@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/role"
@@ -20,7 +21,7 @@ import (
 // that they add themselves. Its password follows from the cluster's secret.
 
 // ownUser is the user part of that subscriber.
-const ownUser = "webcall-proxy"
+const ownUser = api.WebCallUser
 
 // ownIdentity returns the identity that an agent has in the proxy's own cluster, or "".
 func (c Config) ownIdentity(st *state.State, agent string) string {

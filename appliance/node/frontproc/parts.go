@@ -8,6 +8,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/node/workerproc"
+	"bellwether/appliance/ops/configfile"
 	"bellwether/appliance/sys/hostaddr"
 	"bellwether/controller/api"
 	"bellwether/controller/backend"
@@ -79,7 +80,7 @@ func (p *Process) assemble() (err error) {
 		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,
 		Front: p.front, Guard: limits, Hub: p.hub, Coordinator: p.coordinator, Monitor: p.monitor, Log: p.log,
 		CertificateEnd: p.certificateEnd, BackUp: p.backups.Automatic, EmergencyNumbers: cfg.SIP.EmergencyNumbers, TLS: cfg.TLS.Certificate != "",
-		Offload: p.offloadStatus,
+		Offload: p.offloadStatus, SavedConfig: configfile.Saved{Dir: cfg.Node.DataDir},
 	})
 	return nil
 }

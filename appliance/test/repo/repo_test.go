@@ -66,6 +66,10 @@ var imports = map[string][]string{
 
 	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
 		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/role", "cscf/rx", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/mediaserver", "media/mediaserver/email", "media/relay/session"),
+	"controller/backend/configure": {
+		"controller/admin", "controller/api", "controller/backend/merge", "controller/backend/profiles", "controller/backend/trunking", "controller/provisioning/...",
+		"controller/state", "cscf/hss/digest", "cscf/service/...", "media/mediaserver", "media/mediaserver/attendant",
+	},
 	"controller/monitor/...": running("controller/monitor/...", "controller/vip", "controller/hub", "cscf/diameter", "cscf/eventrouter/admission/backlog", "cscf/ibcf/trunkstatus", "cscf/role", "cscf/service/adminquery", "cscf/service/dialplan", "media/relay/session"),
 	"controller/vip":         running("controller/hub"),
 	"controller/coordinator": running("controller/hub"),
@@ -91,8 +95,9 @@ var imports = map[string][]string{
 	"controller/machine/virtual":   {"controller/api", "controller/front/fastpath", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},
 
-	"controller/provisioning": {"controller/provisioning/sheet", "controller/api", "controller/state", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
-	"controller/state":        {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
+	"controller/provisioning":            {"controller/provisioning/sheet", "controller/api", "controller/state", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
+	"controller/provisioning/configtext": {"controller/api"},
+	"controller/state":                   {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
 
 	"cscf/...":             role(),
 	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/codec", "media/codec/amr", "media/offer", "media/relay/control", "media/relay/session", "media/stream"),

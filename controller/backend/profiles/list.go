@@ -128,12 +128,16 @@ func appendProfile(list *api.IFCList, d *draft) {
 
 func appendSubscription(list *api.IFCList, document *ifc.Document) {
 	for i, p := range document.Profiles {
-		owner := api.IFCOwner{Kind: api.IFCOfUser, Name: p.Identities[0].URI}
-		if p.Identities[0].Type != ifc.UserIdentity {
-			owner.Kind = api.IFCOfPSI
-		}
-		appendProfile(list, &draft{owner: owner, document: document, index: i})
+		appendProfile(list, &draft{owner: ownerOf(p), document: document, index: i})
 	}
+}
+
+// ownerOf returns the first identity of a subscription's profile.
+func ownerOf(p ifc.Profile) api.IFCOwner {
+	if p.Identities[0].Type != ifc.UserIdentity {
+		return api.IFCOwner{Kind: api.IFCOfPSI, Name: p.Identities[0].URI}
+	}
+	return api.IFCOwner{Kind: api.IFCOfUser, Name: p.Identities[0].URI}
 }
 
 // warnings names what keeps the profiles of a list from working.

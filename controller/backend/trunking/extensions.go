@@ -204,10 +204,13 @@ func (a *Admin) RemoveExtension(ctx context.Context, r api.ExtensionRemoval) (re
 	return result, err
 }
 
+// NotRegistered is the problem of a member whose handset is off.
+const NotRegistered = "is not registered"
+
 // absence says that a member is a user of an outside HSS whose handset is off, or is "".
 func (a *Admin) absence(member state.Target) string {
 	if impi, ok := a.State.PrivateIdentity(dialplan.Identity(a.State, a.Home.Domain, string(member))); ok && a.State.Released(impi) {
-		return "is not registered"
+		return NotRegistered
 	}
 	return ""
 }

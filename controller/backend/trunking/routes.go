@@ -65,16 +65,9 @@ func (a *Admin) parseRoute(in api.Route) (r state.Route, err error) {
 	r = state.Route{
 		Incoming: in.Incoming || in.FromTrunk != "" || len(in.Users) > 0 || in.Voicemail != "" || in.Subscribers,
 		From:     a.trunkName(in.FromTrunk), Trunk: a.trunkName(in.Trunk), Subscribers: in.Subscribers, Block: in.Block,
-		Priority: defaultPriority, Weight: in.Weight, RingSeconds: in.RingSeconds, Strip: in.Strip, Prepend: in.Prepend, Class: in.Class,
+		Priority: DefaultPriority(in), Weight: in.Weight, RingSeconds: in.RingSeconds, Strip: in.Strip, Prepend: in.Prepend, Class: in.Class,
 	}
-	switch {
-	case in.Priority != nil:
-		r.Priority = *in.Priority
-	case in.Block:
-		r.Priority = blockPriority
-	case in.Voicemail != "":
-		r.Priority = mailboxPriority
-	}
+	assign(&r.Priority, in.Priority)
 	for _, name := range in.Users {
 		identity, err := a.Identity(name)
 		if err != nil {

@@ -87,6 +87,19 @@ func (dir *Directory) SetPN(ctx context.Context, pn string, s api.PNSettings) er
 	return dir.storePlan(ctx, changeSet{locationsKey: records})
 }
 
+// WithPN returns the sites as they would be after SetPN, and stores nothing.
+func (dir *Directory) WithPN(st *state.State, sites dialplan.Sites, pn string, s api.PNSettings) (dialplan.Sites, error) {
+	records, err := locationChanges(st, sites, dir.members(), pn, s)
+	sites.PNs = maps.Collect(maps.All(sites.PNs))
+	for _, r := range records {
+		other, field, _ := strings.Cut(r.Name, " ")
+		l := sites.PNs[other]
+		*map[string]*string{nameField: &l.Name, siteField: &l.Site, areaCodeField: &l.AreaCode, emergencyCallerIDField: &l.EmergencyCallerID}[field] = string(r.Value)
+		sites.PNs[other] = l
+	}
+	return sites, err
+}
+
 // locationChanges returns the records that give a PN some settings.
 func locationChanges(st *state.State, sites dialplan.Sites, members []string, pn string, s api.PNSettings) (records []kv.Record, _ error) {
 	was := sites.PNs[pn]

@@ -60,6 +60,9 @@ func AddMarks(ctx context.Context, store kv.Store, number string, find Finder) e
 	return store.Put(ctx, number, kv.Record{Name: recordName, Value: value})
 }
 
+// Targets returns those of transfers and deposits as they are written, sorted.
+func (p *Plan) Targets() []string { return p.targets(transfer, mailbox) }
+
 // MarkedTargets returns those of transfers and deposits, with their marks.
 func (a *Attendant) MarkedTargets() ([]string, state.Names) {
 	return a.targets(transfer, mailbox), a.internal

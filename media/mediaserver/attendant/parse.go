@@ -33,12 +33,21 @@ func Parse(file []byte) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	p, err := ParseNode(root)
+	if err == nil {
+		p.Text = text
+	}
+	return p, err
+}
+
+// ParseNode is Parse for a menu within another file. The plan has no Text.
+func ParseNode(root *yaml.Node) (*Plan, error) {
 	r := &reader{}
 	p := r.plan(root)
 	if r.err != nil {
 		return nil, r.err
 	}
-	p.Text, p.ranges = text, r.ranges
+	p.ranges = r.ranges
 	return p, nil
 }
 

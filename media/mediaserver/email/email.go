@@ -56,6 +56,9 @@ type Client struct{ Machine machine.Machine }
 
 // Send submits a mail.
 func (c Client) Send(ctx context.Context, s Server, m Mail) error {
+	if s.Password == MissingPassword {
+		return errors.New("the password of the mail server is missing; set it with 'bellwether voicemail configure --smtp-user NAME'")
+	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	s.From, m.To = withASCIIDomain(s.From), withASCIIDomain(m.To)

@@ -27,6 +27,9 @@ const (
 	maxCredential = 1024
 )
 
+// MissingPassword is the Password of an account whose password is not stored yet. No login is tried with it.
+const MissingPassword = "(missing)"
+
 // Server is an SMTP server with an account. It is stored. The zero value is none.
 type Server struct {
 	Address  string `json:"address"` // host and port

@@ -57,6 +57,9 @@ const firstID = "0"
 
 var defaults = Settings{RingSeconds: 20, MaxMessages: 20, RetentionDays: 30}
 
+// DefaultSettings returns those of a new mailbox.
+func DefaultSettings() Settings { return defaults }
+
 // SettingsOf returns the settings among the records of a user; false if there is no mailbox.
 func SettingsOf(records []kv.Record) (Settings, bool) {
 	s, found := readSettings(records)
@@ -196,6 +199,8 @@ func deletions(names ...string) (records []kv.Record) {
 type Change struct {
 	Settings
 	PIN           string
+	NoPIN         bool   // removes it
+	LockPIN       bool   // stores one that nothing matches
 	Greeting      []byte // mu-law
 	StockGreeting bool
 	Owner         state.Owner // of a new mailbox
@@ -244,8 +249,13 @@ func (b *Mailbox) Apply(ctx context.Context, c Change) error {
 		}}, 0))
 	}
 	records = append(records, c.recipientRecords()...)
-	if c.PIN != "" {
+	switch {
+	case c.PIN != "":
 		records = slices.Concat(records, []kv.Record{record(pinName, hashPIN(c.PIN), 0)}, b.unlock(inside), b.unlock(outside))
+	case c.LockPIN:
+		records = append(records, record(pinName, pinHash{}, 0))
+	case c.NoPIN:
+		records = append(records, deletions(pinName)...)
 	}
 	if c.StockGreeting {
 		records = append(records, deletions(greetingName)...)

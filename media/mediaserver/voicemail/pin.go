@@ -87,6 +87,12 @@ func IsTrivialPIN(pin, user string) bool { return trivialPIN(pin, dialplan.UserO
 // HasPIN reports whether a PIN is set.
 func (b *Mailbox) HasPIN() bool { return b.pin != nil }
 
+// PINMissing reports whether the mailbox asks for a PIN and accepts none.
+func (b *Mailbox) PINMissing() bool { return b.HasPIN() && len(b.pin.Key) == 0 }
+
+// IsPIN reports whether a PIN is the stored one. It counts no attempt, so it is only for an administrator.
+func (b *Mailbox) IsPIN(pin string) bool { return b.HasPIN() && b.pin.matches(pin) }
+
 // LockedUntil returns when the lockouts of the phones and of outside callers end; zero for none.
 func (b *Mailbox) LockedUntil() (phones, outsideCallers time.Time) {
 	return b.lockedUntil(inside), b.lockedUntil(outside)

@@ -60,7 +60,7 @@ func (g *group) answer(ctx context.Context, q api.MediaQuery) (result any, err e
 	admin.Storage = func(context.Context) *api.VoicemailStorage { return new(g.store.Storage()) }
 	admin.Vacant = func(_ context.Context, aor string) bool { return g.env.State().OwnerOf(aor) == state.Owner{} }
 	switch q.Op {
-	case api.ListMailboxes:
+	case api.ListMailboxes, api.ExportMedia:
 		_ = g.setAsideVacated(ctx) // maintain retries it
 	case api.SetMailbox, api.RemoveMailbox, api.DeleteMessage, api.SetAttendant, api.RemoveAttendant:
 		err = g.exclusively(ctx, func() error { result, err = g.change(ctx, admin, q); return err })

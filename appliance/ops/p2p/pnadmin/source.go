@@ -21,6 +21,7 @@ import (
 	"bellwether/appliance/ops/backup"
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
+	"bellwether/controller/backend/configure"
 	"bellwether/controller/machine"
 	"bellwether/controller/monitor"
 	"bellwether/controller/state"
@@ -46,14 +47,15 @@ type Config struct {
 
 // Source is the admin.Source of a PN.
 type Source struct {
-	pn      *pn.PN
-	cfg     Config
-	survey  survey
-	answers answers
-	alarms  alarms
-	sending sending
-	backups *backup.Keeper
-	telling sync.WaitGroup // see tellChange
+	pn            *pn.PN
+	cfg           Config
+	survey        survey
+	answers       answers
+	alarms        alarms
+	sending       sending
+	backups       *backup.Keeper
+	configuration *configure.System
+	telling       sync.WaitGroup // see tellChange
 
 	phones atomic.Pointer[map[string]bool] // whether each PN of the last survey has any
 
@@ -68,7 +70,7 @@ func New(p *pn.PN, cfg Config) *Source {
 		pn: p, cfg: cfg, survey: newSurvey(),
 		alarms: alarms{own: monitor.NewAlarmList(), ring: monitor.NewAlarmList(), acks: map[string]string{}},
 	}
-	s.backups = s.newKeeper()
+	s.backups, s.configuration = s.newKeeper(), s.newConfiguration()
 	p.Peers.Handle(reportService, s.answerReport)
 	p.Peers.Handle(changeService, s.receiveChange)
 	return s

@@ -10,7 +10,7 @@ import (
 
 // The settings that say where a ring's alarms go. A cluster has them in its configuration.
 var (
-	webhookSetting = api.Setting{Name: "alarms.webhook", Text: "the URL that gets a JSON POST when an alarm is raised or cleared; only its host is shown"}
+	webhookSetting = api.Setting{Name: api.WebhookSetting, Text: "the URL that gets a JSON POST when an alarm is raised or cleared; only its host is shown"}
 	syslogSetting  = api.Setting{Name: "alarms.syslog", Text: "the syslog that gets the same: udp://HOST:PORT, tcp://HOST:PORT, or local at the PN that sends"}
 )
 

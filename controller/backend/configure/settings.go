@@ -1,0 +1,158 @@
+package configure
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
+)
+
+// initial returns the value of a setting in a new system.
+func (d *draft) initial(s api.Setting) string { return cmp.Or(d.sys.Initial[s.Name], s.Otherwise) }
+
+func (d *draft) exportSettings(e *export) {
+	for _, s := range d.settings {
+		value, set := d.setting(s.Name)
+		switch {
+		case s.Trial != nil: // it has yet to be confirmed
+			value = s.Trial.Old
+		case !set:
+			value = s.Otherwise
+		}
+		if value != d.initial(s) && s.Name == api.WebhookSetting {
+			e.Settings = append(e.Settings, api.ConfigSetting{Name: s.Name, Secret: new(api.Secret)})
+		} else if value != d.initial(s) {
+			e.Settings = append(e.Settings, api.ConfigSetting{Name: s.Name, Value: value})
+		}
+	}
+	sortBy(e.Settings, func(s *api.ConfigSetting) string { return s.Name })
+}
+
+// trySettings begins with the country, by which others are read.
+func (t *trial) trySettings() {
+	all := t.request.Config.Settings
+	if i := slices.IndexFunc(all, func(s api.ConfigSetting) bool { return s.Name == state.CountrySetting }); i > 0 {
+		all[0], all[i] = all[i], all[0]
+	}
+	for i := range all {
+		t.name("setting "+all[i].Name, &all[i])
+	}
+	for name, s := range unnamed(t, "setting", t.before.Settings) {
+		t.fail(name, "", t.set(s.Name, ""))
+	}
+	for _, s := range all {
+		switch name := "setting " + s.Name; {
+		case !t.differs(name):
+		case s.Name == api.WebhookSetting && s.Secret == nil:
+			t.fail(name, "", api.Errorf(api.Invalid, "the URL of a webhook is a secret").Advise("write {file: FILE} or {env: VARIABLE}"))
+		case s.Secret == nil:
+			t.fail(name, "", t.set(s.Name, s.Value))
+		case s.Secret.Given() || s.Secret.None:
+			t.fail(name, "", t.set(s.Name, s.Secret.Value))
+		default:
+			t.waiting = append(t.waiting, api.MissingSecret{Kind: "setting", Name: s.Name, Field: "URL"})
+		}
+	}
+}
+
+// set gives a setting a value; "" is that of a new system.
+func (t *trial) set(name, value string) error {
+	i := slices.IndexFunc(t.settings, func(s api.Setting) bool { return s.Name == name })
+	if i < 0 {
+		unknown := &unknownWord{error: api.Errorf(api.NotFound, "there is no such setting").Advise("see 'bellwether settings list'"), word: name}
+		for _, s := range t.settings {
+			unknown.known = append(unknown.known, s.Name)
+		}
+		return unknown
+	}
+	s := t.settings[i]
+	if s.Trial != nil {
+		return api.Errorf(api.Conflict, "a new value waits to be confirmed").Advise("run 'bellwether settings confirm " + name + "', or 'settings rollback'")
+	}
+	was, _ := t.setting(name)
+	parsed, err := t.sys.ParseSetting(t.plan.State, s, cmp.Or(value, t.sys.Initial[name]))
+	if err == nil {
+		err = t.plan.Stage(state.Command{Set: &state.Set{Name: name, Value: parsed}})
+	}
+	if err != nil && name != api.WebhookSetting {
+		return &unknownWord{err, value, s.Words}
+	} else if err != nil {
+		return api.Errorf(api.Invalid, "the secret is not the URL of a webhook").Advise("give one that begins with https://")
+	}
+	if ring := t.plan.Ring; ring != nil && name == state.AreaCodeSetting {
+		ring.Sites.RingAreaCode = parsed
+		t.plan.State = ring.Sites.InArea(t.plan.State, ring.Sites.Self)
+	}
+	if name == api.WebhookSetting && was != "" && parsed != "" && parsed != was {
+		t.replaceSecret("setting "+name, "URL")
+	}
+	t.add("setting "+name, func(ctx context.Context) error {
+		_, err := t.sys.Set(ctx, name, parsed, nil, 0)
+		return err
+	})
+	return nil
+}
+
+func (d *draft) exportPNs(e *export) {
+	if d.plan.Ring == nil {
+		return
+	}
+	for _, pn := range slices.Sorted(maps.Keys(d.plan.Ring.Names)) {
+		if l := d.plan.Ring.Sites.PNs[pn]; l != (dialplan.Location{}) {
+			e.PNs = append(e.PNs, api.ConfigPN{PN: pn, Name: l.Name, Site: l.Site, AreaCode: l.AreaCode, EmergencyCallerID: l.EmergencyCallerID})
+		}
+	}
+}
+
+func (t *trial) tryPNs() {
+	ring := t.plan.Ring
+	for i := range t.request.Config.PNs {
+		pn := &t.request.Config.PNs[i]
+		if ring == nil {
+			t.fail("PN "+pn.PN, "", api.Errorf(api.Invalid, "only a ring has PNs").Advise("run the command at a PN, or leave the section out"), reflect.ValueOf(pn).Elem())
+			return
+		}
+		address := ring.Names.Address(pn.PN)
+		name := "PN " + address
+		if differs := t.name(name, pn); differs {
+			t.fail(name, "", t.setPN(address, pn))
+		}
+	}
+}
+
+func (t *trial) setPN(address string, pn *api.ConfigPN) (err error) {
+	ring := t.plan.Ring
+	if _, member := ring.Names[address]; !member {
+		return &unknownWord{api.Errorf(api.NotFound, "the ring has no such PN").Advise("see 'bellwether pn list'"), pn.PN, slices.Sorted(maps.Values(ring.Names))}
+	}
+	named := func(text string) *string {
+		if text == "" {
+			return nil
+		}
+		return new(unless(api.ConfigNone, text))
+	}
+	s := api.PNSettings{Name: named(pn.Name), Site: named(pn.Site), AreaCode: named(pn.AreaCode), EmergencyCallerID: named(pn.EmergencyCallerID)}
+	was := ring.Sites
+	if ring.Sites, err = t.sys.Ring.WithPN(t.plan.State, was, address, s); err != nil {
+		return err
+	}
+	if left := was.PNs[address].Site; left != "" && !slices.Contains(mapped(slices.Collect(maps.Keys(ring.Names)), ring.Sites.SiteOf), left) {
+		for impi, site := range t.sites { // they follow the last PN of their site
+			if site == left {
+				t.sites[impi] = address
+			}
+		}
+	}
+	ring.Names = maps.Clone(ring.Names)
+	ring.Names[address], t.plan.State = ring.Sites.PNs[address].Name, ring.Sites.InArea(t.plan.State, ring.Sites.Self)
+	t.add("PN "+address, func(ctx context.Context) error {
+		_, err := t.sys.AskRing(ctx, api.RingQuery{Op: api.SetPNOp, PN: address, Settings: s})
+		return err
+	})
+	return nil
+}

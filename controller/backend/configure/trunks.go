@@ -1,0 +1,230 @@
+package configure
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"bellwether/controller/api"
+	"bellwether/controller/backend/trunking"
+	"bellwether/controller/provisioning/configtext"
+	"bellwether/controller/state"
+	"bellwether/cscf/service"
+)
+
+func (d *draft) exportTrunks(e *export) {
+	standard := api.DefaultTrunk()
+	for _, t := range d.plan.State.Trunks() {
+		s := d.plan.TrunkSettings(t)
+		e.Trunks = append(e.Trunks, api.ConfigTrunk{
+			Name: s.Name, Server: strings.TrimPrefix(s.Server, "sip:"), Proxy: strings.TrimPrefix(s.Proxy, "sip:"), Transport: s.Transport,
+			User: s.User, AuthUser: s.AuthUser, Register: s.Register, Number: s.Number, Source: s.Sources, MaxCalls: s.MaxCalls, Class: s.Class,
+			Expires: api.Seconds(unless(standard.ExpiresSeconds, s.ExpiresSeconds)), Probe: optional(api.Seconds(standard.ProbeSeconds), api.Seconds(s.ProbeSeconds)),
+			Format: unless(standard.Format, s.Format), From: s.From, CallerIDHeader: s.CallerIDHeader, CalledHeader: s.CalledHeader, AllowRefer: s.AllowRefer,
+			Relay: unless(standard.Relay, s.Relay), SpreadMedia: s.SpreadMedia, SRTP: s.SRTP && !s.RequireSRTP, RequireSRTP: s.RequireSRTP,
+			PN: s.PN, Share: s.Share, ShareEmergency: s.ShareEmergency, ClientCert: hiddenIf(t.ClientCert != ""), CA: s.CA,
+		})
+		e.secret(t.User+t.AuthUser != "" && t.Password == "", "trunk", t.Name, "password")
+	}
+}
+
+// valueOf returns a secret for a change in which nil keeps the stored one, and "" removes it.
+func valueOf(s *api.Secret) *string {
+	if s.Given() || s != nil && s.None {
+		return &s.Value
+	}
+	return nil
+}
+
+func trunkChange(c *api.ConfigTrunk, exists bool) api.TrunkChange {
+	standard := api.DefaultTrunk()
+	change := api.TrunkChange{Replace: exists, Password: valueOf(c.Password), ClientCert: valueOf(c.ClientCert), Settings: api.TrunkSettings{
+		Name: c.Name, Server: c.Server, Proxy: c.Proxy, Transport: c.Transport,
+		User: c.User, AuthUser: c.AuthUser, Register: c.Register, Number: c.Number, Sources: c.Source, MaxCalls: c.MaxCalls, Class: c.Class,
+		ExpiresSeconds: cmp.Or(int(c.Expires), standard.ExpiresSeconds), ProbeSeconds: int(*cmp.Or(c.Probe, new(api.Seconds(standard.ProbeSeconds)))),
+		Format: cmp.Or(c.Format, standard.Format), From: c.From, CallerIDHeader: c.CallerIDHeader, CalledHeader: c.CalledHeader, AllowRefer: c.AllowRefer,
+		Relay: cmp.Or(c.Relay, standard.Relay), SpreadMedia: c.SpreadMedia, SRTP: c.SRTP, RequireSRTP: c.RequireSRTP,
+		PN: c.PN, Share: c.Share, ShareEmergency: c.ShareEmergency, CA: c.CA,
+	}}
+	if c.ClientKey.Given() {
+		change.ClientKey = c.ClientKey.Value
+	}
+	return change
+}
+
+func (t *trial) tryTrunks() {
+	for i := range t.request.Config.Trunks {
+		c, name := &t.request.Config.Trunks[i], "trunk "+t.request.Config.Trunks[i].Name
+		if differs := t.name(name, c); !differs {
+			continue
+		}
+		old, exists := t.plan.State.Trunk(c.Name)
+		warnings := len(t.result.Warnings)
+		passed := t.dial(name, "", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
+			return plan.PutTrunk(ctx, trunkChange(c, exists))
+		})
+		if !passed {
+			continue
+		}
+		now, _ := t.plan.State.Trunk(c.Name)
+		if c.ClientCert != nil && !c.ClientCert.None && now.ClientCert == "" {
+			t.waiting = append(t.waiting, api.MissingSecret{Kind: "trunk", Name: c.Name, Field: "client-cert"})
+		}
+		if exists && reflect.DeepEqual(old, now) { // they were given when it was stored
+			t.result.Warnings = t.result.Warnings[:warnings]
+		} else if exists {
+			t.noteTrunkSecrets(name, old, now)
+		}
+	}
+}
+
+func (t *trial) noteTrunkSecrets(name string, old, now *state.Trunk) {
+	switch {
+	case old.Password == now.Password:
+	case old.Password == "":
+		t.supply(name, "password")
+	case now.Password == "":
+		t.unseen[name] = append(t.unseen[name], api.FieldChange{Field: "password", Old: "stored", New: api.ConfigNone})
+		t.loseSecret(name, "password")
+	default:
+		t.replaceSecret(name, "password")
+	}
+	if old.ClientCert != "" && now.ClientCert != "" && old.ClientCert+old.ClientKey != now.ClientCert+now.ClientKey {
+		t.replaceSecret(name, "client-cert")
+	}
+}
+
+// anyMatch is the match of a route for all numbers.
+const anyMatch = "any"
+
+// configRoute returns a stored route as a file has it.
+func (d *draft) configRoute(r api.Route) api.ConfigRoute {
+	c := api.ConfigRoute{
+		Match: r.Match, FromTrunk: r.FromTrunk, Trunk: r.Trunk, User: mapped(r.Users, d.short), Voicemail: d.short(r.Voicemail), Subscribers: r.Subscribers, Block: r.Block,
+		Priority: optional(trunking.DefaultPriority(r), *r.Priority), Weight: unless(1, r.Weight), Ring: api.Seconds(r.RingSeconds), Strip: r.Strip, Prepend: r.Prepend, Class: r.Class,
+	}
+	if c.Incoming = r.Incoming && !impliesIncoming(&c); r.Match == "*" || r.Match == "+" {
+		c.Match = anyMatch
+	}
+	return c
+}
+
+func impliesIncoming(c *api.ConfigRoute) bool {
+	return c.FromTrunk != "" || len(c.User) > 0 || c.Voicemail != "" || c.Subscribers
+}
+
+func routeName(c api.ConfigRoute) string { return "route " + configtext.RouteName(c) }
+
+func (d *draft) exportRoutes(e *export) {
+	for stored, live := range d.plan.StoredRoutes() {
+		c := d.configRoute(live)
+		name := routeName(c)
+		if _, twice := e.routes[name]; live.Target() == "" || twice {
+			name = routeName(d.configRoute(stored)) + ", which has ended"
+		} else {
+			e.Routes = append(e.Routes, c)
+		}
+		e.routes[name] = stored
+		if live.Voicemail != "" && !service.IsAnyMailbox(live.Voicemail) && !d.plan.State.UserServices(live.Voicemail).Mailbox() {
+			e.problems = append(e.problems, problem{name, "voicemail", c.Voicemail + " has no mailbox"})
+		}
+	}
+}
+
+// tryRoutes stores the incoming or the outgoing routes that are new or differ.
+func (t *trial) tryRoutes(incoming bool) {
+	var changed []api.Route
+	slots := map[string]bool{} // of the new routes
+	for i := range t.request.Config.Routes {
+		c := &t.request.Config.Routes[i]
+		if incoming != (c.Incoming || impliesIncoming(c)) {
+			continue
+		}
+		name := routeName(*c)
+		if object := reflect.ValueOf(c).Elem(); satisfies(t.pruned.objects[name], object, nil) {
+			t.name(name, c)
+			continue
+		}
+		r, err := t.checkRoute(c)
+		if failed := t.fail(name, "", err, reflect.ValueOf(c).Elem()); failed {
+			continue
+		}
+		line := c.ConfigLine
+		*c = t.configRoute(r)
+		c.ConfigLine, name = line, routeName(*c)
+		if differs := t.name(name, c); !differs {
+			continue
+		}
+		if _, exists := t.pruned.objects[name]; !exists && incoming {
+			slots[slotOf(r)] = true
+		}
+		changed, t.tried[name] = append(changed, r), true
+	}
+	if len(changed) > 0 {
+		t.dialAll("the routes", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
+			result, err := plan.PutRoutes(ctx, api.RouteChange{Routes: changed})
+			result.Warnings = nil // of one route, before those that it replaces are removed
+			return result, err
+		})
+		t.dropRoutes(func(r api.Route) bool { return slots[slotOf(r)] })
+	}
+}
+
+// slotOf is the same for incoming routes that would share the calls of a number. A new route of the
+// file takes the place of those that the file lacks.
+func slotOf(r api.Route) string {
+	return fmt.Sprint(r.Incoming, r.Match, " ", r.FromTrunk, " ", *r.Priority)
+}
+
+func (t *trial) checkRoute(c *api.ConfigRoute) (api.Route, error) {
+	r, err := t.plan.CheckRoute(api.Route{
+		Match: c.Match, Incoming: c.Incoming, FromTrunk: c.FromTrunk, Trunk: c.Trunk, Users: c.User, Voicemail: c.Voicemail, Subscribers: c.Subscribers, Block: c.Block,
+		Priority: c.Priority, Weight: c.Weight, RingSeconds: int(c.Ring), Strip: c.Strip, Prepend: c.Prepend, Class: c.Class,
+	})
+	var trunks []string
+	for _, trunk := range t.request.Config.Trunks {
+		trunks = append(trunks, trunk.Name)
+	}
+	for _, trunk := range []string{c.Trunk, c.FromTrunk} {
+		if _, exists := t.plan.State.Trunk(trunk); err != nil && trunk != "" && !exists {
+			return r, &unknownWord{err, trunk, trunks}
+		}
+	}
+	return r, err
+}
+
+// dropRoutes removes some of the stored routes that the file lacks.
+func (t *trial) dropRoutes(stale func(api.Route) bool) {
+	var routes []api.Route
+	for name, r := range t.pruned.routes {
+		_, named := t.named[name]
+		_, renewed := t.named[routeName(t.configRoute(r))] // with the users that had ended
+		if !named && !renewed && stale(r) {
+			routes = append(routes, r)
+		}
+	}
+	if len(routes) > 0 {
+		t.dialAll("the routes", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
+			return plan.DropRoutes(ctx, routes)
+		})
+	}
+}
+
+// pruneTrunks follows the routes, so it finds only those of the file.
+func (t *trial) pruneTrunks() {
+	for name, c := range unnamed(t, "trunk", t.before.Trunks) {
+		for _, r := range t.request.Config.Routes {
+			if r.Trunk == c.Name || r.FromTrunk == c.Name {
+				t.fail(routeName(r), "trunk", api.Errorf(api.NotFound, "the file has no trunk %s", c.Name).Advise("add it, or remove the route"))
+			}
+		}
+		if old, _ := t.plan.State.Trunk(c.Name); old.Password != "" {
+			t.loseSecret(name, "password")
+		}
+		t.dial(name, "", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
+			return plan.RemoveTrunk(ctx, api.TrunkRemoval{Name: c.Name, Force: true})
+		})
+	}
+}
