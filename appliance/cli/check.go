@@ -12,20 +12,16 @@ import (
 	"bellwether/appliance/trust/identity"
 )
 
-func (a *app) configs() *cobra.Command {
-	return group("config", "Check a configuration", nil, a.configCheck())
-}
-
 func (a *app) configCheck() *cobra.Command {
 	return &cobra.Command{
 		Use:         "check",
-		Short:       "Check a configuration without starting anything",
+		Short:       "Check a node's own file without starting anything",
 		Annotations: runs(onNode | onPN),
 		Long: "Validate a configuration without starting anything. Print a summary, or each error with its line and\n" +
 			"a fix. Whether the addresses belong to this machine is checked when the node starts.\n" +
 			"At a PN, check its pn.json.",
 		Example:    "  bellwether config check -c n1.yaml",
-		SuggestFor: []string{"test", "validate", "lint", "verify", "show"},
+		SuggestFor: []string{"test", "validate", "lint", "verify"},
 		Args:       exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if dir := a.onlyPN(c); dir != "" {

@@ -276,7 +276,7 @@ func TestCommandLinesThatMakeNoSense(t *testing.T) {
 		{"resume p1", `there is no command "resume"; use bellwether worker resume ID, or bellwether node resume NAME`},
 		{"worker failover p1 --dry", "bellwether worker failover has no flag --dry; write --dry-run"},
 		{"worker failover", "bellwether worker failover needs the ID of a worker; see bellwether worker failover --help"},
-		{"config", "bellwether config needs a command; write one of check"},
+		{"config", "bellwether config needs a command; write one of apply, check, diff, export, rollback"},
 		{"config test", `there is no command "config test"; did you mean check?`},
 		{"completion ksh", `there is no command "completion ksh"; write one of bash, fish, powershell, zsh`},
 		{"worker", "bellwether worker needs a command; write one of add, drain, failover, giveback, list, pause, remove, resume, serve-alone, show"},

@@ -38,7 +38,7 @@ func TestOnlyCommandsThatAskTheNodeRunFromADistance(t *testing.T) {
 	ofMachine := []string{
 		"access grant", "attendant check", "attendant export", "attendant set", "backup", "bench", "check",
 		"cluster init", "cluster issue", "cluster join", "cluster recover", "cluster rejoin", "cluster renew",
-		"cluster renumber", "cluster token", "cluster upgrade", "config", "console", "debug", "demo", "drill",
+		"cluster renumber", "cluster token", "cluster upgrade", "config check", "console", "debug", "demo", "drill",
 		"front-process", "pn", "setup", "subscriber import", "support-bundle", "voicemail export", "webcall serve",
 		"worker-process",
 	}

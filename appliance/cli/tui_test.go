@@ -18,7 +18,7 @@ import (
 var inShell = []string{
 	"access grant", "access list", "access revoke", "access show", "backup create", "backup list", "backup restore", "backup verify", "bench call", "bench front", "bench message", "bench register", "bench router", "bench scale", "bench storm", "bench webcall", "bench webcall-lb",
 	"check", "cluster init", "cluster issue", "cluster join", "cluster recover", "cluster rejoin", "cluster renew", "cluster renumber", "cluster upgrade",
-	"completion bash", "completion fish", "completion powershell", "completion zsh", "config check", "console", "debug profile", "demo",
+	"completion bash", "completion fish", "completion powershell", "completion zsh", "config apply", "config check", "config diff", "config export", "config rollback", "console", "debug profile", "demo",
 	"pn found", "pn join", "pn run", "pn srv", "pn token", "pn remove",
 	"pn ca add-holder", "pn ca finish", "pn ca install", "pn ca remove-holder", "pn ca replace", "pn ca show", "pn tui",
 	"attendant check", "attendant set", "voicemail delete", "voicemail get", "voicemail remove", "voicemail set",

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"bellwether/controller/api"
@@ -17,9 +16,10 @@ func (a *app) usim(ctx context.Context, from secretFlags, impi string) (*api.AKA
 		if err != nil {
 			return nil, err
 		}
-		if u.K, u.OPc, u.OP, err = parseKeys(text); err != nil {
+		if u, err = provisioning.ParseUSIM(text); err != nil {
 			return nil, err
 		}
+		u.AMF = from.amf
 		return u.Keys(impi)
 	}
 	tty, ok := a.terminal()
@@ -39,26 +39,4 @@ func (a *app) usim(ctx context.Context, from secretFlags, impi string) (*api.AKA
 	}
 	u.OPc, u.OP = provisioning.OPcOrOP(answers[0])
 	return u.Keys(impi)
-}
-
-// parseKeys reads K=HEX and OPc=HEX or OP=HEX, white space between them.
-func parseKeys(text string) (k, opc, op string, err error) {
-	for _, f := range strings.Fields(text) {
-		name, value, _ := strings.Cut(f, "=")
-		var dst *string
-		switch strings.ToUpper(name) {
-		case "K":
-			dst = &k
-		case "OPC":
-			dst = &opc
-		case "OP":
-			dst = &op
-		}
-		if dst == nil || *dst != "" || value == "" {
-			// The text may be a secret: it is not repeated.
-			return "", "", "", errors.New("standard input holds no keys of a USIM; write K=HEX and OPc=HEX, or K=HEX and OP=HEX")
-		}
-		*dst = value
-	}
-	return k, opc, op, nil
 }

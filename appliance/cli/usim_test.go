@@ -45,7 +45,7 @@ func TestAUSIMIsStoredWithItsOPc(t *testing.T) {
 }
 
 func TestUSIMKeysThatAreRefused(t *testing.T) {
-	const none = "standard input holds no keys of a USIM; write K=HEX and OPc=HEX, or K=HEX and OP=HEX"
+	const none = "the input holds no keys of a USIM; write K=HEX and OPc=HEX, or K=HEX and OP=HEX"
 	do, stored := provision(t)
 	for _, tt := range []struct{ name, stdin, want string }{
 		{"nothing", "", "K of the USIM of alice@example.test is missing; write its 32 hex digits"},
