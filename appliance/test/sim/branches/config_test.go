@@ -1,0 +1,44 @@
+//go:build !race || soak
+
+package branches
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"testing"
+	"time"
+
+	"bellwether/appliance/ops/p2p/pnadmin"
+	"bellwether/appliance/test/sim/roundtrip"
+	"bellwether/controller/admin"
+	"bellwether/controller/api"
+	"bellwether/packaging/soak"
+)
+
+// adminClient serves the admin API of a PN.
+func (b *branch) adminClient() *api.Client {
+	log := slog.New(slog.DiscardHandler)
+	source := pnadmin.New(b.PN, pnadmin.Config{Self: b.peer(), Domain: domain, Dir: b.TempDir(), Log: log})
+	address := net.JoinHostPort(b.address().String(), "7999")
+	l, err := b.lan.Listen(net.ListenConfig{}, "tcp", address)
+	b.must(err)
+	server := &http.Server{Handler: admin.Handler(source), BaseContext: func(net.Listener) context.Context { return admin.WithCaller(b.Context(), "root", api.Administrator) }}
+	go func() { _ = server.Serve(l) }()
+	c := api.Over(address, func(ctx context.Context) (net.Conn, error) { return b.lan.Dial(ctx, net.Dialer{}, "tcp", address) })
+	b.Cleanup(func() { c.Close(); _ = server.Close() })
+	return c
+}
+
+//test:soak -short
+func TestAConfigurationFileCarriesAllThatCommandsSet(t *testing.T) {
+	seed, count := soak.Seed(t), 50
+	if testing.Short() {
+		count = 3
+	}
+	simulate(t, 3, 0, 0, func(f *firm) {
+		f.setRoundTrip(20 * time.Millisecond)
+		roundtrip.Run(f.T, f.branches[1].adminClient(), seed, count)
+	})
+}
