@@ -7,6 +7,7 @@ import (
 	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
+	"bellwether/tui/view"
 )
 
 func emptyStandalone() api.Status {
@@ -42,5 +43,19 @@ func TestTheStatusOfAnEmptyInstallationSaysWhatToDoFirst(t *testing.T) {
 				t.Errorf("a pipe gets %+v", r)
 			}
 		})
+	}
+}
+
+func TestTheCommandsOfTheFirstStepsParse(t *testing.T) {
+	for _, s := range []api.Status{cluster().State, emptyStandalone()} {
+		commands := examples("```\n" + strings.Join(view.FirstSteps(s, 0), "\n"))
+		if len(commands) != 2 {
+			t.Errorf("the commands are %v", commands)
+		}
+		for _, e := range commands {
+			if err := e.parse(); err != nil {
+				t.Errorf("bellwether %s: %v", e.args, err)
+			}
+		}
 	}
 }
