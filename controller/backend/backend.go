@@ -54,6 +54,8 @@ type Config struct {
 	Offload func() *api.Offload // may be nil
 
 	SavedConfig configure.Store
+	// AtPBX completes an extension with the domain of the PBX for web calls, if there is one; may be nil.
+	AtPBX func(agent string) string
 }
 
 // Backend is what the admin API reads and changes: all of admin.Source that

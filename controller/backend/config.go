@@ -2,6 +2,7 @@ package backend
 
 import (
 	"context"
+	"slices"
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/configure"
@@ -20,8 +21,19 @@ func (s *Backend) newConfiguration() *configure.System {
 			aor, err := resolveIdentity(st, s.home(), name)
 			return publicFor(st, aor), err
 		},
-		Cluster: &configure.Cluster{WebCallSource: s, Ready: s.checkUpgraded, Profiles: s.profiles, CheckAgentGroup: checkAgentGroup},
+		Cluster: &configure.Cluster{WebCallSource: s, Ready: s.checkUpgraded, Profiles: s.profiles, CheckAgentGroup: s.checkFilesAgentGroup},
 	}
+}
+
+// checkFilesAgentGroup lets a file name the extensions of a PBX as the commands do.
+func (s *Backend) checkFilesAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
+	if complete := s.cfg.AtPBX; complete != nil {
+		g.Agents, g.Voicemail = slices.Clone(g.Agents), complete(g.Voicemail)
+		for i, agent := range g.Agents {
+			g.Agents[i] = complete(agent)
+		}
+	}
+	return checkAgentGroup(g)
 }
 
 // checkUpgraded refuses to plan with a state that cannot hold all of a configuration.

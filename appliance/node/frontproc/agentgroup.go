@@ -16,3 +16,11 @@ func (s source) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace boo
 	g.Agents, g.Voicemail = agents, cfg.Agent(g.Voicemail)
 	return s.Backend.PutAgentGroup(ctx, g, replace)
 }
+
+// atPBX is that of backend.Config.
+func (p *Process) atPBX(agent string) string {
+	if cfg := p.reloaded.Load(); cfg.WebCall.Server.HostPort != "" {
+		return cfg.Agent(agent)
+	}
+	return agent
+}

@@ -80,7 +80,7 @@ func (p *Process) assemble() (err error) {
 		Node: node, Version: p.version, Domain: cfg.SIP.Domain, Aliases: cfg.Home().Aliases, Controller: p.ctl,
 		Front: p.front, Guard: limits, Hub: p.hub, Coordinator: p.coordinator, Monitor: p.monitor, Log: p.log,
 		CertificateEnd: p.certificateEnd, BackUp: p.backups.Automatic, EmergencyNumbers: cfg.SIP.EmergencyNumbers, TLS: cfg.TLS.Certificate != "",
-		Offload: p.offloadStatus, SavedConfig: configfile.Saved{Dir: cfg.Node.DataDir},
+		Offload: p.offloadStatus, SavedConfig: configfile.Saved{Dir: cfg.Node.DataDir}, AtPBX: p.atPBX,
 	})
 	return nil
 }
