@@ -34,18 +34,24 @@ type oneNumber struct {
 }
 
 func (h *oneNumber) answer(ctx context.Context, peer string, m *diameter.Message) *diameter.Message {
+	holder, _ := h.holder.Load().(string)
+	return h.answerWith(ctx, peer, m, map[string]string{holder: simNumber})
+}
+
+// answerWith answers as Open5GS does, with the MSISDNs of some IMSIs.
+func (h *everySIM) answerWith(ctx context.Context, peer string, m *diameter.Message, numbers map[string]string) *diameter.Message {
 	impi, kind := m.Text(diameter.UserName), hss.AssignmentType(m.Uint32(diameter.ServerAssignmentType))
 	switch {
 	case m.Command == diameter.LocationInfo:
 		return cx.Answer(open5GSsHost, m, diameter.SuccessServerNameNotStored)
 	case m.Command != diameter.ServerAssignment || impi == "":
-		return h.everySIM.answer(ctx, peer, m)
+		return h.answer(ctx, peer, m)
 	case kind != hss.Registration && kind != hss.ReRegistration:
 		return cx.Answer(open5GSsHost, m, diameter.Success)
 	}
 	identities := "<BarringIndication>1</BarringIndication><Identity>sip:" + impi + "</Identity>"
-	if h.holder.Load() == api.ShortName(impi) {
-		for _, uri := range []string{"sip:" + simNumber + "@" + domain, "tel:" + simNumber} {
+	if number := numbers[api.ShortName(impi)]; number != "" {
+		for _, uri := range []string{"sip:" + number + "@" + domain, "tel:" + number} {
 			identities += "</PublicIdentity><PublicIdentity><Identity>" + uri + "</Identity>"
 		}
 	}
