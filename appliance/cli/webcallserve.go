@@ -47,7 +47,7 @@ func (a *app) webcallServe() *cobra.Command {
 			"With --data-dir it keeps its settings, groups, call records and visitors' messages, and a later start\n" +
 			"needs no other flag. Otherwise it keeps nothing, and prints the messages. With -c it reads a\n" +
 			"configuration file, which the flags override. The flags of a group are for the group default.\n\n" +
-			"For a service that starts at boot, run bellwether setup. docs/guides/webcall-pbx.md has the rest.",
+			"For a service that starts at boot, run bellwether setup. docs/reference/webcall-standalone.md has the rest.",
 		Example: "  bellwether webcall serve --server pbx.example.org --user web --agent 1001\n" +
 			"  bellwether webcall serve --agent sip:alice@192.0.2.7\n" +
 			"  bellwether webcall serve -c webcall.yaml --data-dir /srv/webcall --agent 600",
