@@ -42,7 +42,7 @@ deb: have-go ## build the Debian packages in bin, for ARCH (amd64 arm64)
 	@packaging/deb.sh bin $(or $(ARCH),amd64 arm64)
 	@packaging/amr.sh deb bin
 
-test-deb: have-go ## try the package on three machines under systemd; needs root
+test-deb: have-go ## try the package on three machines with DEBIAN (12, or 13); needs root
 	@packaging/test.sh $(if $(SHORT),-short)
 
 demo: build ## run three nodes and calling phones on this machine

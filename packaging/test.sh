@@ -1,7 +1,8 @@
 #!/bin/sh
-# What make test-deb does: builds the package, twice and as a next version, lints it, scores
-# its units, and has appliance/test/installed try it on three machines under systemd-nspawn.
-# With -short it builds the package once, and ends after the first call.
+# What make test-deb does: builds the package, twice and as a next version, lints it,
+# and has appliance/test/installed try it on three machines under systemd-nspawn.
+# With -short it builds the package once, and ends after the first call. DEBIAN is the release
+# of the machines: 12, the default, or 13.
 set -eu
 cd "$(dirname "$0")/.."
 if [ "$(id -u)" != 0 ]; then
@@ -12,17 +13,13 @@ packaging/deps.sh dh:debhelper lintian:lintian mmdebstrap:mmdebstrap systemd-nsp
 work=$(mktemp -d /var/tmp/bellwether-deb-XXXXXX)
 trap 'wait; rm -rf "$work"' EXIT
 
-# A bare Debian 12 is made once, and kept.
-bare=${XDG_CACHE_HOME:-$HOME/.cache}/bellwether/bookworm
-if ! [ -d "$bare" ]; then
-	rm -rf --one-file-system "$bare.new"
-	mkdir -p "$bare.new"
-	(unshare --mount mmdebstrap --quiet --variant=apt --include=systemd,systemd-sysv,dbus,iproute2 bookworm "$bare.new" && mv "$bare.new" "$bare") &
-fi
+packaging/bare.sh "${DEBIAN:-12}" >"$work/bare" &
+bootstrap=$!
 
 architecture=$(dpkg --print-architecture)
 deb=$(packaging/deb.sh "$work" "$architecture")
 next=$deb
+amr=
 if [ "${1:-}" != -short ]; then
 	again=$(TZ=Asia/Tokyo packaging/deb.sh "$work/again" "$architecture")
 	sha256sum "$deb" "$again"
@@ -36,14 +33,9 @@ echo "installed size: $size kB"
 [ "$size" -le $((75000000 / 1024)) ]
 dpkg-deb --extract "$deb" "$work/files"
 "$work/files/usr/bin/bellwether" version | grep -F "bellwether $(dpkg-deb --field "$deb" Version) ("
-for unit in bellwether bellwether-addresses bellwether-esp@ bellwether-offload@ bellwether-pn; do
-	systemd-analyze security --offline=true --threshold=20 "packaging/debian/units/$unit.service" >"$work/score" || { cat "$work/score"; exit 1; }
-	tail -n 1 "$work/score"
-done
-wait
-[ -d "$bare" ]
+wait "$bootstrap"
 
 # In namespaces of its own, so that no process, mount or interface outlives it.
 TMPDIR=$work CGO_ENABLED=1 go test -race "$@" -tags deb -count=1 -json -vet=off -timeout 12m \
-	-exec 'unshare --net --pid --fork --kill-child --mount-proc' ./appliance/test/installed -bare "$bare" -deb "$deb" -next "$next" 2>&1 |
+	-exec 'unshare --net --pid --fork --kill-child --mount-proc' ./appliance/test/installed -bare "$(cat "$work/bare")" -deb "$deb" -next "$next" -amr "$amr" 2>&1 |
 	go run ./packaging/testrun report

@@ -27,6 +27,7 @@ var (
 	bare = flag.String("bare", "", "folder with a Debian")
 	deb  = flag.String("deb", "", "the package")
 	next = flag.String("next", "", "a later version of it")
+	amr  = flag.String("amr", "", "the package bellwether-amr")
 )
 
 // Hosts of the one network: the phones, and from these on machines and their service addresses.

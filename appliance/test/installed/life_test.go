@@ -41,8 +41,8 @@ func TestALifeOfThreeMachines(t *testing.T) {
 		name string
 		run  func(*testing.T)
 	}{
-		{"full disk", l.fullDisk}, {"install", l.install}, {"unconfigured", l.unconfigured}, {"web calls", l.webCalls}, {"ring", l.ring}, {"rolled back", l.takenBack}, {"wizard", l.wizard},
-		{"bad answers", l.badAnswers}, {"join", l.join}, {"first call", l.firstCall}, {"tools", l.tools},
+		{"full disk", l.fullDisk}, {"install", l.install}, {"units", l.units}, {"unconfigured", l.unconfigured}, {"web calls", l.webCalls}, {"ring", l.ring}, {"rolled back", l.takenBack}, {"wizard", l.wizard},
+		{"bad answers", l.badAnswers}, {"join", l.join}, {"first call", l.firstCall}, {"tools", l.tools}, {"amr", l.amr},
 		{"power cut", l.powerCut}, {"new package", l.newPackage}, {"refused upgrade", l.refusedUpgrade}, {"upgrade", l.upgrade}, {"downgrade", l.downgrade},
 		{"backup and purge", l.purge}, {"esp", l.esp}, {"restore", l.restore}, {"stale lease", l.staleLease}, {"hung helper", l.hungHelper},
 		{"scripted", l.scripted}, {"idle", l.idle}, {"address hook", l.addressHook},
@@ -75,13 +75,13 @@ func (l *life) fullDisk(t *testing.T) {
 
 func (l *life) install(t *testing.T) {
 	for _, m := range l.all {
-		m.do(t, install+"/srv/this.deb", "run 'sudo bellwether'")
+		m.installs(t, "/srv/this.deb", "run 'sudo bellwether'")
 	}
 	l.n1.do(t, "cd /usr/share/bellwether; ls openapi.yaml prometheus/alerts.yml prometheus/prometheus.yml grafana/provisioning.yml grafana/dashboards/bellwether.json")
 }
 
 func (l *life) unconfigured(t *testing.T) {
-	l.n1.do(t, "systemd-analyze verify --man=no bellwether.service bellwether-addresses.service; systemctl start bellwether; systemctl show bellwether", "ActiveState=inactive", "Result=success", "UnitFileState=enabled")
+	l.n1.do(t, "systemctl start bellwether; systemctl show bellwether", "ActiveState=inactive", "Result=success", "UnitFileState=enabled")
 	keys, see := l.n1.console(t)
 	see("This machine is not set up")
 	fmt.Fprintln(keys)
@@ -220,7 +220,7 @@ func (l *life) newPackage(t *testing.T) {
 			m.do(t, `sed -i '2i mkdir /run/killed 2>/dev/null && kill -9 $PPID' /var/lib/dpkg/info/bellwether.postrm
 				if dpkg --install /srv/next.deb; then exit 1; fi; bellwether status; dpkg --audit; dpkg --configure -a`, "reinstalled")
 		}
-		m.do(t, install+"/srv/next.deb", "run 'bellwether cluster upgrade'")
+		m.installs(t, "/srv/next.deb", "run 'bellwether cluster upgrade'")
 		m.do(t, mainPID, before)
 	}
 	// A process that ends meanwhile comes back in the version of its node.

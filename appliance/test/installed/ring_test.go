@@ -43,7 +43,7 @@ func selfSigned(t *testing.T) []byte {
 
 // ring makes the three machines a ring, each by another way of asking, and takes it apart again.
 func (l *life) ring(t *testing.T) {
-	l.n1.do(t, "systemd-analyze verify --man=no bellwether-pn.service; systemctl start bellwether-pn; "+pnState, "ActiveState=inactive", "Result=success", "UnitFileState=enabled")
+	l.n1.do(t, "systemctl start bellwether-pn; "+pnState, "ActiveState=inactive", "Result=success", "UnitFileState=enabled")
 	tty := l.n1.terminal(t, `sh -c "bellwether; bellwether"`)
 	tty.at("1. Cluster", "3 Enter")
 	tty.at("2. SIP domain", domain+" Enter")
