@@ -75,14 +75,16 @@ func runTargets(targets []string) error {
 			return errors.New("interrupted")
 		}
 	}
-	if patterns == "./..." && len(makes) > 0 {
-		r.check("make "+strings.Join(makes, " "), command(nil, "make", append(makes, "-k")...).Run())
+	for _, args := range makes {
+		if patterns == "./..." && len(args) > 0 && len(interrupted) == 0 {
+			r.check("make "+strings.Join(args, " "), command(nil, "make", append(args, "-k")...).Run())
+		}
 	}
 	return r.finish()
 }
 
-// plan returns the steps of the targets, and the arguments of a make that follows them.
-func plan(targets []string, part string) (steps []step, makes []string, err error) {
+// plan returns the steps of the targets, and the arguments of each make that follows them.
+func plan(targets []string, part string) (steps []step, makes [][]string, err error) {
 	for _, target := range targets {
 		switch target {
 		case "test", "starved":
@@ -92,7 +94,7 @@ func plan(targets []string, part string) (steps []step, makes []string, err erro
 		case "soak":
 			for i, p := range parts {
 				if part == "" || part == strconv.Itoa(i+1) {
-					steps, makes = append(steps, soakSteps(i)...), append(makes, p.make...)
+					steps, makes = append(steps, soakSteps(i)...), append(makes, p.make)
 				}
 			}
 			if steps == nil {

@@ -16,10 +16,10 @@ type part struct {
 var parts = []part{
 	{dirs: []string{"controller", "ha", "media", "packaging", "tui"}},
 	{dirs: []string{"cscf", e2e + "phones"}},
-	{dirs: []string{"appliance"}},
+	{dirs: []string{"appliance"}, make: []string{"test-deb", "DEBIAN=13"}},
 	{dirs: []string{simulation}},
 	{dirs: []string{cscftest}},
-	{make: []string{"sim", "FAULTS=300", "CHANGES=50", "test-deb"}},
+	{make: []string{"sim", "FAULTS=300", "CHANGES=50", "test-deb", "DEBIAN=12"}},
 	{dirs: []string{acceptance}},
 	{dirs: []string{e2e + "chaos"}},
 	{dirs: []string{e2e + "chaos"}},
