@@ -14,6 +14,7 @@ umask 022
 mkdir "$stage/source"
 cp -r appliance controller cscf ha media tui docs README.md go.mod go.sum packaging/debian "$stage/source"
 cp -r packaging/monitoring "$stage/source"
+cp -r --parents packaging/examples "$stage/source"
 cd "$stage/source"
 [ -z "${DEBVERSION:-}" ] || sed -i "1s/(.*)/($DEBVERSION)/" debian/changelog
 for architecture; do
