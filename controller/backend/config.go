@@ -21,7 +21,7 @@ func (s *Backend) newConfiguration() *configure.System {
 			aor, err := resolveIdentity(st, s.home(), name)
 			return publicFor(st, aor), err
 		},
-		Cluster: &configure.Cluster{WebCallSource: s, Ready: s.checkUpgraded, Profiles: s.profiles, CheckAgentGroup: s.checkFilesAgentGroup},
+		Cluster: &configure.Cluster{WebCallSource: s, Ready: s.checkUpgraded, Profiles: s.profiles, FetchUser: s.fetchFilesUser, CheckAgentGroup: s.checkFilesAgentGroup},
 	}
 }
 
@@ -34,6 +34,12 @@ func (s *Backend) checkFilesAgentGroup(g api.AgentGroup) (api.AgentGroup, state.
 		}
 	}
 	return checkAgentGroup(g)
+}
+
+func (s *Backend) fetchFilesUser(ctx context.Context, name string) (string, error) {
+	u := api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: api.QualifiedIMPI(name, s.cfg.Domain)}}
+	err := s.nameOutsideUser(ctx, &u)
+	return u.IMPI, err
 }
 
 // checkUpgraded refuses to plan with a state that cannot hold all of a configuration.

@@ -57,7 +57,8 @@ func Parse(name string, data []byte) (*File, error) {
 		return nil, f.problems
 	}
 	text := config.Text(data)
-	if strings.HasPrefix(text, configtext.FirstLine) && !strings.Contains(text, "\n"+configtext.LastLine) {
+	exported := strings.HasPrefix(text, configtext.FirstLine)
+	if exported && !strings.Contains(text, "\n"+configtext.LastLine) {
 		f.problem(strings.Count(strings.TrimSuffix(text, "\n"), "\n")+1, "this export is truncated: it lacks the line "+strconv.Quote(configtext.LastLine),
 			"export or copy it again; if you have cut it yourself, remove its first line")
 		return nil, f.problems
@@ -68,7 +69,7 @@ func Parse(name string, data []byte) (*File, error) {
 			break
 		}
 	}
-	if len(d.sections) == 0 && len(f.problems) == 0 {
+	if len(d.sections) == 0 && len(f.problems) == 0 && !exported {
 		f.problem(1, "the file is empty", "begin with the output of 'bellwether config export'; to remove all users, write users: {}")
 	}
 	return f, f.err()

@@ -64,6 +64,8 @@ type Cluster struct {
 	// Ready refuses changes while an upgrade is not finished.
 	Ready    func(context.Context) error
 	Profiles func() *profiles.Admin
+	// FetchUser has the outside HSS's profile of a user stored, unless it is, and returns the IMPI.
+	FetchUser func(ctx context.Context, name string) (string, error)
 	// CheckAgentGroup returns a group as it would be stored, and the command that stores it.
 	CheckAgentGroup func(api.AgentGroup) (api.AgentGroup, state.Command, error)
 }
@@ -120,6 +122,8 @@ func (s *System) ApplyConfig(ctx context.Context, r api.ConfigRequest, progress 
 	switch {
 	case err != nil:
 		return none, err
+	case r.Basis != t.result.Basis && r.Basis == "":
+		return none, api.Errorf(api.Invalid, "the request has no basis").Advise("give that of its plan")
 	case r.Basis != t.result.Basis:
 		return none, api.Errorf(api.Conflict, "the configuration has changed since the plan was made, so nothing is applied").Advise("run the command again, for a new plan")
 	case len(t.result.Changes) == 0:

@@ -23,14 +23,15 @@ type export struct {
 	objects  map[string]reflect.Value // by their names, such as "user 21"
 	problems []problem
 	missing  []api.MissingSecret
-	routes   map[string]api.Route // as they are stored, by the names of the objects; also those that have ended
 }
 
 // problem says why a reference reaches nobody.
 type problem struct{ object, field, text string }
 
 func (d *draft) export() *export {
-	e := &export{routes: map[string]api.Route{}}
+	e := new(export)
+	e.Users, e.Routes = slices.Grow(e.Users, d.plan.State.SubscriberCount()), slices.Grow(e.Routes, d.plan.State.RouteCount())
+	e.Mailboxes = slices.Grow(e.Mailboxes, len(d.mailboxes))
 	d.exportSettings(e)
 	d.exportPNs(e)
 	d.exportTrunks(e)
@@ -51,6 +52,12 @@ func (d *draft) export() *export {
 	slices.SortStableFunc(e.missing, func(a, b api.MissingSecret) int {
 		return cmp.Or(strings.Compare(a.Kind, b.Kind), strings.Compare(a.Field, b.Field), byNumber(a.Name, b.Name))
 	})
+	return e
+}
+
+// indexed returns an export that has its objects by name.
+func (d *draft) indexed() *export {
+	e := d.export()
 	e.objects = make(map[string]reflect.Value, len(e.Users)+len(e.Mailboxes)+len(e.Routes))
 	for name, object := range objectsOf(&e.Config) {
 		e.objects[name] = object
@@ -135,6 +142,11 @@ func fold(c api.Config) api.Config {
 
 // unfold is the reverse of fold.
 func unfold(c *api.Config) {
+	numbers := 0
+	for i := range c.Users {
+		numbers += len(c.Users[i].Number)
+	}
+	c.Routes = slices.Grow(c.Routes, numbers)
 	mailbox := func(owner string, b **api.ConfigMailbox, at api.ConfigLine) {
 		if *b != nil {
 			(*b).User, (*b).Line = owner, cmp.Or((*b).Line, at.Line)

@@ -79,7 +79,7 @@ func (t *trial) pruneNumbers() {
 		t.addMedia(name, api.MediaQuery{Op: api.RemoveAttendant, User: t.long(at.Number)})
 	}
 	if t.pruneUsers(); len(t.steps) > steps {
-		t.pruned = t.export()
+		t.pruned = t.indexed()
 	}
 }
 
@@ -206,10 +206,7 @@ func (t *trial) pruneOthers() {
 	for name, h := range unnamed(t, "hours", t.pruned.Hours) {
 		t.removeExtension(name, h.Number, api.ExtensionHours)
 	}
-	t.dropRoutes(func(r api.Route) bool {
-		_, exported := t.before.objects[routeName(t.configRoute(r))]
-		return exported || len(t.steps) > 0
-	})
+	t.dropRoutes(func(api.Route) bool { return true })
 	t.pruneTrunks()
 	t.pruneMedia()
 	t.pruneCluster()

@@ -18,7 +18,7 @@ import (
 func (t *trial) conclude() {
 	after := t.before
 	if len(t.steps) > 0 {
-		after = t.export()
+		after = t.indexed()
 	}
 	t.after = after
 	t.checkReferences(after)
@@ -64,7 +64,7 @@ func (t *trial) listChanges(after *export) map[string]bool {
 		was, existed := t.before.objects[name]
 		var fields []api.FieldChange
 		if !existed {
-			list(api.ConfigAdd, name, configtext.Compare(was, object))
+			list(api.ConfigAdd, name, append(configtext.Compare(was, object), t.unseen[name]...))
 			continue
 		}
 		if !same(was, object) {
@@ -118,9 +118,9 @@ func (t *trial) truncation(after *export) (risks []string) {
 	if !t.request.Prune || t.request.Rollback {
 		return nil
 	}
-	had, has, written := reflect.ValueOf(fold(clone(t.before.Config))), reflect.ValueOf(after.Config), reflect.ValueOf(t.request.Config)
+	had, has, written := reflect.ValueOf(t.before.Config), reflect.ValueOf(after.Config), reflect.ValueOf(t.request.Config)
 	for _, s := range configtext.Sections() {
-		if was := had.Field(s.Index); was.Kind() == reflect.Slice && was.Len() > 0 && written.Field(s.Index).IsNil() && has.Field(s.Index).Len() == 0 {
+		if was := had.Field(s.Index); s.Name != "mailboxes" && was.Kind() == reflect.Slice && was.Len() > 0 && written.Field(s.Index).IsNil() && has.Field(s.Index).Len() == 0 {
 			risks = append(risks, fmt.Sprintf("the file has no section %s, so all of it is removed; the file may be truncated", s.Name))
 		}
 	}
@@ -128,20 +128,6 @@ func (t *trial) truncation(after *export) (risks []string) {
 		risks = append(risks, fmt.Sprintf("only %d of %d users stay; the file may be truncated", now, was))
 	}
 	return risks
-}
-
-// clone returns a copy of a configuration whose objects can be changed.
-func clone(c api.Config) api.Config {
-	v := reflect.ValueOf(&c).Elem()
-	for _, s := range configtext.Sections() {
-		if section := v.Field(s.Index); section.Kind() == reflect.Slice && !section.IsNil() {
-			section.Set(reflect.AppendSlice(reflect.MakeSlice(section.Type(), 0, section.Len()), section))
-		}
-	}
-	if c.Voicemail != nil {
-		c.Voicemail = new(*c.Voicemail)
-	}
-	return c
 }
 
 // fingerprint identifies a configuration with some changes. It leaves out what users set from their

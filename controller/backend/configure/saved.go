@@ -159,3 +159,17 @@ func (t *trial) describeRollback(last saved) {
 		t.warn("the configuration has changed since that apply, and this takes those changes back too")
 	}
 }
+
+// clone returns a copy of a configuration whose objects can be changed.
+func clone(c api.Config) api.Config {
+	v := reflect.ValueOf(&c).Elem()
+	for _, s := range configtext.Sections() {
+		if section := v.Field(s.Index); section.Kind() == reflect.Slice && !section.IsNil() {
+			section.Set(reflect.AppendSlice(reflect.MakeSlice(section.Type(), 0, section.Len()), section))
+		}
+	}
+	if c.Voicemail != nil {
+		c.Voicemail = new(*c.Voicemail)
+	}
+	return c
+}

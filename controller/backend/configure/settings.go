@@ -118,6 +118,9 @@ func (t *trial) tryPNs() {
 			return
 		}
 		address := ring.Names.Address(pn.PN)
+		if _, member := ring.Names[address]; !member && pn.Name != "" { // it is the export of a ring with other addresses
+			address = ring.Names.Address(pn.Name)
+		}
 		name := "PN " + address
 		if differs := t.name(name, pn); differs {
 			t.fail(name, "", t.setPN(address, pn))

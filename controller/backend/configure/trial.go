@@ -59,15 +59,18 @@ func (s *System) try(ctx context.Context, r api.ConfigRequest) (*trial, error) {
 	if err != nil {
 		return nil, err
 	}
+	if refused := s.fetchUsers(ctx, r.Config.Users); refused != nil {
+		return &trial{result: api.ConfigPlan{Problems: []api.ConfigProblem{*refused}}}, nil
+	}
 	d, err := s.load(ctx)
 	if err != nil {
 		return nil, err
 	}
 	t := &trial{
-		draft: d, ctx: ctx, request: r, before: d.export(), earlier: d.plan.Draft(),
-		named: map[string]reflect.Value{}, tried: map[string]bool{}, unseen: map[string][]api.FieldChange{},
+		draft: d, ctx: ctx, request: r, before: d.indexed(), earlier: d.plan.Draft(),
+		tried: map[string]bool{}, unseen: map[string][]api.FieldChange{},
 	}
-	t.pruned = t.before
+	t.pruned, t.named = t.before, make(map[string]reflect.Value, len(t.before.objects))
 	unfold(&t.request.Config)
 	t.run()
 	if len(t.result.Problems) == 0 {
@@ -140,11 +143,7 @@ func (t *trial) fail(name, field string, err error, object ...reflect.Value) boo
 	if err == nil {
 		return false
 	}
-	e, ok := errors.AsType[*api.Error](err)
-	if !ok {
-		e = api.Errorf(api.Invalid, "%v", err)
-	}
-	p := api.ConfigProblem{Object: name, Line: lineOf(append(object, t.named[name])[0]), Field: field, Error: *e}
+	p := api.ConfigProblem{Object: name, Line: lineOf(append(object, t.named[name])[0]), Field: field, Error: *coded(err)}
 	if w, ok := errors.AsType[*unknownWord](err); ok {
 		p.Word, p.Known = w.word, w.known
 	}
@@ -152,6 +151,14 @@ func (t *trial) fail(name, field string, err error, object ...reflect.Value) boo
 		t.result.Problems = append(t.result.Problems, p)
 	}
 	return true
+}
+
+// coded gives an error without a code the code Invalid.
+func coded(err error) *api.Error {
+	if e, ok := errors.AsType[*api.Error](err); ok {
+		return e
+	}
+	return api.Errorf(api.Invalid, "%v", err)
 }
 
 // unknownWord is an error about a name, with those that there are.

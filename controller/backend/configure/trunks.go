@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"bellwether/controller/api"
@@ -18,6 +19,9 @@ func (d *draft) exportTrunks(e *export) {
 	standard := api.DefaultTrunk()
 	for _, t := range d.plan.State.Trunks() {
 		s := d.plan.TrunkSettings(t)
+		if (s.From == state.FromUser) == (s.User != "") {
+			s.From = ""
+		}
 		e.Trunks = append(e.Trunks, api.ConfigTrunk{
 			Name: s.Name, Server: strings.TrimPrefix(s.Server, "sip:"), Proxy: strings.TrimPrefix(s.Proxy, "sip:"), Transport: s.Transport,
 			User: s.User, AuthUser: s.AuthUser, Register: s.Register, Number: s.Number, Source: s.Sources, MaxCalls: s.MaxCalls, Class: s.Class,
@@ -74,8 +78,8 @@ func (t *trial) tryTrunks() {
 		}
 		if exists && reflect.DeepEqual(old, now) { // they were given when it was stored
 			t.result.Warnings = t.result.Warnings[:warnings]
-		} else if exists {
-			t.noteTrunkSecrets(name, old, now)
+		} else {
+			t.noteTrunkSecrets(name, cmp.Or(old, new(state.Trunk)), now)
 		}
 	}
 }
@@ -118,19 +122,26 @@ func impliesIncoming(c *api.ConfigRoute) bool {
 func routeName(c api.ConfigRoute) string { return "route " + configtext.RouteName(c) }
 
 func (d *draft) exportRoutes(e *export) {
+	shortened := map[string]bool{} // the routes that have lost a user, which may then be the same as another
 	for stored, live := range d.plan.StoredRoutes() {
-		c := d.configRoute(live)
-		name := routeName(c)
-		if _, twice := e.routes[name]; live.Target() == "" || twice {
-			name = routeName(d.configRoute(stored)) + ", which has ended"
-		} else {
-			e.Routes = append(e.Routes, c)
+		if live.Target() == "" {
+			continue
 		}
-		e.routes[name] = stored
+		c := d.configRoute(live)
+		if e.Routes = append(e.Routes, c); len(live.Users) < len(stored.Users) {
+			shortened[routeName(c)] = false
+		}
 		if live.Voicemail != "" && !service.IsAnyMailbox(live.Voicemail) && !d.plan.State.UserServices(live.Voicemail).Mailbox() {
-			e.problems = append(e.problems, problem{name, "voicemail", c.Voicemail + " has no mailbox"})
+			e.problems = append(e.problems, problem{routeName(c), "voicemail", c.Voicemail + " has no mailbox"})
 		}
 	}
+	e.Routes = slices.DeleteFunc(e.Routes, func(c api.ConfigRoute) bool {
+		again, short := shortened[routeName(c)]
+		if short {
+			shortened[routeName(c)] = true
+		}
+		return again
+	})
 }
 
 // tryRoutes stores the incoming or the outgoing routes that are new or differ.
@@ -195,14 +206,15 @@ func (t *trial) checkRoute(c *api.ConfigRoute) (api.Route, error) {
 	return r, err
 }
 
-// dropRoutes removes some of the stored routes that the file lacks.
+// dropRoutes removes some of the stored routes that the file lacks, and those that it has stored again without a user who has ended.
 func (t *trial) dropRoutes(stale func(api.Route) bool) {
 	var routes []api.Route
-	for name, r := range t.pruned.routes {
-		_, named := t.named[name]
-		_, renewed := t.named[routeName(t.configRoute(r))] // with the users that had ended
-		if !named && !renewed && stale(r) {
-			routes = append(routes, r)
+	for stored, live := range t.plan.StoredRoutes() {
+		if t.named[routeName(t.configRoute(stored))].IsValid() {
+			continue
+		}
+		if name := routeName(t.configRoute(live)); t.tried[name] || !t.named[name].IsValid() && stale(stored) {
+			routes = append(routes, stored)
 		}
 	}
 	if len(routes) > 0 {

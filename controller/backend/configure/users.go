@@ -94,6 +94,21 @@ func (t *trial) impi(u *api.ConfigUser) string { return api.QualifiedIMPI(u.User
 
 func (t *trial) nameOf(u *api.ConfigUser) string { return "user " + t.userName(t.impi(u)) }
 
+// fetchUsers names the users of an outside HSS by their IMPIs, also before their first registration.
+// It ends at the first that fails, since an HSS that is down takes seconds for each.
+func (s *System) fetchUsers(ctx context.Context, users []api.ConfigUser) *api.ConfigProblem {
+	for i := range users {
+		if u := &users[i]; u.External && s.Cluster != nil {
+			impi, err := s.Cluster.FetchUser(ctx, u.User)
+			if err != nil {
+				return &api.ConfigProblem{Object: "user " + u.User, Line: u.Line, Error: *coded(err)}
+			}
+			u.User = strings.TrimSuffix(impi, "@"+s.Plan().Home.Domain)
+		}
+	}
+	return nil
+}
+
 var accountFields = []string{"name", "external", "identities", "password", "realm", "algorithm", "sim", "amf"}
 
 // tryUsers stores the subscribers in one import, and then their sites and classes.
@@ -121,7 +136,7 @@ func (t *trial) tryUsers() {
 	}
 	t.endRegistrations(changed)
 	if t.handedOver {
-		t.pruned = t.export()
+		t.pruned = t.indexed()
 	}
 	for i := 0; i < len(t.request.Config.Users) && len(t.result.Problems) == 0; i++ {
 		u := &t.request.Config.Users[i]
@@ -140,7 +155,7 @@ func (t *trial) mergeUser(imported *merge.Import, name string, u *api.ConfigUser
 	case !t.isOperators(update.IMPI):
 		return update, nil, api.Errorf(api.Conflict, "this subscriber belongs to the cluster's own workers, or to the cluster beside the ring").Advise("leave it out")
 	case u.External && !exists:
-		return update, nil, api.Errorf(api.NotFound, "the outside HSS has not told of this user yet").Advise("register the phone, or run 'bellwether user set " + api.ShellQuote(u.User) + " --name NAME'")
+		return update, nil, api.Errorf(api.NotFound, "no outside HSS is configured").Advise("leave external out, or add the HSS to each node's own file")
 	case u.External != external:
 		return update, nil, api.Errorf(api.Conflict, "external is %t for the stored user", external).Advise("write that, or remove the user first")
 	case !external:
@@ -225,8 +240,8 @@ func only(algorithm string, c api.Credentials) api.Credentials {
 
 func (t *trial) noteSecrets(name string, old, next api.NewSubscriber) {
 	switch {
-	case !old.HasPassword() || next.HA1.Locked() || old.HA1 == next.HA1 && old.ShortHA1 == next.ShortHA1:
-	case old.HA1.Locked():
+	case next.HA1.Locked() || old.HA1 == next.HA1 && old.ShortHA1 == next.ShortHA1, !old.HasPassword() && next.AKA != nil: // an export shows the last
+	case old.HA1.Locked() || !old.HasPassword():
 		t.supply(name, "password")
 	default:
 		t.replaceSecret(name, "password")

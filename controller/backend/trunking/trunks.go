@@ -73,7 +73,7 @@ func (a *Admin) PutTrunk(ctx context.Context, change api.TrunkChange) (api.DialP
 		result.Warnings = append(result.Warnings, "without the transport tls, the keys of SRTP may travel in clear text")
 	}
 	result.Warnings = append(append(result.Warnings, spread...), a.clientCertWarnings(&t)...)
-	if s := change.Settings; a.Ring != nil && !change.Replace && !s.Share && !s.ShareEmergency {
+	if s := change.Settings; a.Ring != nil && a.wanted == nil && !change.Replace && !s.Share && !s.ShareEmergency {
 		result.Warnings = append(result.Warnings, "the phones of other PNs cannot use this trunk, also for emergency calls; see --share and --share-emergency")
 	}
 	return result, err
