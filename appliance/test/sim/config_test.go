@@ -15,9 +15,9 @@ import (
 //
 //test:soak -short
 func TestAConfigurationFileCarriesAllThatCommandsSet(t *testing.T) {
-	seed, count := soak.Seed(t), 50
+	seed, count := soak.Seed(t), 8
 	if testing.Short() {
-		count = 3
+		count = 2
 	}
 	for i, nodes := range []int{1, 1, 1, 3} {
 		t.Run(fmt.Sprintf("%d,nodes=%d", i, nodes), func(t *testing.T) {

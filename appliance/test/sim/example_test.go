@@ -26,12 +26,12 @@ func TestTheExamplesHandsetsCallEachOtherTheDeskAnd112(t *testing.T) {
 		c.set("ipsec.mode", "on")
 		c.set("ipsec.optional_for", gateSIM+","+workshopSIM) // the simulated handsets have no ESP
 		c.cxNode()
+		provider := example.NewProvider(t, c.net)
+		example.Apply(t, c.all[0].admin, "../../../packaging/examples/mobile/mobile.yaml", "provider.password")
 		gate, workshop := c.switchOn(gateSIM), c.switchOn(workshopSIM)
 		c.must(errors.Join(gate.Register(ctx), workshop.Register(ctx)))
 		time.Sleep(time.Second)
 
-		provider := example.NewProvider(t, c.net)
-		example.Apply(t, c.all[0].admin, "../../../packaging/examples/mobile/mobile.yaml", "provider.password")
 		desk, err := phone.New(phone.Config{
 			Machine: machine.Machine{Virtual: c.phones.Start("desk")}, AOR: "sip:100@" + domain, Password: example.Password, Domain: domain,
 			LocalIP: address(100), Proxy: c.all[0].proxy(), Ordinary: true, Quiet: true,

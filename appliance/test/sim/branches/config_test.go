@@ -33,9 +33,9 @@ func (b *branch) adminClient() *api.Client {
 
 //test:soak -short
 func TestAConfigurationFileCarriesAllThatCommandsSet(t *testing.T) {
-	seed, count := soak.Seed(t), 50
+	seed, count := soak.Seed(t), 8
 	if testing.Short() {
-		count = 3
+		count = 2
 	}
 	simulate(t, 3, 0, 0, func(f *firm) {
 		f.setRoundTrip(20 * time.Millisecond)

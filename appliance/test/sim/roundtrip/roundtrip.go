@@ -52,7 +52,8 @@ func (s system) pns() (all []string) {
 }
 
 // Run draws configurations in an empty system. It exports each, empties the system, and applies the
-// export, which it cuts off once. Then it applies the configuration before, and rolls that back.
+// export, which it cuts off once; and again after a user has left. Then it applies the configuration
+// before, and rolls that back.
 func Run(t *testing.T, c *api.Client, seed uint64, count int) {
 	s := newSystem(t, c)
 	d := &drawer{system: s, accepted: map[string]bool{}}
@@ -73,6 +74,11 @@ func Run(t *testing.T, c *api.Client, seed uint64, count int) {
 		s.compare("the lists after an apply", lists, s.lists())
 		s.expectSame("a second apply", folder)
 
+		s.handOver("21", d.chance(50))
+		s.apply(folder, false, d.random.IntN(10))
+		s.apply(folder, false, -1)
+		s.compare("the lists after a user has left and the file has named the next", lists, s.lists())
+
 		if last != "" {
 			before := s.returnable()
 			s.apply(last, true, d.random.IntN(30))
@@ -86,6 +92,25 @@ func Run(t *testing.T, c *api.Client, seed uint64, count int) {
 	for name, accepted := range d.accepted {
 		if !accepted && count >= 50 { // fewer may well miss one
 			t.Errorf("no change with %s was accepted", name)
+		}
+	}
+}
+
+// handOver removes a user, whose number may get a new holder. An export then names neither in its place.
+func (s system) handOver(user string, again bool) {
+	ctx, impi := s.t.Context(), user+"@"+s.domain
+	next := api.NewSubscriber{IMPI: impi, HA1: api.LockedCredentials()}
+	if len(must(s.Subscriber(ctx, impi)).Algorithms) == 0 { // an apply would leave the password
+		next.HA1, next.AKA = api.Credentials{}, api.LockedAKA()
+	}
+	must(0, s.RemoveSubscriber(ctx, impi))
+	if settle(); again {
+		must(s.MergeSubscribers(ctx, []api.SubscriberUpdate{{NewSubscriber: next}}, false, nil))
+	}
+	folder := s.export()
+	for _, c := range s.plan(api.ConfigRequest{Config: s.load(folder), Prune: true}, read(folder)).Changes {
+		if !again || !strings.HasPrefix(c.Object, "attendant ") { // a menu is exported whole
+			s.t.Fatalf("after %s has left, the export has the change %+v\n%s", user, c, read(folder))
 		}
 	}
 }
