@@ -47,11 +47,12 @@ var imports = map[string][]string{
 	"appliance/trust/...": wing("appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/ops/...":   wing("appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/lab/...":   wing("appliance/lab/...", "appliance/ops/p2p", "appliance/ops/webproxy", "appliance/kinds", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
+	"appliance/lab/demo":  wing("appliance/lab/...", "appliance/ops/configfile", "appliance/config", "packaging/examples"),
 	"appliance/cli/...":   wing("appliance/lab/...", "appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/console":   wing("appliance/cli", "appliance/trust/..."),
 	"appliance/node/...":  wing("appliance/node/...", "appliance/console", "appliance/kinds", "appliance/ops/...", "appliance/trust/...", "appliance/config", "appliance/sys/..."),
 	"appliance/cmd/...":   wing("appliance/..."),
-	"appliance/test/...":  wing("appliance/...", "packaging/eventually", "packaging/soak"),
+	"appliance/test/...":  wing("appliance/...", "packaging/eventually", "packaging/examples", "packaging/soak"),
 
 	// The model of an office knows nothing of the product, and its phone only the parser and the codecs.
 	"appliance/test/sim/chain":     {},

@@ -33,3 +33,11 @@ func TestAConfigurationFileCarriesAllThatCommandsSet(t *testing.T) {
 		})
 	}
 }
+
+func TestTheExampleOfAnOfficeApplies(t *testing.T) {
+	inBubble(t, func(t *testing.T, story *story) {
+		c := newCluster(t, setup{soak.Seed(t), 3, methods[0]}, story)
+		c.boot()
+		roundtrip.Office(t, c.all[0].admin)
+	})
+}

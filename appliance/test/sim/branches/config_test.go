@@ -42,3 +42,7 @@ func TestAConfigurationFileCarriesAllThatCommandsSet(t *testing.T) {
 		roundtrip.Run(f.T, f.branches[1].adminClient(), seed, count)
 	})
 }
+
+func TestTheExampleOfAnOfficeApplies(t *testing.T) {
+	simulate(t, 3, 0, 0, func(f *firm) { roundtrip.Office(f.T, f.branches[1].adminClient()) })
+}
