@@ -18,7 +18,7 @@ import (
 var inShell = []string{
 	"access grant", "access list", "access revoke", "access show", "backup create", "backup list", "backup restore", "backup verify", "bench call", "bench front", "bench message", "bench register", "bench router", "bench scale", "bench storm", "bench webcall", "bench webcall-lb",
 	"check", "cluster init", "cluster issue", "cluster join", "cluster recover", "cluster rejoin", "cluster renew", "cluster renumber", "cluster upgrade",
-	"completion bash", "completion fish", "completion powershell", "completion zsh", "config apply", "config check", "config diff", "config export", "config rollback", "console", "debug profile", "demo",
+	"completion bash", "completion fish", "completion powershell", "completion zsh", "config apply", "config check", "config diff", "config rollback", "console", "debug profile", "demo",
 	"pn found", "pn join", "pn run", "pn srv", "pn token", "pn remove",
 	"pn ca add-holder", "pn ca finish", "pn ca install", "pn ca remove-holder", "pn ca replace", "pn ca show", "pn tui",
 	"attendant check", "attendant set", "voicemail delete", "voicemail get", "voicemail remove", "voicemail set",
@@ -69,6 +69,7 @@ func TestThePaletteHasTheGrammarOfTheCommandLine(t *testing.T) {
 		"call trace -evil3\n": "call -evil3", "call trace --pcap x c@1\n": "in a shell: bellwether call trace --pcap x c@1", "call list -h\n": "in a shell: bellwether call list -h",
 		"help\n": "keys of p1", "subscriber add erin@example.org\n": "▶ Number           erin@example.org", "ban add 192.0.2.7\n": "192.0.2.7",
 		"usr": `there is no command "usr"; did you mean user?`, "worker failovr p1": `did you mean failover?`, "registrations": "use bellwether user list", "status now": `takes no "now"`,
+		"config export\n": "> configuration", "config export -o office\n": "in a shell: bellwether config export -o office",
 		"worker failover p9": "there is no p9",
 	} {
 		if got := pictured(keys(m, ":"+line)); !strings.Contains(got, want) {

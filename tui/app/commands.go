@@ -175,6 +175,7 @@ func commands(c *view.Context) []view.Command {
 		{Words: "ifc remove", Takes: "PRIORITY", Role: api.Administrator, Ask: ifcs, With: searched(ifcs)},
 		{Words: "ifc check", Ask: pressed(ifcs, "c")("")},
 		{Words: "settings list", Ask: settings},
+		{Words: "config export", Role: api.Administrator, Ask: view.Open{Screen: policy.NewConfig()}},
 		{Words: "settings set", Takes: "NAME", Ask: settings, With: searched(settings), Find: adjustable},
 		{Words: "cluster method", Takes: "KIND", Ask: settings, With: searched(settings), Find: kinds},
 		{Words: "cluster srv", Also: "dns", Ask: view.Open{Screen: cluster.DNS{}}},

@@ -43,7 +43,7 @@ var pnPages = []string{"Users", "Calls", "Subscribers", "Alarms", "Settings", "G
 // AtPN reports whether a PN has a command, such as "worker list".
 func AtPN(words string) bool {
 	group, _, _ := strings.Cut(words, " ")
-	return words != "settings confirm" && words != "settings rollback" && slices.Contains([]string{
+	return words == "config export" || words != "settings confirm" && words != "settings rollback" && slices.Contains([]string{
 		"alarm", "attendant", "backup", "call", "caller", "cdr", "emergency", "find", "group", "hours", "pn", "room", "route", "settings", "status", "subscriber", "trunk", "user", "version", "voicemail",
 	}, group)
 }

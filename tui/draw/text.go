@@ -193,8 +193,9 @@ func Join(w int, parts ...Part) string {
 
 // Crop makes lines fit into a room: at most h of them, each at most w columns wide.
 func Crop(lines []string, w, h int) []string {
+	lines = lines[:max(0, min(len(lines), h))]
 	out := make([]string, 0, len(lines))
-	for _, l := range lines[:max(0, min(len(lines), h))] {
+	for _, l := range lines {
 		out = append(out, Cut(l, w))
 	}
 	return out

@@ -138,6 +138,9 @@ func (s Settings) Keys(c *view.Context) []view.Key {
 		end("c", "confirm", "%s stays %s", (*api.Client).ConfirmSetting)
 		end("r", "roll back", "%s is %s again", (*api.Client).RollBackSetting)
 	}
+	keys = append(keys, view.Key{On: []string{"x"}, Help: "config export", Hint: true, Role: api.Administrator, Do: func() (view.Screen, []view.Ask) {
+		return s, []view.Ask{view.Open{Screen: NewConfig()}}
+	}})
 	return append(keys, s.list.Keys(items, s.listHeight(c, c.Width, c.Height), func(l view.List) view.Screen { s.list = l; return s })...)
 }
 

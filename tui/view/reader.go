@@ -10,10 +10,11 @@ import (
 
 // Reader keeps what a page shows up to date while it is shown.
 type Reader[T any] struct {
-	Name  string // tells a screen's further Readers from its first
-	Value T
-	Read  bool  // there was an answer
-	Err   error // of the last question
+	Name   string        // tells a screen's further Readers from its first
+	Within time.Duration // that of its Call
+	Value  T
+	Read   bool  // there was an answer
+	Err    error // of the last question
 
 	at    time.Time // of the last answer
 	asked bool      // an answer is awaited
@@ -28,7 +29,7 @@ func (r Reader[T]) Reads(a Answer) bool { return a.Name == r.call() }
 func (r Reader[T]) Poll(c *Context, m Msg, read func(context.Context, *api.Client) (T, error)) (Reader[T], []Ask) {
 	ask := func() (Reader[T], []Ask) {
 		r.asked = true
-		return r, []Ask{Call{Name: r.call(), Do: func(ctx context.Context, c *api.Client, _ func(any)) (any, error) { return read(ctx, c) }}}
+		return r, []Ask{Call{Name: r.call(), Within: r.Within, Do: func(ctx context.Context, c *api.Client, _ func(any)) (any, error) { return read(ctx, c) }}}
 	}
 	switch m := m.(type) {
 	case Opened: // an answer from before may have been given up
