@@ -84,18 +84,19 @@ type Hooks struct {
 
 // DemoOptions are the flags of bellwether demo.
 type DemoOptions struct {
-	TUI   bool          // on the terminal that In and Out are
-	Plain bool          // no live line
-	For   time.Duration // 0: until it is interrupted
-	JSON  bool
-	Keep  bool
-	Chaos bool      // break the cluster
-	Kills int       // that many times, of each kind; 0: for For
-	Kinds []string  // of faults; nil: all
-	Load  string    // of the phones meanwhile
-	Seed  uint64    // 0: any
-	Out   io.Writer // results
-	Err   io.Writer // progress and logs
+	TUI    bool          // on the terminal that In and Out are
+	Plain  bool          // no live line
+	For    time.Duration // 0: until it is interrupted
+	JSON   bool
+	Keep   bool
+	Office bool      // run the example of an office
+	Chaos  bool      // break the cluster
+	Kills  int       // that many times, of each kind; 0: for For
+	Kinds  []string  // of faults; nil: all
+	Load   string    // of the phones meanwhile
+	Seed   uint64    // 0: any
+	Out    io.Writer // results
+	Err    io.Writer // progress and logs
 }
 
 // IO is what a command reads and writes.

@@ -496,6 +496,7 @@ func TestHooksGetWhatTheFlagsSay(t *testing.T) {
 	if !demo.Chaos || demo.Kills != 3 || len(demo.Kinds) != 2 || demo.Load != "standard" || demo.Seed != 7 {
 		t.Errorf("demo options = %+v", demo)
 	}
+	run(t, h, "", "demo", "--office", "--keep").is(t, "", "bellwether: --office takes none of --p2p, --chaos and --keep; leave them out, or --office\n", Usage)
 	var bench BenchOptions
 	h.Bench = func(_ context.Context, o BenchOptions) error { bench = o; bench.Out, bench.Err = nil, nil; return nil }
 	run(t, h, "", "bench", "register").is(t, "", "", OK)

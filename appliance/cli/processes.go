@@ -61,7 +61,7 @@ func (a *app) demo() *cobra.Command {
 		Long: "Run a cluster of three nodes on 127.0.0.1, 127.0.0.2 and 127.0.0.3, with subscribers and\n" +
 			"built-in phones that register and call each other. On a terminal it opens the terminal UI, in which\n" +
 			"F fails the selected node over, B gives it back, K kills it and U restarts it. It ends when you quit.",
-		Example: "  bellwether demo\n  bellwether demo --no-tui --for 20s --json\n  bellwether demo --chaos --kills 100 --kinds worker --load standard --json",
+		Example: "  bellwether demo\n  bellwether demo --office\n  bellwether demo --no-tui --for 20s --json\n  bellwether demo --chaos --kills 100 --kinds worker --load standard --json",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if a.hooks.Demo == nil {
@@ -85,6 +85,9 @@ func (a *app) demo() *cobra.Command {
 			if ring && (o.Chaos || o.Keep) {
 				return usagef("--chaos and --keep are for the cluster; leave them out, or --p2p")
 			}
+			if o.Office && (ring || o.Chaos || o.Keep) {
+				return usagef("--office takes none of --p2p, --chaos and --keep; leave them out, or --office")
+			}
 			if ring {
 				return a.ringDemo(c.Context(), o.For, !none && !a.json && a.interactive())
 			}
@@ -97,6 +100,7 @@ func (a *app) demo() *cobra.Command {
 	}
 	c.Flags().BoolVar(&none, "no-tui", false, "print plain lines instead of the terminal UI")
 	c.Flags().DurationVar(&o.For, "for", 0, "run for this `TIME`, such as 20s (default: until interrupted)")
+	c.Flags().BoolVar(&o.Office, "office", false, "run the example of an office instead, to call with your own softphone")
 	c.Flags().BoolVar(&ring, "p2p", false, "run a P2P-SIP ring of five PNs instead, cut one off, and kill two")
 	c.Flags().BoolVar(&o.Keep, "keep", false, "leave the cluster running and print how to register a phone")
 	c.Flags().BoolVar(&o.Chaos, "chaos", false, "kill worker processes and nodes at random, and print the impact")

@@ -37,7 +37,7 @@ type Config struct {
 	// Env is the terminal's environment, as os.Environ gives it: LANG and the like
 	// say whether it shows more than ASCII.
 	Env []string
-	// Aside is shown above the keys, asked anew each second. Optional.
+	// Aside is shown above the keys, asked anew each second. It may have several lines. Optional.
 	Aside func() string
 	// WebPage returns the address of a page for web calls, shown with Aside. Optional.
 	WebPage func() string

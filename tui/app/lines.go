@@ -66,11 +66,16 @@ func (m Model) demoLine() []string {
 	if m.c.NoCluster || m.aside == nil && m.webPage == nil {
 		return nil
 	}
-	parts := []draw.Part{{Text: " " + draw.Clean(m.beside)}}
+	texts := strings.Split(m.beside, "\n")
+	parts := []draw.Part{{Text: " " + draw.Clean(texts[0])}}
 	if m.webPage != nil {
 		parts = append(parts, draw.Part{Text: draw.Dim.In("web call: ") + draw.Clean(m.webPage())})
 	}
-	return []string{draw.Join(m.w, parts...)}
+	lines := []string{draw.Join(m.w, parts...)}
+	for _, text := range texts[1:] {
+		lines = append(lines, " "+draw.Clean(text))
+	}
+	return lines
 }
 
 // hints are the keys that matter here. The help is always among them, where it can be

@@ -60,6 +60,8 @@ func runDemo(ctx context.Context, o cli.DemoOptions) error {
 	run := demo.Run
 	if o.Chaos {
 		run = demo.Chaos
+	} else if o.Office {
+		run = demo.Office
 	}
 	opts := demo.Options{Binary: self, For: o.For, JSON: o.JSON, Plain: o.Plain, Keep: o.Keep, Out: o.Out, Err: o.Err,
 		Chaos: demo.Havoc{Kills: o.Kills, Kinds: o.Kinds, Load: o.Load, Seed: o.Seed}}

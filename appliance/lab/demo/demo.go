@@ -2,6 +2,7 @@
 // hundred subscribers and built-in phones that register and call each other
 // until it is told to stop. It judges every call from the phones: answered,
 // ended in order, and the far end's tone heard on both sides.
+// Office runs the example of an office there instead, for the user's own softphone.
 //
 // It measures nothing inside the cluster and changes nothing outside its own
 // directory. A failed call stays failed: nothing is tried again.
@@ -52,6 +53,8 @@ type Options struct {
 	Chaos  Havoc     // of Chaos
 	Out    io.Writer // the result
 	Err    io.Writer // progress
+
+	noWebCalls bool // the cluster has no web-call proxies
 
 	// For tests.
 	host   func(n int) netip.Addr // of node n and, for 1, of the phones; nil: 127.0.0.n
@@ -150,13 +153,31 @@ func (o *Options) cluster(pairs bool) (c *localcluster.Cluster, done func() erro
 		}
 		spec.Flood = []string{"per_source: 100000"} // all phones are one source
 		addProxies(&spec, len(spec.Nodes))
-	} else {
+	} else if !o.noWebCalls {
 		addProxies(&spec, 2)
 	}
 	if c, err = localcluster.Create(spec); err != nil {
 		return nil, nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	return c, func() error { return errors.Join(c.Stop(), os.RemoveAll(dir)) }, nil
+}
+
+// say tells how far the demo is.
+func (o Options) say(format string, args ...any) { _, _ = fmt.Fprintf(o.Err, format+"\n", args...) }
+
+// start starts the nodes, and waits until they serve.
+func (o Options) start(ctx context.Context, c *localcluster.Cluster) error {
+	o.say("Starting three nodes on %v, %v and %v ...", o.host(1), o.host(2), o.host(3))
+	if err := c.Start(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	defer cancel()
+	err := c.WaitReady(ctx)
+	if err == nil && o.Screen != nil { // a user may kill a node more often than the default limit allows
+		_, err = c.Nodes[0].Admin.Set(ctx, "ha.takeovers_per_hour", "1000")
+	}
+	return err
 }
 
 // play starts the nodes, registers the phones and lets them call each other.
@@ -167,33 +188,20 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 		}
 	}()
 	began := time.Now()
-	say := func(format string, args ...any) { fmt.Fprintf(o.Err, format+"\n", args...) }
-	say("Starting three nodes on %v, %v and %v ...", o.host(1), o.host(2), o.host(3))
-	if err := c.Start(); err != nil {
-		return res, err
-	}
-	wctx, cancel := context.WithTimeout(ctx, readyWithin)
-	err = c.WaitReady(wctx)
-	cancel()
-	if err != nil {
+	if err := o.start(ctx, c); err != nil {
 		return res, err
 	}
 	up := time.Since(began)
-	say("The cluster is up after %.1f s; %s is the leader. Adding %d subscribers and registering their phones ...", up.Seconds(), c.Leader(ctx), o.phones)
+	o.say("The cluster is up after %.1f s; %s is the leader. Adding %d subscribers and registering their phones ...", up.Seconds(), c.Leader(ctx), o.phones)
 	if err := provision(ctx, c, o.phones, password); err != nil {
 		return res, err
-	}
-	if o.Screen != nil { // a user may kill a node more often than the default limit allows
-		if _, err := c.Nodes[0].Admin.Set(ctx, "ha.takeovers_per_hour", "1000"); err != nil {
-			return res, err
-		}
 	}
 	web, err := newWeb(ctx, c)
 	if err != nil {
 		return res, err
 	}
 	defer web.close()
-	say("Call from a browser at %s", web.pages[0])
+	o.say("Call from a browser at %s", web.pages[0])
 	f, err := newFleet(c, o.phones, password, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return res, err
@@ -205,7 +213,7 @@ func play(ctx context.Context, o Options, c *localcluster.Cluster, password stri
 	if err := ctx.Err(); err != nil {
 		return res, err
 	}
-	say("%d of %d phones are registered after %.1f s. Calling ...", f.registered(), o.phones, time.Since(began).Seconds())
+	o.say("%d of %d phones are registered after %.1f s. Calling ...", f.registered(), o.phones, time.Since(began).Seconds())
 
 	ns := &nodes{cluster: c}
 	admin := ns.client()

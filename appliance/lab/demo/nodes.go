@@ -19,8 +19,8 @@ import (
 type Session struct {
 	Admin      *api.Client   // of any node that is up
 	ConfigFile string        // of the first node
-	WebPage    func() string // at the node that Admin is connected to
-	Figures    func() string // the phones' counters, in about 30 columns
+	WebPage    func() string // at the node that Admin is connected to; nil: there is none
+	Figures    func() string // the phones' counters in about 30 columns, or lines that say what to dial
 	Nodes      view.Demo
 }
 

@@ -70,6 +70,9 @@ func (a *Agent) URI() string {
 	return "sip:" + account.User + "@" + account.Addr.String()
 }
 
+// Addr returns the address of the agent's SIP socket.
+func (a *Agent) Addr() netip.AddrPort { return a.ua.Account().Addr }
+
 // Close drops the calls and closes the sockets.
 func (a *Agent) Close() error {
 	a.mu.Lock()
