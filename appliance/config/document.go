@@ -8,6 +8,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"unicode"
@@ -190,6 +191,12 @@ func syntaxProblem(lines []string, err error) Problem {
 		if grammarFault.MatchString(text) {
 			line++
 		}
+	}
+	if strings.HasPrefix(text, "did not find expected key") { // the library names the line on which the mapping begins
+		line = sort.Search(len(lines), func(n int) bool {
+			fault := yaml.Unmarshal([]byte(strings.Join(lines[:n], "\n")), new(yaml.Node))
+			return fault != nil && fault.Error() == err.Error()
+		})
 	}
 	if strings.HasPrefix(text, "unknown anchor") { // the library would quote the value
 		return Problem{Line: line, What: "a value begins with *", Write: "put it in quotes"}
