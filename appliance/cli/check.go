@@ -10,6 +10,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/identity"
+	"bellwether/controller/api"
 )
 
 func (a *app) configCheck() *cobra.Command {
@@ -28,7 +29,9 @@ func (a *app) configCheck() *cobra.Command {
 				return a.checkPNSettings(dir)
 			}
 			cfg, err := config.Load(a.config)
-			if err != nil {
+			if err != nil && isWholeConfiguration(a.config) {
+				return api.Errorf(api.Invalid, "%s is a whole configuration, and not a node's own file", a.config).Advise("check it with 'bellwether config diff " + api.ShellQuote(a.config) + "'")
+			} else if err != nil {
 				return err
 			}
 			if a.json {

@@ -34,7 +34,7 @@ func (a *app) configs() *cobra.Command {
 
 func (a *app) configExport() *cobra.Command {
 	var dir string
-	var saved bool
+	var saved, noPhone bool
 	c := &cobra.Command{
 		Use: "export", Short: "Print all that is configured as YAML, without secrets", Args: exactly(), SuggestFor: []string{"show", "dump", "list", "get", "save"},
 		Annotations: runs(onNode | bySSH | onPN),
@@ -47,6 +47,9 @@ func (a *app) configExport() *cobra.Command {
 				return usagef("the SSH console writes no file; leave -o out, or run the command on the machine")
 			}
 			all, err := c.Config(ctx, saved)
+			if noPhone {
+				configtext.ClearPhoneFields(&all)
+			}
 			switch {
 			case err != nil:
 				return err
@@ -65,6 +68,7 @@ func (a *app) configExport() *cobra.Command {
 		}),
 	}
 	c.Flags().StringVarP(&dir, "output", "o", "", "write "+configfile.InFolder+" with its prompts and greetings into this `DIRECTORY`")
+	c.Flags().BoolVar(&noPhone, "no-phone-settings", false, "leave out what users can set from their phones, such as forwardings and the night switch")
 	c.Flags().BoolVar(&saved, "saved", false, "export what bellwether config rollback would apply")
 	return c
 }
@@ -107,11 +111,21 @@ func (a *app) readConfig(ctx context.Context, c *api.Client, name string) (*conf
 	return file, cmp.Or(err, a.printWithWarnings(warnings))
 }
 
+// isWholeConfiguration reports whether a file is one to apply.
+func isWholeConfiguration(name string) bool {
+	data, unread := readUpTo(name, configfile.MaxSize)
+	_, err := configfile.Parse(name, data)
+	return unread == nil && err == nil
+}
+
 // planConfig has the node check a request. Without a file it is a rollback.
 func planConfig(ctx context.Context, c *api.Client, file *configfile.File, r api.ConfigRequest) (api.ConfigPlan, error) {
 	ctx, cancel := context.WithTimeout(ctx, configIn)
 	defer cancel()
 	p, err := c.PlanConfig(ctx, r)
+	if file != nil && file.Unterminated && r.Prune && slices.ContainsFunc(p.Changes, func(c api.ConfigChange) bool { return c.Action == api.ConfigRemove }) {
+		p.Risks = append(p.Risks, "the last line of the file has no end; the file may be truncated")
+	}
 	switch {
 	case err != nil || len(p.Problems) == 0:
 		return p, late(err, configIn)
@@ -150,8 +164,11 @@ func (a *app) configDiff() *cobra.Command {
 				return err
 			}
 			p, err := planConfig(ctx, c, file, api.ConfigRequest{Config: file.Config, Prune: prune})
-			if err == nil {
-				err = a.showConfigPlan(p, "", "no differences")
+			if none := "no differences"; err == nil {
+				if len(p.Extra) > 0 {
+					none += " in the objects of the file"
+				}
+				err = a.showConfigPlan(p, "", none)
 			}
 			if n := len(p.Changes); err == nil && exitCode && n > 0 {
 				return api.Errorf(differs, "%s differs in %d object%s", file.Name, n, ending(n))
@@ -236,7 +253,7 @@ func (a *app) applyConfig(ctx context.Context, c *api.Client, file *configfile.F
 		shown.Missing = slices.DeleteFunc(slices.Clone(p.Missing), isUserPassword)
 	}
 	if !a.json || f.dry {
-		err = a.showConfigPlan(shown, title, "nothing to do: the configuration is already so")
+		err = a.showConfigPlan(shown, title, "no changes: the configuration is already so")
 	}
 	if err != nil || f.dry {
 		return err

@@ -50,7 +50,11 @@ func (a *app) showConfigPlan(p api.ConfigPlan, title, none string) error {
 	add("Missing", missingSecrets(p.Missing)...)
 	add("Note", p.Warnings...)
 	add("RISK", p.Risks...)
-	return a.printWithWarnings(nil, lines...)
+	for i, line := range lines {
+		lines[i] = clean(line) + "\n"
+	}
+	_, err := a.out.WriteString(fold(strings.Join(lines, ""), a.width()))
+	return err
 }
 
 // firstFew lists some texts, and counts the others.
@@ -68,7 +72,7 @@ var secretAdvice = map[[2]string]string{
 	{"user", "sim"}:                "no handset registers until the file or 'bellwether subscriber import' has the keys",
 	{"mailbox", "pin"}:             "nobody logs in until 'bellwether voicemail set USER --pin'",
 	{"room", "pin"}:                "nobody enters until 'bellwether room set NUMBER --pin'",
-	{"trunk", "password"}:          "set it with 'bellwether trunk set NAME --password-stdin'",
+	{"trunk", "password"}:          "apply again with it, or run 'bellwether trunk set NAME --password-stdin'",
 	{"trunk", "client-cert"}:       "set it with 'bellwether trunk set NAME --client-cert FILE'",
 	{"voicemail", "smtp-password"}: "no mail is sent until 'bellwether voicemail configure --smtp-user NAME'",
 	{"setting", "URL"}:             "set it with 'bellwether settings set NAME URL'",

@@ -113,7 +113,7 @@ var meant = map[string]string{
 	"log":            whereLogsGo,
 	"logs":           whereLogsGo,
 	"upgrade":        "use bellwether cluster upgrade",
-	"config show":    "use bellwether config check -c FILE, which summarises the file",
+	"config show":    "use bellwether config export; bellwether config check summarises the node's own file",
 	"start":          "use bellwether node -c FILE",
 	"run":            "use bellwether node -c FILE",
 	"stop":           "stop bellwether node with SIGTERM, or stop its service",

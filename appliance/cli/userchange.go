@@ -17,7 +17,8 @@ import (
 )
 
 // nextUser is the step after a setup.
-const nextUser = "  sudo bellwether user add 21 --name 'Front desk'\n    (prints what to enter in the phone)\n"
+const nextUser = "  sudo bellwether user add 21 --name 'Front desk'\n    (prints what to enter in the phone)\n" +
+	"  or set up a whole office: /usr/share/doc/bellwether/guides/office.md\n"
 
 // userFlags are those of user add and user set.
 type userFlags struct {

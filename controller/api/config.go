@@ -143,7 +143,7 @@ type ConfigUser struct {
 	AMF        string  `json:"amf,omitempty" kept:"8000"`
 	Site       string  `json:"site,omitempty" kept:""`
 
-	Number     []string       `json:"number,omitempty"` // short for a route to the user from each
+	Number     []string       `json:"number,omitzero" kept:""` // all whose plain routes lead to the user
 	Mailbox    *ConfigMailbox `json:"mailbox,omitempty"`
 	Class      string         `json:"class,omitempty" words:"internal national international premium"`
 	CallerID   string         `json:"caller_id,omitempty"`
@@ -217,6 +217,7 @@ type ConfigMailbox struct {
 	MaxMessages int      `json:"max_messages,omitempty"`
 	KeepDays    int      `json:"keep_days,omitempty"`
 	Greeting    string   `json:"greeting,omitempty" config:"phone" kept:"stock"` // the name of a file, or StockGreeting
+	Remove      bool     `json:"remove,omitempty" config:"-"`                    // there is to be no mailbox; a file has false
 	Audio       []byte   `json:"audio,omitempty" config:"-"`                     // that file as WAV; without it the stored one stays
 	ConfigLine
 }

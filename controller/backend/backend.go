@@ -65,7 +65,7 @@ type Backend struct {
 	alone    *alone
 	trials   *trials
 	board    *board
-	leasing  sync.Mutex             // held while the lease of upgrades changes
+	leasing  sync.Mutex             // held while the lease of upgrades, or of an apply, changes
 	planning atomic.Pointer[string] // the plan that is carried out, and by whom; nil: none
 
 	traceReaders  traceReaders
@@ -83,6 +83,7 @@ func New(cfg Config) *Backend {
 	runs.serve(s)
 	changes.serve(s)
 	upgrades.serve(s)
+	applyLeases.serve(s)
 	for _, method := range []string{rpc.Bans, rpc.Unban} {
 		cfg.Hub.Handle(method, func(_ context.Context, from hub.Peer, payload []byte) ([]byte, error) {
 			return s.bansAsked(from, method, payload)

@@ -21,7 +21,10 @@ func (s *Backend) newConfiguration() *configure.System {
 			aor, err := resolveIdentity(st, s.home(), name)
 			return publicFor(st, aor), err
 		},
-		Cluster: &configure.Cluster{WebCallSource: s, Ready: s.checkUpgraded, Profiles: s.profiles, FetchUser: s.fetchFilesUser, CheckAgentGroup: s.checkFilesAgentGroup},
+		Cluster: &configure.Cluster{
+			WebCallSource: s, Ready: s.checkUpgraded, Profiles: s.profiles, FetchUser: s.fetchFilesUser, CheckAgentGroup: s.checkFilesAgentGroup,
+			Exclusively: s.exclusively, NoteApply: s.noteApply, LastApply: func() configure.LastApply { return applying(s.cfg.Controller.State()).Last },
+		},
 	}
 }
 

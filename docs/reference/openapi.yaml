@@ -4255,6 +4255,8 @@ components:
           type: array
         pin:
           $ref: '#/components/schemas/Secret'
+        remove:
+          type: boolean
         ring:
           format: int64
           type: integer
@@ -4290,6 +4292,8 @@ components:
           type: array
         pin:
           $ref: '#/components/schemas/SecretInput'
+        remove:
+          type: boolean
         ring:
           format: int64
           type: integer

@@ -180,6 +180,9 @@ func VoicemailOf(c api.ConfigVoicemail, password string) (api.VoicemailSettingsC
 		Operator: &c.Operator, Language: &c.Language, SMTPServer: &c.SMTPServer, SMTPTLS: &c.SMTPTLS,
 		SMTPFrom: &c.SMTPFrom, SMTPUser: &c.SMTPUser, SMTPCA: &c.SMTPCA, SMTPPassword: password,
 	}
+	if c.SMTPServer == "" && c.SMTPTLS+c.SMTPFrom+c.SMTPUser+c.SMTPCA != "" {
+		return change, c, api.Errorf(api.Invalid, "there are settings of a mail server, but no smtp-server").Advise("add it, or leave them out")
+	}
 	if c.SMTPUser != "" && password == "" {
 		change.SMTPPassword = email.MissingPassword
 	}

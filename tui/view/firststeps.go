@@ -28,7 +28,7 @@ func FirstSteps(s api.Status, agentGroups int) []string {
 		"  bellwether user add 21 --name Anna --mailbox",
 		"Or set up a whole office from a file. Copy the example, edit it, apply it:",
 		"  cp -r /usr/share/doc/bellwether/examples/office . && cd office",
-		"  bellwether config apply office.yaml",
+		"  bellwether config apply office.yaml --new-passwords",
 	}
 }
 

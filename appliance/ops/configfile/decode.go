@@ -24,6 +24,7 @@ type decoder struct {
 	*File
 	sections map[string]int // the lines of those that have begun
 	aliased  int            // bytes
+	held     int            // bytes of the objects, lists and lines so far
 }
 
 // nodeKeys are sections of a node's own file, and of the answers of setup.
@@ -82,6 +83,7 @@ func (d *decoder) section(s configtext.Field, n *yaml.Node) {
 		section.Set(reflect.MakeSlice(section.Type(), 0, 0))
 	}
 	next := func(line int) reflect.Value {
+		d.held += int(section.Type().Elem().Size())
 		section.Grow(1)
 		section.SetLen(section.Len() + 1)
 		object := section.Index(section.Len() - 1)
@@ -175,16 +177,17 @@ func (d *decoder) fields(object reflect.Value, n *yaml.Node, what string) {
 			d.problem(key.Line, fmt.Sprintf("%s has %s twice, first on line %d", what, key.Value, seen[i]), "write it once")
 		default:
 			if seen[i] = key.Line; key.Line != line {
-				d.fieldLines[fieldAt{line, key.Value}] = key.Line
+				d.fieldLines[fieldAt{line, all[i].Name}], d.held = key.Line, d.held+nodeSize/2
 			}
 			d.value(object.Field(all[i].Index), pair[1], all[i], key.Value+" of "+what)
 		}
 	}
 }
 
-// shown returns a key for a message. What follows a colon or an equals sign may be a secret.
-func shown(key string) string {
-	if i := strings.IndexAny(key, ":="); i >= 0 {
+// shown returns a key for a message. What follows a colon, an equals sign or one of some other
+// characters may be a secret.
+func shown(key string, others ...string) string {
+	if i := strings.IndexAny(key, ":="+strings.Join(others, "")); i >= 0 {
 		key = key[:i+1] + "…"
 	}
 	return fmt.Sprintf("%.60s", key)
@@ -206,12 +209,14 @@ func (d *decoder) unknown(key *yaml.Node, what string, t reflect.Type) {
 		write = "write it as mailbox: {" + word + ": …}"
 	case ok:
 		write = "write " + near
+	case slices.Contains(known, strings.Split(word, " ")[0]):
+		write = "write a colon after the key"
 	case strings.Contains(word, ":"):
 		write = "write a space after the colon"
 	case strings.Contains(word, " ") || word != "" && !unicode.IsLetter(rune(word[0])):
 		write = "if it belongs to the value before the comma, put that value in quotes, or a list in [ ]; else check its indentation"
 	}
-	d.problem(key.Line, fmt.Sprintf("%s has the unknown key %q", what, shown(key.Value)), write)
+	d.problem(key.Line, fmt.Sprintf("%s has the unknown key %q", what, shown(key.Value, " \t")), write)
 }
 
 // value reads a field.
@@ -220,11 +225,10 @@ func (d *decoder) value(v reflect.Value, n *yaml.Node, f configtext.Field, what 
 	case **api.Secret:
 		*field = d.secret(n, what)
 	case **api.ConfigMailbox:
-		if n.Kind == yaml.ScalarNode && !isEmpty(n) && !d.boolean(n, what) {
-			return
-		}
 		if *field = new(api.ConfigMailbox); n.Kind != yaml.ScalarNode {
 			d.fields(reflect.ValueOf(*field).Elem(), n, "the "+what)
+		} else if !isEmpty(n) {
+			(*field).Remove = !d.boolean(n, what)
 		}
 	case *[]api.ConfigCriterion:
 		if !isEmpty(n) && d.is(n, yaml.SequenceNode, what, "each on a line such as - {method: INVITE, server: as.example.org}") {
@@ -241,6 +245,12 @@ func (d *decoder) value(v reflect.Value, n *yaml.Node, f configtext.Field, what 
 		}
 	default:
 		d.single(v, n, f, what)
+	}
+	switch {
+	case v.Kind() == reflect.Slice:
+		d.held += v.Cap() * int(v.Type().Elem().Size())
+	case v.Kind() == reflect.Pointer:
+		d.held += int(v.Type().Elem().Size())
 	}
 }
 

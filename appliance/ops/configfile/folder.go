@@ -8,8 +8,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
+
+	"bellwether/appliance/config"
 
 	"bellwether/appliance/sys/durable"
+	"bellwether/appliance/sys/smallfile"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning/configtext"
 )
@@ -20,6 +24,9 @@ const InFolder = "config.yaml"
 // WriteFolder writes an export with its recordings, each in the folder of its number, and returns
 // how many there are. It makes the folder, or replaces the files in it. The file comes last.
 func WriteFolder(ctx context.Context, dir string, c api.Config, media api.MediaCatalog) (recordings int, err error) {
+	if old, _ := smallfile.Read(filepath.Join(dir, InFolder)); len(old) > 0 && !strings.Contains(config.Text(old), configtext.FirstLine) {
+		return 0, fmt.Errorf("%s is not an export, and would be overwritten; move it, or name another folder", filepath.Join(dir, InFolder))
+	}
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return 0, err
 	}

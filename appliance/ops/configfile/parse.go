@@ -27,6 +27,8 @@ const (
 	// maxAliased bounds what the aliases of a file stand for, where each value counts for nodeSize more.
 	maxAliased = 16 << 20
 	nodeSize   = 64
+	// maxHeld bounds the memory of what is read.
+	maxHeld = 200 << 20
 	// pieceSize is where a file that is too large for config.Document is cut, at its next object.
 	// A parsed piece takes up to 200 times its size.
 	pieceSize = 128 << 10
@@ -39,6 +41,8 @@ const maxProblems = 20
 type File struct {
 	Name   string
 	Config api.Config
+	// Unterminated says that the last line has no end, as where a file is cut.
+	Unterminated bool
 
 	fieldLines map[fieldAt]int // of the fields that are not on the first line of their object
 	problems   config.Problems
@@ -57,15 +61,19 @@ func Parse(name string, data []byte) (*File, error) {
 		return nil, f.problems
 	}
 	text := config.Text(data)
-	exported := strings.HasPrefix(text, configtext.FirstLine)
+	exported := strings.HasPrefix(text, configtext.FirstLine) || strings.Contains(text, "\n"+configtext.FirstLine)
 	if exported && !strings.Contains(text, "\n"+configtext.LastLine) {
 		f.problem(strings.Count(strings.TrimSuffix(text, "\n"), "\n")+1, "this export is truncated: it lacks the line "+strconv.Quote(configtext.LastLine),
-			"export or copy it again; if you have cut it yourself, remove its first line")
+			"export or copy it again; if you have cut it yourself, remove the line "+strconv.Quote(configtext.FirstLine))
 		return nil, f.problems
 	}
+	f.Unterminated = !exported && !strings.HasSuffix(text, "\n")
 	d := decoder{File: f, sections: map[string]int{}}
 	for p := range pieces(text) {
-		if d.piece(p); len(f.problems) >= maxProblems {
+		if d.piece(p); d.held > maxHeld {
+			f.problem(p.skipped+1, "the file has more objects and values than a system can hold", "write at most 200,000 users or 500,000 routes, or apply it in parts")
+		}
+		if len(f.problems) >= maxProblems || d.held > maxHeld {
 			break
 		}
 	}

@@ -108,28 +108,30 @@ func TestAMistakeHasItsLineAndItsRemedy(t *testing.T) {
 		bomb += fmt.Sprintf("x-%d: &a%[1]d [*a%d%s]\n", i+1, i, strings.Repeat(fmt.Sprint(", *a", i), 7))
 	}
 	for text, want := range map[string]string{
-		"":                                      "f:1: the file is empty",
-		"# only a comment\n":                    "f:1: the file is empty",
-		"user:\n  21: {}\n":                     `f:1: the file has the unknown key "user"; write users`,
-		"users:\n  21:\n    nmae: Anna\n":       `f:3: user 21 has the unknown key "nmae"; write name`,
-		"users:\n  21: {caller_id: 1}\n":        "write caller-id",
-		"users:\n  21: {email: a@b.c}\n":        "write it as mailbox: {email: …}",
-		"users:\n  21: {class: natonal}\n":      `f:2: class of user 21 is "natonal"; write national`,
-		"users:\n  21: {dnd: of}\n":             "write off",
-		"users:\n  21: {ring: 20}\n":            "has no unit; write 20s",
-		"users:\n  21: {ring: -1s}\n":           "write a time in whole seconds",
-		"users:\n  21: Anna\n":                  "f:2: user 21 is one value; write keys with values, such as {name: …}",
-		"users:\n  - 21\n":                      "f:2: users is a list",
-		"users:\n\t21: {}\n":                    "f:2: this line is indented with a tab",
-		"users: {}\nusers: {}\n":                "f:2: the section users is written twice, first on line 1",
-		"users:\n  21: {name: a, name: b}":      "has name twice",
-		"groups:\n  60: {members: 21,22}\n":     "put that value in quotes, or a list in [ ]",
-		"trunks:\n  a: {max-calls: -1}\n":       "write a whole number",
-		"settings:\n  dial:\n    country: DE\n": "write each setting by its whole name",
-		"attendants:\n  50:\n    menus:\n      main:\n        kyes:\n": `f:5: attendant 50: unknown key "kyes"; write keys`,
-		"menus:\n  main: {}\n":                                    "a menu needs a number",
-		"node:\n  name: n1\nsip:\n  domain: example.org\n":        "f:1: this looks like a node's own file",
-		officeExported[:strings.Index(officeExported, "groups:")]: "f:6: this export is truncated",
+		"":                                 "f:1: the file is empty",
+		"# only a comment\n":               "f:1: the file is empty",
+		"user:\n  21: {}\n":                `f:1: the file has the unknown key "user"; write users`,
+		"users:\n  21:\n    nmae: Anna\n":  `f:3: user 21 has the unknown key "nmae"; write name`,
+		"users:\n  21: {caller_id: 1}\n":   "write caller-id",
+		"users:\n  21: {email: a@b.c}\n":   "write it as mailbox: {email: …}",
+		"users:\n  21: {class: natonal}\n": `f:2: class of user 21 is "natonal"; write national`,
+		"users:\n  21: {dnd: of}\n":        "write off",
+		"users:\n  21: {ring: 20}\n":       "has no unit; write 20s",
+		"users:\n  21: {ring: -1s}\n":      "write a time in whole seconds",
+		"users:\n  21: Anna\n":             "f:2: user 21 is one value; write keys with values, such as {name: …}",
+		"users:\n  - 21\n":                 "f:2: users is a list",
+		"users:\n  21: {}\n  22: {}\n  23: {}\n 24: {}\n  25: {}\n": "f:5: this is not YAML",
+		"users:\n\t21: {}\n":                                                   "f:2: this line is indented with a tab",
+		"users: {}\nusers: {}\n":                                               "f:2: the section users is written twice, first on line 1",
+		"users:\n  21: {name: a, name: b}":                                     "has name twice",
+		"groups:\n  60: {members: 21,22}\n":                                    "put that value in quotes, or a list in [ ]",
+		"trunks:\n  a: {max-calls: -1}\n":                                      "write a whole number",
+		"settings:\n  dial:\n    country: DE\n":                                "write each setting by its whole name",
+		"attendants:\n  50:\n    menus:\n      main:\n        kyes:\n":         `f:5: attendant 50: unknown key "kyes"; write keys`,
+		"menus:\n  main: {}\n":                                                 "a menu needs a number",
+		"node:\n  name: n1\nsip:\n  domain: example.org\n":                     "f:1: this looks like a node's own file",
+		officeExported[:strings.Index(officeExported, "groups:")]:              "f:6: this export is truncated",
+		"# ours\n" + officeExported[:strings.Index(officeExported, "groups:")]: "f:7: this export is truncated",
 		bomb:                           "stand for more than 16 MB",
 		"users: &a\n  21: *a\n":        "is an alias of itself",
 		strings.Repeat(" ", MaxSize+1): "larger than 64 MB",
@@ -143,7 +145,7 @@ func TestAMistakeHasItsLineAndItsRemedy(t *testing.T) {
 
 func TestASecretInTheFileIsRefusedAndNotRepeated(t *testing.T) {
 	for _, text := range []string{
-		"users:\n  21: {password: hunter2}", "users:\n  21: {password:hunter2}", "users:\n  21: {password=hunter2}", "rooms:\n  70: {pin: {value: hunter2}}",
+		"users:\n  21: {password: hunter2}", "users:\n  21: {password:hunter2}", "users:\n  21: {password=hunter2}", "users:\n  21: {password hunter2}", "rooms:\n  70: {pin: {value: hunter2}}",
 		"trunks:\n  a:\n    password: *hunter2", "settings:\n  alarms.webhook: https://example.org/hunter2", "users:\n  21: {sim: [hunter2]}",
 	} {
 		if _, err := Parse("f", []byte(text)); err == nil || strings.Contains(err.Error(), "hunter2") {
@@ -165,6 +167,13 @@ func TestALargeFileIsReadInPiecesWithItsLines(t *testing.T) {
 		t.Errorf("%d users and %d routes, the last %+v", len(c.Users), len(c.Routes), last)
 	}
 	if _, err := Parse("f", []byte(text.String()+"users:\n  1: {}\n")); err == nil || !strings.HasPrefix(err.Error(), fmt.Sprintf("f:%d: the section users is written twice", 5*users+3)) {
+		t.Error(err)
+	}
+}
+
+//test:long
+func TestMoreObjectsThanASystemHoldsAreRefused(t *testing.T) {
+	if _, err := Parse("f", []byte("users:\n"+strings.Repeat("  1:\n", 3_000_000))); err == nil || !strings.Contains(err.Error(), "more objects and values than a system can hold") {
 		t.Error(err)
 	}
 }

@@ -179,8 +179,8 @@ func (r *resolver) audio(owner, name string, longest time.Duration, line int) []
 
 // folderOf returns the name of the folder with the recordings of a number.
 func folderOf(owner string) string {
-	if name := url.PathEscape(owner); strings.Trim(name, ".") != "" {
+	if name := url.PathEscape(owner); strings.Trim(name, ".") != "" && name != InFolder {
 		return name
 	}
-	return "_"
+	return "_" + owner
 }

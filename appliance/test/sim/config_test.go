@@ -5,9 +5,14 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	"bellwether/appliance/ops/configfile"
 	"bellwether/appliance/test/sim/roundtrip"
+	"bellwether/controller/api"
 	"bellwether/packaging/soak"
 )
 
@@ -15,10 +20,7 @@ import (
 //
 //test:soak -short
 func TestAConfigurationFileCarriesAllThatCommandsSet(t *testing.T) {
-	seed, count := soak.Seed(t), 8
-	if testing.Short() {
-		count = 2
-	}
+	seed, count := soak.Seed(t), roundtrip.Count()
 	for i, nodes := range []int{1, 1, 1, 3} {
 		t.Run(fmt.Sprintf("%d,nodes=%d", i, nodes), func(t *testing.T) {
 			t.Parallel()
@@ -29,6 +31,7 @@ func TestAConfigurationFileCarriesAllThatCommandsSet(t *testing.T) {
 				c.must(err)
 				n := c.all[max(0, slices.IndexFunc(c.all, func(n *node) bool { return n.cfg.Node.Name != st.Leader }))]
 				roundtrip.Run(t, n.admin, seed+uint64(i), count)
+				roundtrip.Edit(t, n.admin, seed+uint64(i), 2*count)
 			})
 		})
 	}
@@ -39,5 +42,54 @@ func TestTheExampleOfAnOfficeApplies(t *testing.T) {
 		c := newCluster(t, setup{soak.Seed(t), 3, methods[0]}, story)
 		c.boot()
 		roundtrip.Office(t, c.all[0].admin)
+	})
+}
+
+// applyText plans and applies a file at a node.
+func (n *node) applyText(text string, progress func(api.ConfigProgress)) error {
+	file, err := configfile.Parse("file", []byte(text))
+	n.c.must(err)
+	r := api.ConfigRequest{Config: file.Config}
+	p, err := n.admin.PlanConfig(n.c.t.Context(), r)
+	if r.Basis = p.Basis; err != nil || len(p.Problems) > 0 {
+		n.c.t.Fatal(err, p.Problems)
+	}
+	_, err = n.admin.ApplyConfig(n.c.t.Context(), r, progress)
+	return err
+}
+
+func TestOneNodeAtATimeAppliesAConfiguration(t *testing.T) {
+	inBubble(t, func(t *testing.T, story *story) {
+		c := newCluster(t, setup{1, 3, methods[0]}, story)
+		c.boot()
+		errs := make([]error, 2)
+		var both sync.WaitGroup
+		for i := range errs {
+			both.Go(func() {
+				text := "users:\n"
+				for user := range 20 {
+					text += fmt.Sprintf("  %d: {max-calls: %d}\n", 21+user, 3+i)
+				}
+				errs[i] = c.all[i].applyText(text, func(api.ConfigProgress) {})
+			})
+		}
+		both.Wait()
+		done := slices.Index(errs, nil)
+		if done < 0 || errs[1-done] == nil {
+			t.Fatalf("the applies end with %v", errs)
+		}
+		all, err := c.all[done].admin.Config(t.Context(), false)
+		if err != nil || len(all.Users) != 20 || slices.ContainsFunc(all.Users, func(u api.ConfigUser) bool { return u.MaxCalls != fmt.Sprint(3+done) }) {
+			t.Errorf("the users are %+v, %v", all.Users, err)
+		}
+		time.Sleep(time.Second)
+		if _, err := c.all[1-done].admin.PlanConfig(t.Context(), api.ConfigRequest{Rollback: true}); err == nil || !strings.Contains(err.Error(), "applied at node "+c.all[done].cfg.Node.Name) {
+			t.Errorf("a rollback at the other node gets %v", err)
+		}
+		c.must(c.all[1-done].applyText("users: {21: {identities: 52, class: premium, dnd: on}, 52: {identities: 21}}", func(api.ConfigProgress) {}))
+		all, err = c.all[1-done].admin.Config(t.Context(), false)
+		if u := all.Users[0]; err != nil || u.Class != "premium" || u.DND != api.On {
+			t.Errorf("a user whose IMPI spells another's identity is %+v, %v", u, err)
+		}
 	})
 }

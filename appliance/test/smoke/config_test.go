@@ -98,7 +98,7 @@ func TestAnOfficeLivesInOneFile(t *testing.T) {
 	o.write("pin.txt", "5821")
 	out := o.run("config apply f.yaml --yes --new-passwords", 0, "~ user 21: password missing -> new", "~ mailbox 21: pin missing -> new")
 	must(t, registers("23", regexp.MustCompile(`\n23 +(\w{16}) `).FindStringSubmatch(out)[1]))
-	o.run("config apply f.yaml --yes --new-passwords", 0, "nothing to do", "every user has a password")
+	o.run("config apply f.yaml --yes --new-passwords", 0, "no changes", "every user has a password")
 
 	// What a phone sets stays, until the file names it.
 	o.run("user services 22 --forward 21", 0)
@@ -110,7 +110,7 @@ func TestAnOfficeLivesInOneFile(t *testing.T) {
 	o.run("user services 23 --withhold on", 0)
 	o.run("config rollback --yes", 0, "Lost:     the password of user 21: a rollback cannot bring that back")
 	o.run("config export", 0, "22: {name: Sales, number: \"+49305550122\", forward: 21}\n  23: {withhold: on}\n", "{match: \"+49305550100\", user: 60}")
-	o.run("config rollback --yes", 0, "nothing to do")
+	o.run("config rollback --yes", 0, "no changes")
 
 	o.refuses(edited("trunk: acme", "trunk: acne"), "", `bad.yaml:16: route any to trunk acne: there is no trunk "acne"; write acme`)
 	o.refuses(edited("dial.country", "dial.contry"), "", "bad.yaml:2: setting dial.contry: there is no such setting; write dial.country")
@@ -119,10 +119,18 @@ func TestAnOfficeLivesInOneFile(t *testing.T) {
 	o.refuses(edited("  23: {}\n", "  23: {}\n  23: {}\n"), "", "bad.yaml:8: user 23: it is written again on line 9")
 	o.refuses(edited("  - {match: any, trunk: acme}\n", ""), "--prune", "RISK:     no trunk carries emergency calls", "--force")
 	o.refuses(firm[:strings.Index(firm, "groups:")], "--prune", "the file has no section groups, so all of it is removed; the file may be truncated")
+	o.refuses(strings.Replace(firm, "\n  - {match: 0305550100, user: 60}\n", "", 1), "--prune", "the last line of the file has no end")
 	o.refuses("", "--prune --force", "bad.yaml:1: the file is empty")
 	own, err := os.ReadFile(o.node.ConfigFile())
 	must(t, err)
 	o.refuses(string(own), "--prune", "this looks like a node's own file")
+
+	// A user's own keys take effect without pruning.
+	o.write("f.yaml", edited("number: 0305550122", "number: 0305550199", "23: {}", "23: {number: 0305550199}", "mailbox: {pin: {file: pin.txt}}", "mailbox: false"))
+	o.run("config apply f.yaml --yes", 0, "- route +49305550122 to 22", "- mailbox 21", "route +49305550199 to 22 and route +49305550199 to 23 each get a share")
+	o.run("config export --no-phone-settings", 0, "22: {name: Sales, number: \"+49305550199\"}")
+	o.refuses(firm+"hours:\n  60:\n    closed: 21\n    timezone: Europe/Bern\n", "", "bad.yaml:21: hours 60:")
+	o.run("config check -c f.yaml", 1, "check it with 'bellwether config diff f.yaml'")
 
 	// A number is given anew, and what names it means the new holder.
 	o.write("f.yaml", edited("  23: {}\n", "", "  70:", "  23: {}\n  70:"))

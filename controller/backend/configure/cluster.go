@@ -81,9 +81,14 @@ func (d *draft) ownerName(o api.IFCOwner) string {
 	return strings.TrimSpace(o.Kind + " " + d.short(o.Name))
 }
 
-func ownerOf(name string) api.IFCOwner {
-	kind, rest, _ := strings.Cut(strings.TrimSpace(name), " ")
-	return api.IFCOwner{Kind: kind, Name: strings.TrimSpace(rest)}
+// ownerOf is the reverse of ownerName. It also takes a user's identity.
+func (d *draft) ownerOf(text string) api.IFCOwner {
+	kind, name, _ := strings.Cut(strings.TrimSpace(text), " ")
+	name = strings.TrimSpace(name)
+	if sub, stored := d.plan.State.Subscription(api.QualifiedIMPI(name, d.domain)); stored && kind == api.IFCOfUser {
+		name = d.plan.DefaultIdentity(sub.IMPI)
+	}
+	return api.IFCOwner{Kind: kind, Name: name}
 }
 
 func (d *draft) exportProfiles(e *export) {
@@ -101,7 +106,7 @@ func (d *draft) exportProfiles(e *export) {
 func (t *trial) tryProfiles() {
 	for i := range t.request.Config.IFC {
 		p := &t.request.Config.IFC[i]
-		owner, err := ownerOf(p.Owner), admin.RingLacks("filter criteria", "leave the section out")
+		owner, err := t.ownerOf(p.Owner), admin.RingLacks("filter criteria", "leave the section out")
 		if t.sys.Cluster != nil {
 			owner, err = t.profiles().Owner(owner)
 		}
@@ -131,6 +136,6 @@ func (t *trial) pruneCluster() {
 		t.add(name, func(ctx context.Context) error { return t.sys.Cluster.RemoveAgentGroup(ctx, g.Name) })
 	}
 	for name, p := range unnamed(t, "ifc", t.pruned.IFC) {
-		t.putProfile(name, ownerOf(p.Owner), api.ConfigProfile{})
+		t.putProfile(name, t.ownerOf(p.Owner), api.ConfigProfile{})
 	}
 }

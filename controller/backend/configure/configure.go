@@ -68,6 +68,17 @@ type Cluster struct {
 	FetchUser func(ctx context.Context, name string) (string, error)
 	// CheckAgentGroup returns a group as it would be stored, and the command that stores it.
 	CheckAgentGroup func(api.AgentGroup) (api.AgentGroup, state.Command, error)
+
+	// Exclusively runs an apply while no other node does.
+	Exclusively func(ctx context.Context, apply func(context.Context) error) error
+	NoteApply   func(context.Context, LastApply) error
+	LastApply   func() LastApply
+}
+
+// LastApply says which node has what a rollback needs.
+type LastApply struct {
+	Node     string `json:"node"`
+	Complete bool   `json:"complete,omitempty"`
 }
 
 // Ring is what a cluster lacks.
@@ -92,7 +103,7 @@ var _ api.ConfigSource = (*System)(nil)
 // Config implements api.ConfigSource.
 func (s *System) Config(ctx context.Context, saved bool) (api.Config, error) {
 	if saved {
-		last, err := s.loadSaved(ctx)
+		last, err := s.loadSaved()
 		return fold(last.Config), err
 	}
 	d, err := s.load(ctx)
@@ -112,12 +123,26 @@ func (s *System) PlanConfig(ctx context.Context, r api.ConfigRequest) (api.Confi
 }
 
 // ApplyConfig implements api.ConfigSource.
-func (s *System) ApplyConfig(ctx context.Context, r api.ConfigRequest, progress func(api.ConfigProgress)) (none api.ConfigPlan, _ error) {
+func (s *System) ApplyConfig(ctx context.Context, r api.ConfigRequest, progress func(api.ConfigProgress)) (p api.ConfigPlan, err error) {
 	alone := s.applying.TryLock()
 	if !alone {
-		return none, api.Errorf(api.Conflict, "another configuration is being applied").Advise("wait for its end, then try again")
+		return p, api.Errorf(api.Conflict, "another configuration is being applied").Advise("wait for its end, then try again")
 	}
 	defer s.applying.Unlock()
+	if s.Cluster == nil {
+		return s.apply(ctx, r, progress)
+	}
+	if err := s.Cluster.Ready(ctx); err != nil {
+		return p, err
+	}
+	err = s.Cluster.Exclusively(ctx, func(ctx context.Context) (err error) {
+		p, err = s.apply(ctx, r, progress)
+		return err
+	})
+	return p, err
+}
+
+func (s *System) apply(ctx context.Context, r api.ConfigRequest, progress func(api.ConfigProgress)) (none api.ConfigPlan, _ error) {
 	t, err := s.try(ctx, r)
 	switch {
 	case err != nil:
@@ -131,15 +156,15 @@ func (s *System) ApplyConfig(ctx context.Context, r api.ConfigRequest, progress 
 	}
 	what := "config rollback"
 	if !r.Rollback {
-		what, err = applyEntry, t.save(ctx, false)
+		what, err = "config apply", t.save(ctx)
 	}
 	if err != nil {
 		return none, err
 	}
-	s.Record(ctx, what, s.Node, fmt.Sprintf("%d changes", len(t.result.Changes)))
+	s.Record(ctx, what, s.Node, fmt.Sprint("changed objects: ", len(t.result.Changes)))
 	for i, step := range t.steps {
 		progress(api.ConfigProgress{Done: i, Total: len(t.steps)})
-		if err = ctx.Err(); err == nil {
+		if err = context.Cause(ctx); err == nil {
 			err = step.store(ctx)
 		}
 		if err != nil {
@@ -147,10 +172,17 @@ func (s *System) ApplyConfig(ctx context.Context, r api.ConfigRequest, progress 
 				Advise("repeating the command completes it")
 		}
 	}
-	if !r.Rollback {
-		err = t.save(ctx, true)
+	return t.result, s.closeSaved(ctx)
+}
+
+// lagTimeout is how long the dial plan may be behind a change that another worker or PN has stored.
+const lagTimeout = 10 * time.Second
+
+// await returns when the dial plan has such a change, which later steps may need. If it never has, those say so.
+func (s *System) await(has func(*state.State) bool) {
+	for deadline := time.Now().Add(lagTimeout); !has(s.Plan().State) && time.Now().Before(deadline); {
+		time.Sleep(5 * time.Millisecond)
 	}
-	return t.result, err
 }
 
 // ask has the media server answer a query.

@@ -130,7 +130,7 @@ func fold(c api.Config) api.Config {
 		return u != nil || g != nil
 	})
 	c.Routes = slices.DeleteFunc(c.Routes, func(r api.ConfigRoute) bool {
-		plain := len(r.User) == 1 && users[r.User[0]] != nil && r.Match != anyMatch && reflect.DeepEqual(r, api.ConfigRoute{Match: r.Match, User: r.User})
+		plain := isPlain(r) && users[r.User[0]] != nil
 		if plain {
 			u := users[r.User[0]]
 			u.Number = append(u.Number, r.Match)
@@ -140,8 +140,13 @@ func fold(c api.Config) api.Config {
 	return c
 }
 
-// unfold is the reverse of fold.
-func unfold(c *api.Config) {
+// isPlain reports whether a user's number can stand for a route.
+func isPlain(r api.ConfigRoute) bool {
+	return len(r.User) == 1 && r.Match != anyMatch && reflect.DeepEqual(r, api.ConfigRoute{Match: r.Match, User: r.User})
+}
+
+// unfold is the reverse of fold. It returns the IMPIs, as they are written, of the users whose numbers were named.
+func unfold(c *api.Config) (numbered []string) {
 	numbers := 0
 	for i := range c.Users {
 		numbers += len(c.Users[i].Number)
@@ -159,9 +164,12 @@ func unfold(c *api.Config) {
 		for _, number := range u.Number {
 			c.Routes = append(c.Routes, api.ConfigRoute{Match: number, User: []string{u.DefaultIdentity()}, ConfigLine: u.ConfigLine})
 		}
-		u.Number = nil
+		if u.Number != nil {
+			numbered, u.Number = append(numbered, u.User), nil
+		}
 	}
 	for i := range c.Groups {
 		mailbox(c.Groups[i].Number, &c.Groups[i].Mailbox, c.Groups[i].ConfigLine)
 	}
+	return numbered
 }

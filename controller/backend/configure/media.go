@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning/configtext"
+	"bellwether/controller/state"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/attendant"
 )
@@ -66,8 +66,7 @@ func (d *draft) menuProblem(attendant, target string, transfer bool) string {
 	return d.plan.MailboxProblem(target)
 }
 
-// addMedia keeps a step of the media server, whose result the draft has already. The step ends when
-// this node's dial plan knows of it, since later ones may name it.
+// addMedia keeps a step of the media server, whose result the draft has already.
 func (t *trial) addMedia(name string, q api.MediaQuery) {
 	_, mailbox := t.mailboxes[q.User]
 	_, attendant := t.attendants[q.User]
@@ -76,17 +75,13 @@ func (t *trial) addMedia(name string, q api.MediaQuery) {
 		if _, err := t.sys.Media(ctx, q); err != nil {
 			return err
 		}
-		for deadline := time.Now().Add(publishTimeout); time.Now().Before(deadline) && t.sys.Cluster != nil; time.Sleep(5 * time.Millisecond) {
-			if s := t.sys.Plan().State.UserServices(q.User); s.Mailbox() == mailbox && s.Attendant == attendant {
-				break
-			}
-		}
+		t.sys.await(func(st *state.State) bool {
+			s, fetches := st.UserServices(q.User), t.sys.Ring != nil // a PN looks up what its dial plan lacks
+			return (s.Mailbox() == mailbox || mailbox && fetches) && (s.Attendant == attendant || attendant && fetches)
+		})
 		return nil
 	})
 }
-
-// publishTimeout is how long a follower may be behind the voicemail worker.
-const publishTimeout = 3 * time.Second
 
 // compare is api.MediaConfigSource.CompareMedia.
 func (t *trial) compare(name string, q api.MediaQuery) api.MediaDifferences {
@@ -103,6 +98,10 @@ func (t *trial) tryAttendants() (again []*api.ConfigAttendant) {
 		name := "attendant " + at.Number
 		plan, err := t.checkAttendant(name, at)
 		if failed := t.fail(name, "", err); failed || plan == nil {
+			continue
+		}
+		if t.named["group "+at.Number].IsValid() { // no group is given the number of an attendant
+			again = append(again, at)
 			continue
 		}
 		if t.storeAttendant(at); slices.ContainsFunc(plan.Targets(), func(target string) bool { return !t.plan.Exists(target) }) {
@@ -179,6 +178,8 @@ func (t *trial) tryMailboxes() map[string]*api.ConfigMailbox {
 			b.User = t.mailboxName(b.User)
 		}
 		switch differs := t.name("mailbox "+b.User, b); {
+		case b.Remove:
+			t.removeMailbox(t.long(b.User))
 		case !differs && b.Audio == nil:
 		case t.named["group "+b.User].IsValid():
 			ofGroups[b.User] = b
@@ -244,8 +245,8 @@ func (t *trial) tryMailbox(b *api.ConfigMailbox) {
 // keepRecordings takes the PIN and the greeting out of a change if the mailbox has them already.
 func (t *trial) keepRecordings(name string, b *api.ConfigMailbox, old api.StoredMailbox, change *api.MailboxChange, next *api.ConfigMailbox) {
 	if b.Audio == nil && b.Greeting != api.StockGreeting {
-		if next.Greeting = old.Greeting; b.Greeting != "" && old.Greeting == "" {
-			t.warn(fmt.Sprintf("%s: there is no file %.60q, so it has the stock greeting", name, b.Greeting))
+		if next.Greeting = old.Greeting; b.Greeting != "" && b.Greeting != old.Greeting {
+			t.warn(fmt.Sprintf("%s: there is no file %.60q, so the greeting stays as it is", name, b.Greeting))
 		}
 	}
 	pin, greeting := change.PIN != "" && old.PIN != nil, change.Greeting != nil && old.Greeting != ""
@@ -272,7 +273,7 @@ func (t *trial) keepRecordings(name string, b *api.ConfigMailbox, old api.Stored
 // setAside has the draft lose the mailbox of an identity that is removed.
 func (t *trial) setAside(identity string) {
 	if b := t.mailboxes[identity]; b.Messages > 0 {
-		t.result.Loses = append(t.result.Loses, fmt.Sprintf("the %d messages of mailbox %s, which is set aside for 'bellwether voicemail restore'", b.Messages, t.short(identity)))
+		t.result.Loses = append(t.result.Loses, fmt.Sprintf("the messages of mailbox %s (set aside for 'bellwether voicemail restore')", t.short(identity)))
 	}
 	delete(t.mailboxes, identity)
 	t.fail("mailbox "+t.short(identity), "", t.publish(identity))
@@ -322,7 +323,7 @@ func (t *trial) removeMailbox(identity string) {
 	user := t.short(identity)
 	switch b, exists := t.mailboxes[identity]; {
 	case b.Messages > 0:
-		t.warn(fmt.Sprintf("mailbox %s stays, since it has %d messages; 'bellwether voicemail remove %s --force' deletes it with them", user, b.Messages, api.ShellQuote(user)))
+		t.warn(fmt.Sprintf("mailbox %s has messages, so it is not deleted; 'bellwether voicemail remove %s --force' does that", user, api.ShellQuote(user)))
 	case exists:
 		delete(t.mailboxes, identity)
 		t.addMedia("mailbox "+user, api.MediaQuery{Op: api.RemoveMailbox, User: identity})

@@ -67,6 +67,7 @@ func (t *trial) pruneNumbers() {
 		t.name("attendant "+c.Attendants[i].Number, &c.Attendants[i])
 	}
 	steps := len(t.steps)
+	t.pruneHours()
 	for name, g := range unnamed(t, "group", t.before.Groups) {
 		t.removeMailbox(t.long(g.Number))
 		t.removeExtension(name, g.Number, api.ExtensionGroup)
@@ -83,8 +84,21 @@ func (t *trial) pruneNumbers() {
 	}
 }
 
+// pruneHours also removes those that have outlived their number. No export has them, and its next holder would.
+func (t *trial) pruneHours() {
+	named := map[string]bool{}
+	for _, h := range t.request.Config.Hours {
+		named[t.plan.Number(h.Number)] = true
+	}
+	for e := range t.plan.State.Extensions() {
+		if e.Hours != nil && t.request.Prune && !named[e.Number] {
+			t.removeExtension("hours "+e.Number, e.Number, api.ExtensionHours)
+		}
+	}
+}
+
 func (t *trial) removeExtension(name, number, part string) {
-	t.dial(name, "", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
+	t.dialAll(name, func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
 		result, err := plan.RemoveExtension(ctx, api.ExtensionRemoval{Number: number, Part: part})
 		result.Warnings = nil // of references that later steps remove
 		return result, err
@@ -190,7 +204,7 @@ func (t *trial) tryHours() {
 		passed := t.dial(name, "", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
 			return plan.SetHours(ctx, change)
 		})
-		if stored, _ := t.plan.State.Extension(h.Number); passed && h.Night != "" && stored.Hours.Night != (h.Night == api.On) {
+		if passed && h.Night != "" {
 			t.dial(name, "night", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
 				return plan.SetNight(ctx, api.NightSwitch{Number: h.Number, On: h.Night == api.On})
 			})
@@ -203,10 +217,7 @@ func (t *trial) pruneOthers() {
 	if !t.request.Prune {
 		return
 	}
-	for name, h := range unnamed(t, "hours", t.pruned.Hours) {
-		t.removeExtension(name, h.Number, api.ExtensionHours)
-	}
-	t.dropRoutes(func(api.Route) bool { return true })
+	t.changeRoutes(t.staleRoutes(func(api.Route) bool { return true }), nil)
 	t.pruneTrunks()
 	t.pruneMedia()
 	t.pruneCluster()

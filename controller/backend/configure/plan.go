@@ -39,11 +39,11 @@ func (t *trial) checkReferences(after *export) {
 	}
 	for _, p := range after.problems {
 		switch object, named := t.named[p.object]; {
-		case known[p] && !t.tried[p.object]:
-		case named && names(object, p.field):
-			t.fail(p.object, p.field, api.Errorf(api.NotFound, "%s", p.text).Advise("add to the file what it lacks, or give another target"))
+		case known[p] && (!t.tried[p.object] || p.field == "members" && !t.differs(p.object, p.field)): // a group's other steps leave them
+		case named && names(object, p.field) && !t.request.Rollback:
+			t.fail(p.object, p.field, api.Errorf(api.NotFound, "%s", p.text).Advise("take it out here, or add it to the file"))
 		case !known[p]:
-			t.warn(fmt.Sprintf("%s: %s: %s", p.object, p.field, p.text))
+			t.warn(strings.TrimSpace(p.object+" "+p.field) + ": " + p.text)
 		}
 	}
 }
@@ -70,9 +70,7 @@ func (t *trial) listChanges(after *export) map[string]bool {
 		if !same(was, object) {
 			fields = configtext.Compare(was, object)
 		}
-		if t.pruned != t.before && len(fields) == 0 && !same(t.pruned.objects[name], object) { // it names a number that is given anew
-			fields = configtext.Compare(t.pruned.objects[name], object)
-		}
+		fields = append(fields, t.renewed(name, object, fields)...)
 		for _, f := range fields {
 			if f.Old == configtext.Hidden && f.New == "" {
 				t.loseSecret(name, f.Field)
@@ -81,7 +79,7 @@ func (t *trial) listChanges(after *export) map[string]bool {
 		if fields = append(fields, t.unseen[name]...); len(fields) > 0 {
 			list(api.ConfigUpdate, name, fields)
 		}
-		if _, named := t.named[name]; !named && !t.request.Prune {
+		if _, named := t.named[name]; !named && !t.request.Prune && !strings.HasPrefix(name, "PN ") {
 			t.result.Extra = append(t.result.Extra, name)
 		}
 	}
@@ -99,6 +97,20 @@ func (t *trial) listChanges(after *export) map[string]bool {
 	return changed
 }
 
+// renewed returns what the removal of a number has ended of an object, and its next holder has again.
+func (t *trial) renewed(name string, object reflect.Value, listed []api.FieldChange) []api.FieldChange {
+	switch between, stayed := t.pruned.objects[name]; {
+	case t.pruned == t.before || same(between, object):
+		return nil
+	case !stayed:
+		return []api.FieldChange{{Field: "holder", Old: "the last", New: "the next"}}
+	default:
+		return slices.DeleteFunc(configtext.Compare(between, object), func(f api.FieldChange) bool {
+			return slices.ContainsFunc(listed, func(other api.FieldChange) bool { return other.Field == f.Field })
+		})
+	}
+}
+
 func same(a, b reflect.Value) bool {
 	return a.IsValid() && (a.Addr().Equal(b.Addr()) || reflect.DeepEqual(a.Addr().Interface(), b.Addr().Interface()))
 }
@@ -106,7 +118,7 @@ func same(a, b reflect.Value) bool {
 // isWaived reports whether the file says that an account has no password.
 func (t *trial) isWaived(m api.MissingSecret) bool {
 	object, named := t.named[m.Kind+" "+m.Name]
-	if !named {
+	if !named || t.request.Rollback {
 		return false
 	}
 	trunk, _ := reflect.TypeAssert[api.ConfigTrunk](object)

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"bellwether/controller/admin"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning/configtext"
 )
@@ -23,9 +22,6 @@ type Store interface {
 	Write([]byte) error
 }
 
-// applyEntry begins an apply in the audit log. Its target is the node.
-const applyEntry = "config apply"
-
 // saved is what a rollback needs.
 type saved struct {
 	Config api.Config `json:"config"` // not folded
@@ -33,8 +29,10 @@ type saved struct {
 	Loses  []string   `json:"loses,omitempty"`
 	Stays  []string   `json:"stays,omitempty"` // what the apply has added, and no configuration takes away
 	// Aim is the fingerprint of the configuration that the apply leads to.
-	Aim      string `json:"aim"`
-	Complete bool   `json:"complete,omitempty"`
+	Aim string `json:"aim"`
+	// Pending has the objects that the apply changes, until it is complete or is taken back.
+	Pending map[string]bool `json:"pending,omitempty"`
+	Midway  bool            `json:"midway,omitempty"` // an apply at another node had been cut off
 }
 
 func (s *System) readSaved() (last saved, _ error) {
@@ -45,17 +43,18 @@ func (s *System) readSaved() (last saved, _ error) {
 	return last, err
 }
 
-// loadSaved refuses what an apply at another node has outdated. A ring has no audit log to tell that.
-func (s *System) loadSaved(ctx context.Context) (saved, error) {
-	if audit, ok := s.Source.(admin.AuditSource); ok {
-		log, err := audit.Audit(ctx, time.Time{})
-		if err != nil {
-			return saved{}, err
-		}
-		applies := slices.DeleteFunc(log.Entries, func(e api.AuditEntry) bool { return e.What != applyEntry })
-		if n := len(applies); n > 0 && applies[n-1].Target != s.Node {
-			return saved{}, api.Errorf(api.Conflict, "the last configuration was applied at node %s, which has what it replaced", applies[n-1].Target).Advise("run the command there")
-		}
+// elsewhere returns the last apply if it was at another node. A PN does not know that.
+func (s *System) elsewhere() (LastApply, bool) {
+	if s.Cluster == nil {
+		return LastApply{}, false
+	}
+	last := s.Cluster.LastApply()
+	return last, last.Node != "" && last.Node != s.Node
+}
+
+func (s *System) loadSaved() (saved, error) {
+	if other, ok := s.elsewhere(); ok {
+		return saved{}, api.Errorf(api.Conflict, "the last configuration was applied at node %s, which has what it replaced", other.Node).Advise("run the command there")
 	}
 	last, err := s.readSaved()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,30 +65,62 @@ func (s *System) loadSaved(ctx context.Context) (saved, error) {
 	return last, nil
 }
 
-// save stores the configuration before an apply, or notes that the apply is complete. What an apply
-// has saved stays while it is repeated to complete it.
-func (t *trial) save(ctx context.Context, complete bool) (err error) {
+// save stores the configuration before an apply. What an apply has saved stays while it is repeated
+// to complete it: with the same aim, and no change of any other object.
+func (t *trial) save(ctx context.Context) error {
 	last, _ := t.sys.readSaved() // one that cannot be read is replaced
-	if aim := fingerprint(t.after.Config, nil); !complete && (last.Complete || last.Aim != aim) {
-		last = saved{At: time.Now().UTC(), Loses: t.result.Loses, Aim: aim}
-		err = t.undo(ctx, &last)
+	other, elsewhere := t.sys.elsewhere()
+	aim := fingerprint(t.after.Config, nil)
+	if elsewhere || last.Aim != aim || slices.ContainsFunc(t.result.Changes, func(c api.ConfigChange) bool { return !last.Pending[withoutTarget(c.Object)] }) {
+		last = saved{At: time.Now().UTC(), Loses: t.result.Loses, Aim: aim, Pending: map[string]bool{}, Midway: elsewhere && !other.Complete}
+		maps.Copy(last.Pending, t.tried)
+		for _, c := range t.result.Changes {
+			last.Pending[withoutTarget(c.Object)] = true
+		}
+		if err := t.undo(ctx, &last); err != nil {
+			return err
+		}
 	}
-	if last.Complete = complete; err != nil {
+	return t.sys.writeSaved(ctx, last)
+}
+
+// withoutTarget returns the name of an object, or the part of a route's that stays while its users are removed.
+func withoutTarget(name string) string {
+	name, _, _ = strings.Cut(name, " to ")
+	return name
+}
+
+// closeSaved notes that nothing is left to complete.
+func (s *System) closeSaved(ctx context.Context) error {
+	last, err := s.readSaved()
+	if last.Pending = nil; err != nil {
 		return err
 	}
+	return s.writeSaved(ctx, last)
+}
+
+func (s *System) writeSaved(ctx context.Context, last saved) error {
 	data, _ := json.Marshal(last) // its types always encode
-	if err := t.sys.Saved.Write(data); err != nil {
+	if err := s.Saved.Write(data); err != nil {
 		return api.Errorf(api.Unavailable, "save the configuration for a rollback: %v", err).Advise("see 'bellwether check'")
 	}
-	return nil
+	if s.Cluster == nil {
+		return nil
+	}
+	return s.Cluster.NoteApply(ctx, LastApply{Node: s.Node, Complete: last.Pending == nil})
 }
 
 // undo saves the configuration that takes the plan back. Of the fields that stay unless they are
-// named, it names those that the plan changes, and no other that users set from their phones.
+// named, it names those that the plan changes, and of those that users set from their phones no
+// others, except for a number that is removed.
 func (t *trial) undo(ctx context.Context, s *saved) error {
 	c, changes := clone(t.before.Config), map[string]api.ConfigChange{}
+	handedOver := map[string]bool{} // the numbers of the objects that are removed
 	for _, change := range t.result.Changes {
-		changes[change.Object] = change
+		if changes[change.Object] = change; change.Action == api.ConfigRemove {
+			_, number, _ := strings.Cut(change.Object, " ")
+			handedOver[number] = true
+		}
 		if pn, ok := strings.CutPrefix(change.Object, "PN "); ok && change.Action == api.ConfigAdd { // which pruning leaves
 			c.PNs = append(c.PNs, api.ConfigPN{PN: pn})
 		}
@@ -97,13 +128,13 @@ func (t *trial) undo(ctx context.Context, s *saved) error {
 	for name, object := range objectsOf(&c) {
 		change := changes[name]
 		for _, f := range configtext.FieldsOf(object.Type()) {
-			changed := slices.ContainsFunc(change.Fields, func(c api.FieldChange) bool { return c.Field == f.Name })
+			changed := slices.ContainsFunc(change.Fields, func(c api.FieldChange) bool { return c.Field == f.Name && c != replaced(f.Name) })
 			switch v := object.Field(f.Index); {
 			case changed && f.Reset != "" && v.IsZero():
 				reset(v, f.Reset)
 			case changed && f.Kept && v.IsZero():
 				s.Stays = append(s.Stays, "the "+f.Name+" of "+name)
-			case f.Phone && !changed && change.Action != api.ConfigRemove:
+			case f.Phone && !changed && !handedOver[configtext.KeyOf(object)]:
 				v.SetZero()
 			}
 		}
@@ -145,19 +176,6 @@ func (t *trial) addAudio(ctx context.Context, object any) (err error) {
 		}
 	}
 	return err
-}
-
-// describeRollback adds what the apply has lost, and says if the plan takes back more than the apply.
-func (t *trial) describeRollback(last saved) {
-	t.result.Saved = last.At
-	if len(t.result.Changes) == 0 {
-		return
-	}
-	t.result.Lost = last.Loses
-	t.warn(mapped(last.Stays, func(text string) string { return text + " stays as the apply has set it" })...)
-	if last.Complete && fingerprint(t.before.Config, nil) != last.Aim {
-		t.warn("the configuration has changed since that apply, and this takes those changes back too")
-	}
 }
 
 // clone returns a copy of a configuration whose objects can be changed.

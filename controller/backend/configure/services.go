@@ -66,7 +66,7 @@ func (t *trial) tryCaller(name string, u *api.ConfigUser) {
 	}
 	const reset = "default"
 	change := api.CallerChange{
-		User: t.impi(u), Class: cmp.Or(u.Class, reset), CallerID: cmp.Or(u.CallerID, reset), MaxCalls: cmp.Or(u.MaxCalls, reset), MaxMinutes: cmp.Or(u.MaxMinutes, reset),
+		User: t.plan.DefaultIdentity(t.impi(u)), Class: cmp.Or(u.Class, reset), CallerID: cmp.Or(u.CallerID, reset), MaxCalls: cmp.Or(u.MaxCalls, reset), MaxMinutes: cmp.Or(u.MaxMinutes, reset),
 	}
 	t.dial(name, "", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
 		return plan.SetCaller(ctx, change)
@@ -79,7 +79,7 @@ func (t *trial) tryServices() {
 		u := &t.request.Config.Users[i]
 		name := t.nameOf(u)
 		set := func(field string, change api.ServicesChange) {
-			change.User = t.impi(u)
+			change.User = t.plan.DefaultIdentity(t.impi(u)) // the IMPI may spell another user's identity
 			t.dial(name, field, func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
 				return plan.SetUserServices(ctx, change)
 			})

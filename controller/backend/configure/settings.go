@@ -109,22 +109,37 @@ func (d *draft) exportPNs(e *export) {
 	}
 }
 
+// tryPNs has a PN wait for the name that another gives up.
 func (t *trial) tryPNs() {
-	ring := t.plan.Ring
+	type change struct {
+		address string
+		pn      *api.ConfigPN
+		err     error
+	}
+	var waiting []*change
 	for i := range t.request.Config.PNs {
-		pn := &t.request.Config.PNs[i]
+		pn, ring := &t.request.Config.PNs[i], t.plan.Ring
 		if ring == nil {
 			t.fail("PN "+pn.PN, "", api.Errorf(api.Invalid, "only a ring has PNs").Advise("run the command at a PN, or leave the section out"), reflect.ValueOf(pn).Elem())
 			return
 		}
 		address := ring.Names.Address(pn.PN)
-		if _, member := ring.Names[address]; !member && pn.Name != "" { // it is the export of a ring with other addresses
+		if _, member := ring.Names[address]; !member && ring.Names.Address(pn.Name) != pn.Name { // it is the export of a ring with other addresses
 			address = ring.Names.Address(pn.Name)
 		}
-		name := "PN " + address
-		if differs := t.name(name, pn); differs {
-			t.fail(name, "", t.setPN(address, pn))
+		if differs := t.name("PN "+address, pn); differs {
+			waiting = append(waiting, &change{address: address, pn: pn})
 		}
+	}
+	for last := -1; len(waiting) != last; {
+		last = len(waiting)
+		for _, c := range waiting {
+			c.err = t.setPN(c.address, c.pn)
+		}
+		waiting = slices.DeleteFunc(waiting, func(c *change) bool { return c.err == nil })
+	}
+	for _, c := range waiting {
+		t.fail("PN "+c.address, "", c.err)
 	}
 }
 

@@ -1,8 +1,10 @@
 package configure
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"reflect"
 	"slices"
@@ -24,7 +26,8 @@ type trial struct {
 	pruned  *export
 	earlier *trunking.Admin // the dial plan of before
 
-	handedOver bool // a user has lost an identity
+	numbered   []string // the users whose public numbers the file names
+	handedOver bool     // a user has lost an identity
 
 	named   map[string]reflect.Value     // the objects of the file, by their canonical names
 	tried   map[string]bool              // those that have a step
@@ -47,18 +50,22 @@ const maxProblems = 20
 
 // try returns the trial of a request. Only a failure to read the system is an error.
 func (s *System) try(ctx context.Context, r api.ConfigRequest) (*trial, error) {
-	var last saved
-	var err error
 	if s.Cluster != nil {
-		err = s.Cluster.Ready(ctx)
+		if err := s.Cluster.Ready(ctx); err != nil {
+			return nil, err
+		}
 	}
-	if err == nil && r.Rollback {
-		last, err = s.loadSaved(ctx)
-		r.Config, r.Prune = last.Config, true
+	if r.Rollback {
+		return s.tryRollback(ctx)
 	}
-	if err != nil {
-		return nil, err
+	t, err := s.tryFile(ctx, r)
+	if other, ok := s.elsewhere(); err == nil && ok && !other.Complete && len(t.result.Changes) > 0 {
+		t.warn("an apply at node " + other.Node + " is not complete; repeat it there, so that a rollback returns to before it")
 	}
+	return t, err
+}
+
+func (s *System) tryFile(ctx context.Context, r api.ConfigRequest) (*trial, error) {
 	if refused := s.fetchUsers(ctx, r.Config.Users); refused != nil {
 		return &trial{result: api.ConfigPlan{Problems: []api.ConfigProblem{*refused}}}, nil
 	}
@@ -71,15 +78,13 @@ func (s *System) try(ctx context.Context, r api.ConfigRequest) (*trial, error) {
 		tried: map[string]bool{}, unseen: map[string][]api.FieldChange{},
 	}
 	t.pruned, t.named = t.before, make(map[string]reflect.Value, len(t.before.objects))
-	unfold(&t.request.Config)
+	t.numbered = unfold(&t.request.Config)
 	t.run()
 	if len(t.result.Problems) == 0 {
 		t.conclude()
 	}
 	if problems := t.result.Problems; len(problems) > 0 {
 		t.result = api.ConfigPlan{Problems: problems}
-	} else if r.Rollback {
-		t.describeRollback(last)
 	}
 	return t, ctx.Err()
 }
@@ -143,7 +148,9 @@ func (t *trial) fail(name, field string, err error, object ...reflect.Value) boo
 	if err == nil {
 		return false
 	}
-	p := api.ConfigProblem{Object: name, Line: lineOf(append(object, t.named[name])[0]), Field: field, Error: *coded(err)}
+	p := api.ConfigProblem{Object: fmt.Sprintf("%.100s", name), Line: lineOf(append(object, t.named[name])[0]), Error: *coded(err)}
+	p.Field = cmp.Or(field, fieldIn(append(object, t.named[name])[0], p.Message))
+	p.Message = fmt.Sprintf("%.300s", p.Message)
 	if w, ok := errors.AsType[*unknownWord](err); ok {
 		p.Word, p.Known = w.word, w.known
 	}
@@ -151,6 +158,26 @@ func (t *trial) fail(name, field string, err error, object ...reflect.Value) boo
 		t.result.Problems = append(t.result.Problems, p)
 	}
 	return true
+}
+
+// fieldIn returns the field of an object that has what a message quotes or begins with; "" if not just one does.
+func fieldIn(object reflect.Value, message string) (field string) {
+	word, _, _ := strings.Cut(message, " ")
+	if parts := strings.Split(message, `"`); len(parts) > 2 {
+		word = parts[1]
+	}
+	if !object.IsValid() || word == "" {
+		return ""
+	}
+	for _, f := range configtext.FieldsOf(object.Type()) {
+		if v := object.Field(f.Index); !f.Key && v.Kind() == reflect.String && strings.Contains(v.String(), word) {
+			if field != "" {
+				return ""
+			}
+			field = f.Name
+		}
+	}
+	return field
 }
 
 // coded gives an error without a code the code Invalid.
@@ -183,7 +210,7 @@ func (t *trial) add(name string, store func(context.Context) error) {
 	t.tried[name], t.steps = true, append(t.steps, step{object: name, store: store})
 }
 
-// addAll is add for a step of several objects, each of which changes.
+// addAll is add for a step that is known to make a change.
 func (t *trial) addAll(what string, store func(context.Context) error) {
 	t.steps = append(t.steps, step{object: what, always: true, store: store})
 }
@@ -212,8 +239,10 @@ func (t *trial) dial(name, field string, change func(context.Context, *trunking.
 }
 
 // replace notes that a secret or audio gets another value.
-func (t *trial) replace(name, field string) {
-	t.unseen[name] = append(t.unseen[name], api.FieldChange{Field: field, Old: "stored", New: "new"})
+func (t *trial) replace(name, field string) { t.unseen[name] = append(t.unseen[name], replaced(field)) }
+
+func replaced(field string) api.FieldChange {
+	return api.FieldChange{Field: field, Old: "stored", New: "new"}
 }
 
 // supply notes that a secret is no longer missing.

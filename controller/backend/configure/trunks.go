@@ -173,20 +173,64 @@ func (t *trial) tryRoutes(incoming bool) {
 		}
 		changed, t.tried[name] = append(changed, r), true
 	}
-	if len(changed) > 0 {
-		t.dialAll("the routes", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
-			result, err := plan.PutRoutes(ctx, api.RouteChange{Routes: changed})
-			result.Warnings = nil // of one route, before those that it replaces are removed
-			return result, err
-		})
-		t.dropRoutes(func(r api.Route) bool { return slots[slotOf(r)] })
+	if !incoming {
+		t.changeRoutes(nil, changed)
+		return
 	}
+	numbered := make(map[string]bool, len(t.numbered))
+	for _, user := range t.numbered {
+		numbered[t.plan.DefaultIdentity(api.QualifiedIMPI(user, t.domain))] = true
+	}
+	t.changeRoutes(t.staleRoutes(func(r api.Route) bool {
+		return r.Incoming && slots[slotOf(r)] || isPlain(t.configRoute(r)) && numbered[r.Users[0]]
+	}), changed)
+	t.warnOfSharing(slots)
+}
+
+// warnOfSharing names the routes that share the calls of a new one without a weight, as after a typing error.
+func (t *trial) warnOfSharing(slots map[string]bool) {
+	if len(slots) == 0 {
+		return
+	}
+	first := map[string]string{}
+	for _, r := range t.plan.StoredRoutes() {
+		switch slot := slotOf(r); {
+		case !r.Incoming || !slots[slot] || r.Weight > 1 || r.Target() == "":
+		case first[slot] == "":
+			first[slot] = routeName(t.configRoute(r))
+		default:
+			t.warn(first[slot] + " and " + routeName(t.configRoute(r)) + " each get a share of these calls; remove one, or give another priority")
+		}
+	}
+}
+
+// changeRoutes is one step, whose removals come first: once a new route is stored, a repeat could not tell which it replaces.
+func (t *trial) changeRoutes(stale, changed []api.Route) {
+	if len(stale)+len(changed) == 0 {
+		return
+	}
+	t.addAll("the routes", func(ctx context.Context) error {
+		return storeRoutes(context.WithoutCancel(ctx), t.sys.Plan, stale, changed)
+	})
+	t.fail("the routes", "", t.plan.Try(func() error {
+		return storeRoutes(t.ctx, func() *trunking.Admin { return t.plan }, stale, changed)
+	}))
+}
+
+func storeRoutes(ctx context.Context, plan func() *trunking.Admin, stale, changed []api.Route) (err error) {
+	if len(stale) > 0 {
+		_, err = plan().DropRoutes(ctx, stale)
+	}
+	if len(changed) > 0 && err == nil {
+		_, err = plan().PutRoutes(ctx, api.RouteChange{Routes: changed})
+	}
+	return err
 }
 
 // slotOf is the same for incoming routes that would share the calls of a number. A new route of the
 // file takes the place of those that the file lacks.
 func slotOf(r api.Route) string {
-	return fmt.Sprint(r.Incoming, r.Match, " ", r.FromTrunk, " ", *r.Priority)
+	return fmt.Sprint(r.Match, " ", r.FromTrunk, " ", *r.Priority)
 }
 
 func (t *trial) checkRoute(c *api.ConfigRoute) (api.Route, error) {
@@ -206,9 +250,8 @@ func (t *trial) checkRoute(c *api.ConfigRoute) (api.Route, error) {
 	return r, err
 }
 
-// dropRoutes removes some of the stored routes that the file lacks, and those that it has stored again without a user who has ended.
-func (t *trial) dropRoutes(stale func(api.Route) bool) {
-	var routes []api.Route
+// staleRoutes returns some of the stored routes that the file lacks, and those that it stores again without a user who has ended.
+func (t *trial) staleRoutes(stale func(api.Route) bool) (routes []api.Route) {
 	for stored, live := range t.plan.StoredRoutes() {
 		if t.named[routeName(t.configRoute(stored))].IsValid() {
 			continue
@@ -217,11 +260,7 @@ func (t *trial) dropRoutes(stale func(api.Route) bool) {
 			routes = append(routes, stored)
 		}
 	}
-	if len(routes) > 0 {
-		t.dialAll("the routes", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
-			return plan.DropRoutes(ctx, routes)
-		})
-	}
+	return routes
 }
 
 // pruneTrunks follows the routes, so it finds only those of the file.

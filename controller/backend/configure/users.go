@@ -129,12 +129,8 @@ func (t *trial) tryUsers() {
 	}
 	t.stageUsers(changed)
 	if len(updates) > 0 {
-		t.addAll("the users", func(ctx context.Context) error {
-			_, err := t.sys.MergeSubscribers(ctx, updates, false, func(api.MergeProgress) {})
-			return err
-		})
+		t.addAll("the users", func(ctx context.Context) error { return t.storeUsers(ctx, updates) })
 	}
-	t.endRegistrations(changed)
 	if t.handedOver {
 		t.pruned = t.indexed()
 	}
@@ -173,7 +169,9 @@ func (t *trial) mergeUser(imported *merge.Import, name string, u *api.ConfigUser
 			return update, nil, refusal
 		}
 	}
-	t.noteSecrets(name, old, changed[0])
+	if t.noteSecrets(name, old, changed[0]); old.Name != "" && u.Name != "" && u.Name != old.Name && !t.request.Rollback {
+		t.warn(name + " keeps password, messages and forwardings; if " + u.Name + " is another person, first run 'bellwether user remove " + api.ShellQuote(u.User) + "'")
+	}
 	for _, id := range slices.Concat(old.Identities, changed[0].Identities) {
 		has := func(other api.Identity) bool { return other.URI == id.URI }
 		if had := slices.ContainsFunc(old.Identities, has); had != slices.ContainsFunc(changed[0].Identities, has) {
@@ -215,6 +213,8 @@ func (t *trial) addAccount(update *api.SubscriberUpdate, name string, u *api.Con
 	case old.AKA != nil || u.SIM != nil:
 		update.AKA = new(*cmp.Or(old.AKA, api.LockedAKA()))
 		update.AKA.AMF, err = provisioning.AMF(amf)
+	case u.AMF != "" && !t.request.Rollback:
+		return api.Errorf(api.Invalid, "there is an amf, but no SIM").Advise("add sim, or leave amf out")
 	}
 	return err
 }
@@ -286,17 +286,25 @@ func (t *trial) stageUsers(all []api.NewSubscriber) {
 	}
 }
 
-// endRegistrations ends those that a replaced password has made.
-func (t *trial) endRegistrations(changed []api.NewSubscriber) {
-	for _, n := range changed {
-		name := "user " + t.userName(n.IMPI)
-		if slices.Contains(t.unseen[name], api.FieldChange{Field: "password", Old: "stored", New: "new"}) {
-			t.add(name, func(ctx context.Context) error {
-				_, err := t.sys.Deregister(ctx, n.Identities[0].URI, true)
-				return unlessNotFound(err)
-			})
+// storeUsers also ends the registrations that a replaced password has made, which a repeat would not know of.
+func (t *trial) storeUsers(ctx context.Context, updates []api.SubscriberUpdate) error {
+	for part := range slices.Chunk(updates, batch) {
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		ctx := context.WithoutCancel(ctx)
+		_, err := t.sys.MergeSubscribers(ctx, part, false, func(api.MergeProgress) {})
+		for _, u := range part {
+			if err == nil && slices.Contains(t.unseen["user "+t.userName(u.IMPI)], replaced("password")) {
+				_, err = t.sys.Deregister(ctx, t.plan.DefaultIdentity(u.IMPI), t.sys.Cluster != nil)
+				err = unlessNotFound(err)
+			}
+		}
+		if err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
 func unlessNotFound(err error) error {
@@ -349,6 +357,14 @@ func (t *trial) pruneUsers() {
 		}
 	}
 	if len(impis) > 0 {
-		t.addAll("the users", func(ctx context.Context) error { return t.sys.RemoveSubscribers(ctx, impis) })
+		t.addAll("the users", func(ctx context.Context) error {
+			if err := t.sys.RemoveSubscribers(ctx, impis); err != nil {
+				return err
+			}
+			t.sys.await(func(st *state.State) bool {
+				return !slices.ContainsFunc(impis, func(impi string) bool { _, listed := st.Subscription(impi); return listed })
+			})
+			return nil
+		})
 	}
 }

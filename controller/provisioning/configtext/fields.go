@@ -71,6 +71,25 @@ func Objects(c *api.Config, section Field) iter.Seq[reflect.Value] {
 	}
 }
 
+// ClearPhoneFields takes out of a configuration what users can set from their phones.
+func ClearPhoneFields(c *api.Config) {
+	var clearIn func(object reflect.Value)
+	clearIn = func(object reflect.Value) {
+		for _, f := range FieldsOf(object.Type()) {
+			if v := object.Field(f.Index); f.Phone {
+				v.SetZero()
+			} else if v.Type() == reflect.TypeFor[*api.ConfigMailbox]() && !v.IsNil() {
+				clearIn(v.Elem())
+			}
+		}
+	}
+	for _, section := range Sections() {
+		for object := range Objects(c, section) {
+			clearIn(object)
+		}
+	}
+}
+
 // KeyOf returns what names an object within its section; "" for the voicemail settings.
 func KeyOf(object reflect.Value) string {
 	if r, ok := reflect.TypeAssert[*api.ConfigRoute](object.Addr()); ok {

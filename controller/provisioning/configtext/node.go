@@ -72,7 +72,7 @@ func nodeOfValue(v reflect.Value) node {
 		if n := nodeOfObject(v.Elem(), true); len(n.items) > 0 {
 			return n
 		}
-		return node{text: "true"}
+		return node{text: strconv.FormatBool(!value.Remove)}
 	}
 	switch v.Kind() {
 	case reflect.Pointer:

@@ -33,13 +33,12 @@ func (b *branch) adminClient() *api.Client {
 
 //test:soak -short
 func TestAConfigurationFileCarriesAllThatCommandsSet(t *testing.T) {
-	seed, count := soak.Seed(t), 8
-	if testing.Short() {
-		count = 2
-	}
+	seed, count := soak.Seed(t), roundtrip.Count()
 	simulate(t, 3, 0, 0, func(f *firm) {
 		f.setRoundTrip(20 * time.Millisecond)
-		roundtrip.Run(f.T, f.branches[1].adminClient(), seed, count)
+		c := f.branches[1].adminClient()
+		roundtrip.Run(f.T, c, seed, count)
+		roundtrip.Edit(f.T, c, seed, 4*count)
 	})
 }
 

@@ -169,7 +169,7 @@ func fill[T any](d *drawer, request T, needs ...string) T {
 
 // did takes the result of a change.
 func (d *drawer) did(_ any, err error) {
-	if e, ok := errors.AsType[*api.Error](err); err != nil && (!ok || !slices.Contains([]api.Code{api.Invalid, api.NotFound, api.Conflict}, e.Code)) {
+	if e, ok := errors.AsType[*api.Error](err); err != nil && (!ok || e.Message != api.NoVoicemailWorker && !slices.Contains([]api.Code{api.Invalid, api.NotFound, api.Conflict}, e.Code)) {
 		d.t.Fatal(err)
 	}
 	for _, name := range d.drawn {

@@ -20,6 +20,7 @@ import (
 	"bellwether/appliance/ops/configfile"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning/configtext"
+	"bellwether/packaging/soak"
 )
 
 // system is a cluster or a ring.
@@ -49,6 +50,17 @@ func (s system) pns() (all []string) {
 		}
 	}
 	return all
+}
+
+// Count is how many configurations one system tries.
+func Count() int {
+	switch {
+	case testing.Short():
+		return 2
+	case soak.Enabled:
+		return 50
+	}
+	return 5
 }
 
 // Run draws configurations in an empty system. It exports each, empties the system, and applies the
@@ -140,7 +152,9 @@ func (s system) load(folder string) api.Config {
 	file, err := configfile.Parse(configfile.InFolder, []byte(text))
 	if err == nil {
 		_, err = file.Resolve(&configfile.Local{
-			Dir: folder, Getenv: func(name string) string { return map[string]string{"CERT": certificate + key, "URL": webhook}[name] },
+			Dir: folder, Getenv: func(name string) string {
+				return map[string]string{"CERT": certificate + key, "URL": webhook, "A": "one", "B": "other", "PIN": "7395"}[name]
+			},
 			Audio: func(name string, _ time.Duration) ([]byte, error) { return os.ReadFile(name) },
 		}, s.domain)
 	}
