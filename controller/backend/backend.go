@@ -65,7 +65,8 @@ type Backend struct {
 	alone    *alone
 	trials   *trials
 	board    *board
-	leasing  sync.Mutex             // held while the lease of upgrades, or of an apply, changes
+	leasing  sync.Mutex             // held while the lease of upgrades changes
+	granting chan struct{}          // holds a token while that of an apply does
 	planning atomic.Pointer[string] // the plan that is carried out, and by whom; nil: none
 
 	traceReaders  traceReaders
@@ -76,7 +77,7 @@ type Backend struct {
 // New returns a Backend that answers other controllers through cfg.Controller
 // and cfg.Hub.
 func New(cfg Config) *Backend {
-	s := &Backend{cfg: cfg, board: newBoard()}
+	s := &Backend{cfg: cfg, board: newBoard(), granting: make(chan struct{}, 1)}
 	s.missed, s.configuration = s.newMissedList(), s.newConfiguration()
 	s.alone = newAlone(s)
 	s.trials = &trials{ctl: cfg.Controller, log: cfg.Log, busy: make(chan struct{}, 1), wake: make(chan struct{}, 1)}

@@ -35,8 +35,8 @@ var applyLeases = errand[applyLease, struct{}]{path: "/v1/config-lease", do: (*B
 
 // grantApplyLease runs on the leader.
 func (s *Backend) grantApplyLease(ctx context.Context, _ string, l applyLease, _ func(api.PlanProgress)) (none struct{}, _ error) {
-	s.leasing.Lock()
-	defer s.leasing.Unlock()
+	s.granting <- struct{}{}
+	defer func() { <-s.granting }()
 	held := applying(s.cfg.Controller.State())
 	if left := time.Until(held.Until); held.Node != l.Node && left > 0 && left <= applyTimeout {
 		return none, api.Errorf(api.Conflict, "node %s is applying a configuration", held.Node).Advise("wait for its end; that of a failed node expires within 10 s")
