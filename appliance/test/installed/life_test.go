@@ -78,6 +78,7 @@ func (l *life) install(t *testing.T) {
 		m.installs(t, "/srv/this.deb", "run 'sudo bellwether'")
 	}
 	l.n1.do(t, "cd /usr/share/bellwether; ls openapi.yaml prometheus/alerts.yml prometheus/prometheus.yml grafana/provisioning.yml grafana/dashboards/bellwether.json")
+	l.n1.do(t, "cd "+examples+"; ls office/office.yaml branches/branches.yaml webcalls/webcalls.yaml mobile/mobile.yaml; ! find . | grep -E '[.](go|gz)$'")
 }
 
 func (l *life) unconfigured(t *testing.T) {
@@ -190,6 +191,7 @@ func (l *life) tools(t *testing.T) {
 	}
 	_, see := m.console(t)
 	see("192.0.2.13 at n3")
+	m.configures(t, "bellwether")
 
 	authority, err := os.ReadFile(m.path("/var/lib/bellwether/pki/ca.pem"))
 	must(t, err)

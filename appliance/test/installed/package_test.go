@@ -7,6 +7,8 @@ import (
 	"testing"
 )
 
+const examples = "/usr/share/doc/bellwether/examples"
+
 var warning = regexp.MustCompile(`(?im)^[WE]: |warning|deprecated|failed`)
 
 // installs installs a package, which has to say some things and to cause no warning.
@@ -34,4 +36,14 @@ func (l *life) amr(t *testing.T) {
 	shell(t, "cp %s %s", *amr, l.n2.path("/srv/amr.deb"))
 	l.n2.installs(t, "/srv/amr.deb")
 	l.n2.do(t, "LD_BIND_NOW=1 runuser -u bellwether /usr/libexec/bellwether/amr </dev/null; apt-get purge --yes bellwether-amr")
+}
+
+// configures compares a copy of the office's example, then applies a file and takes it back.
+// The node or the PN runs as account.
+func (m *machine) configures(t *testing.T, account string) {
+	t.Helper()
+	m.do(t, "cd $(mktemp -d); cp -r "+examples+"/office .; cd office; echo secret >provider.password; bellwether config diff office.yaml", "Front desk")
+	m.do(t, "echo 'users: {77: {name: Tiny}}' | bellwether config apply - --yes >/dev/null; bellwether config export", "Tiny")
+	m.do(t, "stat --format %U:%a /var/lib/"+account+"/config-rollback.json", account+":600")
+	m.do(t, "bellwether config rollback --yes; bellwether config export >/tmp/after; grep alice /tmp/after; ! grep Tiny /tmp/after")
 }

@@ -80,6 +80,7 @@ func (l *life) ring(t *testing.T) {
 	if call, err := alice.Call(t.Context(), "sip:bob@"+domain, phone.CallOptions{}); err != nil || call.Status != 200 {
 		t.Errorf("a call to bob's mailbox gives %+v, %v", call, err)
 	}
+	l.n3.configures(t, "bellwether-pn")
 	_, see := l.n3.console(t)
 	see("PN " + l.n3.name + " of the ring " + domain)
 
