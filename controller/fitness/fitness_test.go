@@ -52,6 +52,7 @@ func TestAFaultCountsWhenItLastsOrReturns(t *testing.T) {
 		{"a cable is pulled for a while", []phase{{pulled, 10 * time.Second}, fit(time.Minute)}, "400ms failed, 14.8s ok"},
 		{"a probe is lost now and then", []phase{{silent, time.Second}, fit(time.Minute), {silent, time.Second}, fit(time.Minute), {silent, time.Second}}, ""},
 		{"a link flaps: it is one fault", append(flaps, fit(time.Minute)), "6.8s failed, 32.8s ok"},
+		{"a restarted front gets no answer", []phase{{LinkReading{Silent: silent.Silent, Restarted: true}, time.Second}}, "0s failed"},
 		{"the address of another node cannot be held", []phase{{LinkReading{Unbound: "no subnet"}, 5 * time.Second}}, "3s warning"},
 		{"two exits", []phase{{ProcessReading{Front, 0, 2, 0}, time.Minute}}, ""},
 		{"a crash loop", []phase{{ProcessReading{Front, 0, 3, 0}, time.Second}, {ProcessReading{Front, 0, 3, time.Minute}, 2 * time.Minute}}, "0s warning, 1m0.8s ok"},

@@ -21,6 +21,9 @@ type LinkReading struct {
 	NoCarrier string     // the name of an interface without one
 	Silent    netip.Addr // in whose network nobody answers
 	Unbound   string     // why an address that the node holds cannot be brought up
+	// Restarted says that the front has just replaced one that has exited. What that one had seen
+	// is lost, and this one may exit as soon, so it does not wait for a silence to last.
+	Restarted bool
 }
 
 func (r LinkReading) judge(node string) (Part, []fault) {
@@ -32,7 +35,11 @@ func (r LinkReading) judge(node string) (Part, []fault) {
 	case r.NoCarrier != "":
 		return Link, []fault{{NoCarrier(node, r.NoCarrier), carrierAfter, linkHold}}
 	case r.Silent.IsValid():
-		return Link, found(Failed, linkSilent, silentAfter, linkHold, "nothing answers node %s in the network of its service address %s", node, r.Silent)
+		after := silentAfter
+		if r.Restarted {
+			after = 0
+		}
+		return Link, found(Failed, linkSilent, after, linkHold, "nothing answers node %s in the network of its service address %s", node, r.Silent)
 	case r.Unbound != "": // the address stays, since it can be tried only where it is
 		return Link, found(Warning, "address_failed", unboundAfter, linkHold, unbound, node, r.Unbound)
 	}

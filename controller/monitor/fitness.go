@@ -90,6 +90,13 @@ func (mon *Monitor) readProcesses() {
 	}
 }
 
+// restarted reports whether this front has just replaced one that exited.
+func (mon *Monitor) restarted() bool {
+	mon.exits.mu.Lock()
+	defer mon.exits.mu.Unlock()
+	return time.Since(mon.exits.last[fitness.Front].at) < restartedFor
+}
+
 // Fitness returns that of each node from which this one has a recent report.
 func (mon *Monitor) Fitness(seen hub.Picture) map[string]fitness.Report {
 	all := map[string]fitness.Report{mon.cfg.Node: mon.cfg.Fitness.Report()}

@@ -28,6 +28,7 @@ const (
 	linkEvery     = time.Second
 	answerWithin  = 500 * time.Millisecond
 	reportFresh   = 1500 * time.Millisecond // a front that has said nothing for longer may be dead
+	restartedFor  = 4 * time.Second         // after an exit, in which the next front first finds a silent link
 	maxNeighbours = 8                       // that a node names
 	discardPort   = 9
 )
@@ -57,7 +58,7 @@ func (mon *Monitor) watchLinks(ctx context.Context) {
 		wg.Go(func() { mon.probeLink(ctx, l) })
 	}
 	for {
-		r := fitness.LinkReading{Unbound: mon.cfg.Addresses.Trouble()}
+		r := fitness.LinkReading{Unbound: mon.cfg.Addresses.Trouble(), Restarted: mon.restarted()}
 		for _, l := range mon.links {
 			if index := int(l.index.Load()); index != 0 {
 				if name, up := mon.cfg.Interfaces.Carrier(index); !up {
@@ -86,7 +87,11 @@ func (mon *Monitor) probeLink(ctx context.Context, l *serviceLink) {
 			next = time.After(answerWithin)
 			l.silent.Store(!mon.askAll(ctx, l))
 		} else {
-			next = cadence.After(linkEvery)
+			every := linkEvery
+			if mon.restarted() { // it asks as soon as it knows whom
+				every = carrierEvery
+			}
+			next = cadence.After(every)
 			l.silent.Store(false)
 			l.said.Store(nil)
 		}
@@ -131,11 +136,12 @@ func (mon *Monitor) peerEntries(l *serviceLink) (entries []netip.AddrPort) {
 }
 
 // askFronts reports whether there is no reason to doubt a link. It asks one front in each
-// round. A node that holds all addresses has none to ask, and learns from the others.
+// round. A node that holds all addresses has none to ask, and learns from the others: it
+// doubts its link if one of them reaches only neighbours, and trusts it again when they reach it.
 func (mon *Monitor) askFronts(ctx context.Context, l *serviceLink, round int) bool {
 	entries := mon.peerEntries(l)
 	if len(entries) == 0 {
-		return !slices.ContainsFunc(mon.peerLinks(l.addr), func(r rpc.LinkReport) bool { return r.Answered })
+		return !slices.ContainsFunc(mon.peerLinks(l.addr), func(r rpc.LinkReport) bool { return r.Answered || l.silent.Load() })
 	}
 	return !l.silent.Load() && mon.answers(ctx, []netip.AddrPort{entries[round%len(entries)]}, nil)
 }

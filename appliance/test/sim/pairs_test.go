@@ -33,7 +33,7 @@ func drawPair(random *rand.Rand) (shape string, a, b placed) {
 func TestKnownPairs(t *testing.T) {
 	for _, seed := range []uint64{
 		70744505, 70744443, 70744501, 70744460, 209704547, 209704554, 209704558, 926969158, 151784236, 151784231, 795372675, 795372674, 795372656,
-		358150586,
+		358150586, 348119588, 452209723, 245025912,
 	} {
 		playPair(t, seed)
 	}
