@@ -25,7 +25,7 @@ func TestAVisitorReachesTheExamplesAgent(t *testing.T) {
 	if out := p.run(t, apply); !strings.Contains(out, "1 added, 1 changed, 0 removed") {
 		t.Errorf("the first apply prints\n%s", out)
 	}
-	if out := p.run(t, apply); !strings.HasPrefix(out, "nothing to do") {
+	if out := p.run(t, apply); !strings.HasPrefix(out, "no changes") {
 		t.Errorf("the second apply prints\n%s", out)
 	}
 	agent.Send(t, "presence_online", "")
