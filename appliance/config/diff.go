@@ -1,7 +1,6 @@
 package config
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"net/netip"
 	"net/url"
@@ -130,6 +129,5 @@ func (a Alarms) hook() string {
 	if err != nil || a.Webhook == "" {
 		return ""
 	}
-	sum := sha256.Sum256([]byte(a.Webhook))
-	return fmt.Sprintf("%s://%s (%x)", u.Scheme, u.Host, sum[:2])
+	return fmt.Sprintf("%s://%s %s", u.Scheme, u.Host, masked(a.Webhook))
 }

@@ -57,3 +57,12 @@ func TestTheHEPPasswordIsNeverShown(t *testing.T) {
 		}
 	}
 }
+
+// The SHA-256 of the two passwords begins alike.
+func TestEachNewPasswordIsAChange(t *testing.T) {
+	before, after := defaults(), defaults()
+	before.HEP.Password, after.HEP.Password = "secret1", "secret237"
+	if changes := Diff(before, after); len(changes) != 1 {
+		t.Errorf("the changes are %v", changes)
+	}
+}

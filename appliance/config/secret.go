@@ -1,8 +1,8 @@
 package config
 
 import (
-	"crypto/sha256"
 	"fmt"
+	"hash/maphash"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -18,11 +18,13 @@ func (r *reader) secret(path string, dst *string) func(*yaml.Node) {
 	}
 }
 
-// masked stands for a secret in a Change.
+// maskSeed is random, so that a mask is of no use for guessing a password.
+var maskSeed = maphash.MakeSeed()
+
+// masked stands for a secret in a Change. Only masks of one process can be compared.
 func masked(secret string) string {
 	if secret == "" {
 		return ""
 	}
-	sum := sha256.Sum256([]byte(secret))
-	return fmt.Sprintf("(%x)", sum[:2])
+	return fmt.Sprintf("(%08x)", maphash.String(maskSeed, secret)>>32)
 }
