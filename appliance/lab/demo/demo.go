@@ -384,9 +384,10 @@ Register phones:   users alice and bob, domain %[2]s, password %[3]s, MD5 digest
                    outbound proxy %[4]s, %[8]s or %[9]s over UDP or TCP
   with baresip:    <sip:alice@%[2]s>;auth_pass=%[3]s;outbound="sip:%[4]s";regint=600
                    (a line of ~/.baresip/accounts; a second phone as bob, then dial sip:bob@%[2]s)
+                   Start it as 'baresip -n %[10]s', or it is not heard.
 Inspect it:        export BELLWETHER_CONFIG=%[6]s
                    %[5]s status
                    (also tui, user show alice, call list, call failures --refused, drill --yes)
 Stop it:           kill %[7]s; rm -r %[1]s
-`, dir, Domain, password, n.P(), binary, n.ConfigFile(), strings.Join(pids, " "), c.Nodes[1].P(), c.Nodes[2].P())
+`, dir, Domain, password, n.P(), binary, n.ConfigFile(), strings.Join(pids, " "), c.Nodes[1].P(), c.Nodes[2].P(), n.Address)
 }
