@@ -58,6 +58,14 @@ func (n *node) applyText(text string, progress func(api.ConfigProgress)) error {
 	return err
 }
 
+func TestARollbackLeavesATrunkItsNewPassword(t *testing.T) {
+	inBubble(t, func(t *testing.T, story *story) {
+		c := newCluster(t, setup{1, 1, methods[0]}, story)
+		c.boot()
+		roundtrip.NewPassword(t, c.all[0].admin)
+	})
+}
+
 func TestOneNodeAtATimeAppliesAConfiguration(t *testing.T) {
 	inBubble(t, func(t *testing.T, story *story) {
 		c := newCluster(t, setup{1, 3, methods[0]}, story)

@@ -45,3 +45,7 @@ func TestAConfigurationFileCarriesAllThatCommandsSet(t *testing.T) {
 func TestTheExampleOfAnOfficeApplies(t *testing.T) {
 	simulate(t, 3, 0, 0, func(f *firm) { roundtrip.Office(f.T, f.branches[1].adminClient()) })
 }
+
+func TestPNsPassTheirNamesOnInOneApply(t *testing.T) {
+	simulate(t, 3, 0, 0, func(f *firm) { roundtrip.Rename(f.T, f.branches[1].adminClient()) })
+}
