@@ -41,8 +41,15 @@ func (e committed) Switch(ctx context.Context, s plan.Switch, now func(api.Outco
 	now(api.Switching)
 	return plan.Switched{}, e.await(ctx, "worker "+s.To+" has not reported the group active", func() bool {
 		node, _ := e.p.cfg.Hub.Serving(s.Group)
-		return node == e.p.cfg.Node
+		return tookEffect(e.p.cfg.Controller.State(), s, node)
 	})
+}
+
+// tookEffect reports whether a group that is active at a node is past a switch. A failover may
+// have moved it on already, to a node that has rejoined.
+func tookEffect(st *state.State, s plan.Switch, activeAt string) bool {
+	g, _ := st.Group(s.Group)
+	return g.Epoch > s.Epoch && activeAt != "" && activeAt == st.ActiveNode(s.Group)
 }
 
 func (e committed) Commit(ctx context.Context, c state.Command) error {
