@@ -303,6 +303,10 @@ func (s *chainStage) HangUp(party string, ringing bool) {
 		s.party(party).HangUp(ringing)
 	} else if p := s.page(party); p != nil {
 		p.Do(chain.Action{Verb: "hangup"})
+	} else if user, former := chain.FormerOf(party); former {
+		for _, phone := range s.former[user] {
+			phone.User().HangUp(ringing)
+		}
 	}
 }
 

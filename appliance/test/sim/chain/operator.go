@@ -195,8 +195,9 @@ func (w *world) removeUser(a Action) {
 		w.hangUpLines(p)
 	}
 	for _, h := range own { // it is cancelled, with whatever the user's services have it ring
+		w.raced = w.raced || h.call.merged // the branch that has won may be this one
 		if h.steps = nil; !h.over {
-			w.next(h, noAnswer)
+			w.next(h, unreachable)
 		}
 	}
 }

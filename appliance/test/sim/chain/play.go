@@ -50,6 +50,8 @@ const (
 	Retransmission = 4 * time.Second
 	// LastTimer is how long a transaction may outlast its call.
 	LastTimer = timerB + 3*time.Second
+	// byeLifetime is how long a BYE waits for a phone that has lost its connection.
+	byeLifetime = 2 * time.Minute
 )
 
 // Result is what has come of a script.
@@ -61,9 +63,10 @@ type Result struct {
 
 type player struct {
 	*world
-	stage   Stage
-	began   time.Time
-	damaged bool
+	stage    Stage
+	began    time.Time
+	damaged  bool
+	byeWaits bool // for a phone that does not return
 }
 
 func (p *player) now() time.Duration { return time.Since(p.began) }
@@ -147,6 +150,11 @@ func (p *player) step(a Action) error {
 	if err := p.checkArrivals(p.stage, a); err != nil {
 		return err
 	}
+	if a.Fault != nil && a.removes() {
+		if err := p.endDisconnected(a.Target); err != nil {
+			return err
+		}
+	}
 	if doubtful := p.doubtful; doubtful != nil {
 		if err := checkFormer(p.stage.Listen(0)); err != nil {
 			return err
@@ -166,6 +174,24 @@ func (p *player) step(a Action) error {
 		until = min(until, t.from-2*p.pace.Listen-p.pace.Slack)
 	}
 	return p.retry(until, func() error { return p.compare(p.stage.Listen(p.pace.Listen)) })
+}
+
+// endDisconnected has a removed user's phone on TCP hang up if it is still in a call, once the other
+// side has seen that end. A fault may have broken its connection, and as it cannot register over
+// a new one, no BYE reaches it.
+func (p *player) endDisconnected(user string) (err error) {
+	if !slices.ContainsFunc(p.former[user], func(f formerPhone) bool { return p.site[f.name].Has("tcp") }) || checkFormer(p.stage.Listen(0)) == nil {
+		return nil
+	}
+	if p.doubtful == nil && !p.raced {
+		views := p.stage.Listen(p.pace.Listen)
+		delete(views, Former(user))
+		err = p.compare(views)
+	}
+	p.stage.HangUp(Former(user), true)
+	time.Sleep(p.pace.Slack)
+	p.byeWaits = true
+	return err
 }
 
 // retry repeats a check that fails before some time.
@@ -250,6 +276,9 @@ func (p *player) finishChain() error {
 	}
 	p.pace.Trace("%v: all hang up", p.now())
 	p.hangUpAll(p.parties)
+	if p.byeWaits {
+		time.Sleep(byeLifetime)
+	}
 	until := p.now() + LastTimer
 	if p.pace.Patience == 0 {
 		time.Sleep(LastTimer)

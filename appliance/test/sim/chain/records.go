@@ -117,7 +117,8 @@ func (w *world) noteMiss(c *call) {
 
 // has allows for a record's rounding to milliseconds.
 func (s span) has(t, began time.Time) bool {
-	return t.Sub(began)+time.Millisecond >= s.from && t.Sub(began)+time.Millisecond < s.to
+	// A record has whole milliseconds, of a clock that may be nanoseconds behind.
+	return t.Sub(began)+time.Millisecond+time.Microsecond >= s.from && t.Sub(began)+time.Millisecond < s.to
 }
 
 func (s span) String() string { return fmt.Sprintf("%v to %v", s.from, s.to) }

@@ -88,6 +88,9 @@ func (a *Agent) register(then func()) {
 		switch {
 		case m.Status() < 200:
 		case m.Status() != 200:
+			if a.disowned { // it tries its calls all the same
+				then()
+			}
 			a.after(time.Second, latest)
 		case a.disowned:
 			a.complain("registers, although its user is removed")
