@@ -46,7 +46,7 @@ func (n *nodeEvents) stopping() bool { return n.Stop != "" && !n.Back }
 
 // flaps reports whether a node keeps going down, as when neither of its processes runs for long.
 func (t *timeline) flaps(node string, now time.Time) bool {
-	const within = 10 * time.Second
+	const within = 15 * time.Second // one that pauses for 2 s may be linked only after every second pause
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := t.nodes[node]
