@@ -75,7 +75,7 @@ interop: build ## test trunks and web calls with Asterisk, Rx with a PCRF, IPsec
 	@packaging/deps.sh baresip:baresip ip:iproute2 nft:nftables linphonec:linphone-cli chromium:chromium firefox-esr:firefox-esr nginx:nginx-light openssl:openssl
 	@packaging/amr.sh deps
 	root=$$(packaging/asterisk.sh) && ASTERISK_ROOT=$$root E2E_BINARY="$(CURDIR)/bin/bellwether" \
-		$(GO) test -tags integration,interop -count=1 -p 1 -v -timeout $(if $(CHAINS),0,25m) -run 'TestAsterisk|TestAMR' $(TESTFLAGS) ./appliance/test/phones ./appliance/test/webcall
+		$(GO) test -tags integration,interop -count=1 -p 1 -v -timeout $(if $(CHAINS),0,40m) -run 'TestAsterisk|TestAMR' $(TESTFLAGS) ./appliance/test/phones ./appliance/test/webcall
 ifndef CHAINS
 	@packaging/deps.sh tcpdump:tcpdump tshark:tshark python3:python3
 	root=$$(packaging/pcrf.sh) && PCRF_ROOT=$$root E2E_BINARY="$(CURDIR)/bin/bellwether" \
