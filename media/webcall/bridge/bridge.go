@@ -190,12 +190,29 @@ func (b *Bridge) SetAnswer(sdp []byte, from Source) error {
 // Answer applies an offer of the SIP peer and returns the answer, which has one
 // codec for each kind of media. It fails with ErrNotAcceptable or ErrNoPorts.
 func (b *Bridge) Answer(sdp []byte, from Source) ([]byte, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.answer(sdp, from)
+}
+
+// AnswerDuringOffer is Answer while another peer has the last offer, whose answer SetAnswer still takes.
+func (b *Bridge) AnswerDuringOffer(sdp []byte, from Source) ([]byte, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	offered := b.sip.local.Media
+	answer, err := b.answer(sdp, from)
+	if err == nil {
+		b.sip.local.Media = offered
+		b.sip.local.Version++ // they differ from the answer
+	}
+	return answer, err
+}
+
+func (b *Bridge) answer(sdp []byte, from Source) ([]byte, error) {
 	remote, err := offer.Parse(sdp)
 	if err != nil {
 		return nil, fmt.Errorf("answer offer: %w: %w", ErrNotAcceptable, err)
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	defer b.charge()
 	signalling := from.signalling(b.config.Destinations)
 	next, err := b.sip.answer(remote, signalling, b.config.Advertise)

@@ -85,6 +85,28 @@ func TestReoffersKeepLinesAndCountVersions(t *testing.T) {
 	equal(t, "offer due", c.NeedsOffer(), false)
 }
 
+func TestAHoldLeavesTheOfferToAnotherPeerOpen(t *testing.T) {
+	hold := func() (*call, uint64) {
+		c := newCall(t)
+		c.setPage(c.browser(false))
+		p := c.dial("8")
+		c.offer()
+		sdp, err := c.AnswerDuringOffer(p.sdp("8|a=sendonly"), Source{})
+		must(t, err)
+		answer := parse(t, sdp)
+		equal(t, "answer", outline(answer), "audio recvonly 8=PCMA")
+		equal(t, "hold", c.Quality().Hold, true)
+		return c, answer.Version
+	}
+
+	c, _ := hold()
+	must(t, c.SetAnswer(newPhone(t).sdp("9"), Source{}))
+	equal(t, "page", outline(c.pageAnswer()), "audio sendrecv 9=G722; video inactive 102=H264 120=VP8; application rejected")
+
+	c, version := hold()
+	equal(t, "the next description is newer", c.offer().Version > version, true)
+}
+
 func TestPageThatChangesDuringTheOfferNeedsAnother(t *testing.T) {
 	c := newCall(t)
 	c.setPage(c.browser(false))

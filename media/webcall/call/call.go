@@ -86,6 +86,7 @@ type Media interface {
 	Widen(refused []byte) []byte
 	SetAnswer(sdp []byte, from bridge.Source) error
 	Answer(offer []byte, from bridge.Source) ([]byte, error)
+	AnswerDuringOffer(offer []byte, from bridge.Source) ([]byte, error)
 	Detach()
 	Talk()
 	TalkEarly()

@@ -468,13 +468,22 @@ func TestTransfer(t *testing.T) {
 	})
 	t.Run("the target is busy, and the call stays", func(t *testing.T) {
 		w := refer(t)
-		w.request("INVITE", "hold")
+		w.request("INVITE", "")
 		w.respond("INVITE", bob, 486, "")
 		w.want("491", "NOTIFY alice")
 		if body := string(w.last("NOTIFY", alice).Body()); !strings.HasPrefix(body, "SIP/2.0 486") {
 			t.Errorf("the NOTIFY has %q", body)
 		}
 		w.wantHolds(alice)
+	})
+	t.Run("the transferor holds while the target rings, and takes the call back", func(t *testing.T) {
+		w := refer(t)
+		w.respond("INVITE", bob, 180, "")
+		const audio = "v=0\r\no=- 1 1 IN IP4 192.0.2.9\r\ns=-\r\nc=IN IP4 192.0.2.9\r\nt=0 0\r\nm=audio 4000 RTP/AVP 0\r\n"
+		w.request("INVITE", audio+"a=sendonly\r\n")
+		w.want("200", "page OK")
+		w.request("INVITE", audio)
+		w.want("CANCEL bob", "NOTIFY alice", "page OK", "200", "page Media")
 	})
 	t.Run("the transferor leaves first", func(t *testing.T) {
 		w := refer(t)

@@ -62,6 +62,10 @@ func (m *media) SetAnswer(sdp []byte, _ bridge.Source) error {
 func (m *media) Answer(sdp []byte, from bridge.Source) ([]byte, error) {
 	return []byte("answer"), m.SetAnswer(sdp, from)
 }
+
+func (m *media) AnswerDuringOffer(sdp []byte, from bridge.Source) ([]byte, error) {
+	return m.Answer(sdp, from)
+}
 func (m *media) PageAnswer() string                { return "answer for " + m.peer }
 func (m *media) NeedsOffer() bool                  { return m.stale }
 func (m *media) OtherProfile([]byte) []byte        { return []byte("other offer") }

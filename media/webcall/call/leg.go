@@ -85,11 +85,16 @@ func (m legMedia) Offer() ([]byte, error) {
 }
 
 func (m legMedia) Answer(offer ua.Description) ([]byte, error) {
-	if !m.c.hasMedia(m.l) {
+	answer := m.c.media.Answer
+	switch {
+	case m.c.hasMedia(m.l):
+	case m.l == m.c.Leg: // a transferor, while the target rings
+		answer = m.c.media.AnswerDuringOffer
+	default:
 		return nil, ua.ErrPending
 	}
 	m.l.held = isHold(offer.SDP)
-	return m.c.media.Answer(offer.SDP, bridge.SourceOf(offer.Message, offer.Source))
+	return answer(offer.SDP, bridge.SourceOf(offer.Message, offer.Source))
 }
 
 func (m legMedia) SetAnswer(answer ua.Description) error {
@@ -108,6 +113,9 @@ func (c *Call) negotiated(l *leg) {
 		c.transferFailed(ua.Referral{CSeq: *l.Refer}, 503)
 	}
 	l.restored = false
+	if l == c.Leg && c.awaitsTarget() {
+		c.repeatOK()
+	}
 	c.sendAnswer()
 	c.reinviteIfStale()
 	c.sendNext()
