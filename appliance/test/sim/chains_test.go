@@ -42,6 +42,7 @@ func playChain(t *testing.T, script chain.Script) (r chain.Result, ladder string
 		}()
 		r = chain.Play(script, s, pace)
 		if r.Err == nil {
+			time.Sleep(lingerAfter(r.Done))
 			r.Err = s.storedCalls()
 		}
 	})

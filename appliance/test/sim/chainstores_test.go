@@ -10,11 +10,23 @@ import (
 	"slices"
 	"time"
 
+	"bellwether/appliance/test/sim/chain"
 	"bellwether/ha"
 )
 
 // lastGroup is above the groups of three nodes, and of a PN.
 const lastGroup = 32
+
+// lingerAfter is for how long a dialog may stay stored after its call. If all nodes lose power, a REFER
+// can be on disk without its refusal or NOTIFY, and its subscription then lasts the S-CSCF's default.
+func lingerAfter(done []chain.Action) time.Duration {
+	for _, a := range done {
+		if (a.Verb == "transfer" || a.Verb == "join") && a.Fault != nil && a.Fault.Name == "all nodes rebooted" {
+			return 10 * time.Minute
+		}
+	}
+	return 0
+}
 
 // storedCalls returns the records, of active workers and of standbys, that still name a call. It stops a cluster's workers.
 func (s *chainStage) storedCalls() (found error) {
