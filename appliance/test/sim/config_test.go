@@ -66,6 +66,14 @@ func TestARollbackLeavesATrunkItsNewPassword(t *testing.T) {
 	})
 }
 
+func TestAFileGivesARemovedUsersNumberAway(t *testing.T) {
+	inBubble(t, func(t *testing.T, story *story) {
+		c := newCluster(t, setup{1, 1, methods[0]}, story)
+		c.boot()
+		roundtrip.GiveAway(t, c.all[0].admin, soak.Seed(t), 3*roundtrip.Count())
+	})
+}
+
 func TestOneNodeAtATimeAppliesAConfiguration(t *testing.T) {
 	inBubble(t, func(t *testing.T, story *story) {
 		c := newCluster(t, setup{1, 3, methods[0]}, story)

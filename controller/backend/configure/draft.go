@@ -28,13 +28,14 @@ type draft struct {
 
 	// The media server's part, by canonical SIP URI.
 	mailboxes  map[string]api.StoredMailbox
+	holders    map[string][]state.Holder // of a mailbox's members, when it was stored
 	attendants map[string]api.ConfigAttendant
 	media      api.MediaConfigPage // only its settings
 }
 
 // load reads a system.
 func (s *System) load(ctx context.Context) (d *draft, err error) {
-	d = &draft{sys: s, plan: s.Plan().Draft(), mailboxes: map[string]api.StoredMailbox{}, attendants: map[string]api.ConfigAttendant{}}
+	d = &draft{sys: s, plan: s.Plan().Draft(), mailboxes: map[string]api.StoredMailbox{}, holders: map[string][]state.Holder{}, attendants: map[string]api.ConfigAttendant{}}
 	d.domain, d.plan.Identity = d.plan.Home.Domain, func(name string) (string, error) { return s.Identity(d.plan.State, name) }
 	if d.settings, err = s.Settings(ctx); err != nil {
 		return nil, err
@@ -94,7 +95,7 @@ func (d *draft) loadMedia(ctx context.Context) error {
 		}
 		for _, b := range page.Mailboxes {
 			if !d.plan.State.UserServices(b.User).Vacated { // else it is about to be set aside
-				d.mailboxes[b.User] = b
+				d.putMailbox(b)
 				err = cmp.Or(err, d.publish(b.User))
 			}
 		}
@@ -105,6 +106,14 @@ func (d *draft) loadMedia(ctx context.Context) error {
 		if q.After = page.Next; q.After == "" || err != nil {
 			return err
 		}
+	}
+}
+
+func (d *draft) putMailbox(b api.StoredMailbox) {
+	d.mailboxes[b.User] = b
+	delete(d.holders, b.User)
+	for _, member := range b.Members {
+		d.holders[b.User] = append(d.holders[b.User], d.plan.State.HolderOf(member))
 	}
 }
 

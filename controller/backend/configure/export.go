@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/backend/trunking"
 	"bellwether/controller/provisioning/configtext"
+	"bellwether/controller/state"
 	"bellwether/cscf/service/reach"
 )
 
@@ -22,11 +23,15 @@ type export struct {
 	api.Config
 	objects  map[string]reflect.Value // by their names, such as "user 21"
 	problems []problem
+	ended    []reference // that are left out
 	missing  []api.MissingSecret
 }
 
 // problem says why a reference reaches nobody.
 type problem struct{ object, field, text string }
+
+// reference is a field of an object that names a number.
+type reference struct{ object, field, number string }
 
 func (d *draft) export() *export {
 	e := new(export)
@@ -99,6 +104,7 @@ func (e *export) target(object, field string, t api.CallTarget) string {
 		e.problems = append(e.problems, problem{object, field, t.To + " " + t.Problem})
 	}
 	if t.Problem == reach.Gone || t.Problem == api.NewHolder {
+		e.ended = append(e.ended, reference{object, field, strings.TrimPrefix(t.To, state.MailboxPrefix)})
 		return ""
 	}
 	return t.To

@@ -22,8 +22,8 @@ func (d *draft) exportMedia(e *export) {
 		}
 		c := b.ConfigMailbox
 		c.User, c.Members = d.short(identity), nil
-		for _, member := range b.Members {
-			if _, subscribed := d.plan.State.PrivateIdentity(member); subscribed {
+		for i, member := range b.Members {
+			if holder := d.plan.State.HolderOf(member); holder != 0 && holder == d.holders[identity][i] {
 				c.Members = append(c.Members, d.short(member))
 			}
 		}
@@ -238,7 +238,7 @@ func (t *trial) tryMailbox(b *api.ConfigMailbox) {
 	case old.PIN == nil:
 		change.LockPIN, now.PIN, now.PINMissing = true, new(api.Secret), true
 	}
-	t.mailboxes[c.User] = now
+	t.putMailbox(now)
 	t.addMedia(name, api.MediaQuery{Op: api.SetMailbox, User: c.User, Mailbox: change})
 }
 

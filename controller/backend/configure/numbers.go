@@ -82,6 +82,16 @@ func (t *trial) pruneNumbers() {
 	if t.pruneUsers(); len(t.steps) > steps {
 		t.pruned = t.indexed()
 	}
+	t.vacant = slices.DeleteFunc(slices.Clone(t.pruned.ended), func(r reference) bool { return t.plan.Exists(r.number) })
+}
+
+// findRevived follows the users, and precedes the other owners of numbers.
+func (t *trial) findRevived() {
+	for _, r := range t.vacant {
+		if t.plan.Exists(r.number) || t.named["group "+r.number].IsValid() || t.named["room "+r.number].IsValid() || t.named["attendant "+r.number].IsValid() {
+			t.revived[r.object] = append(t.revived[r.object], r.field)
+		}
+	}
 }
 
 // pruneHours also removes those that have outlived their number. No export has them, and its next holder would.

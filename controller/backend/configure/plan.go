@@ -23,7 +23,7 @@ func (t *trial) conclude() {
 	t.after = after
 	t.checkReferences(after)
 	changed := t.listChanges(after)
-	t.steps = slices.DeleteFunc(t.steps, func(s step) bool { return !s.always && !changed[s.object] })
+	t.steps = slices.DeleteFunc(t.steps, func(s step) bool { return !s.always && !changed[s.object] && t.revived[s.object] == nil })
 	t.result.Missing = slices.Concat(t.waiting, slices.DeleteFunc(slices.Clone(after.missing), t.isWaived))
 	worse, others := t.plan.EmergencyChanges(t.ctx, t.earlier)
 	t.result.Risks = append(t.truncation(after), worse...)
@@ -61,6 +61,9 @@ func (t *trial) listChanges(after *export) map[string]bool {
 		changed[name], t.result.Changes = true, append(t.result.Changes, api.ConfigChange{Action: action, Object: name, Fields: fields})
 	}
 	for name, object := range objectsOf(&after.Config) {
+		if _, named := t.named[name]; !named && !t.request.Prune && !strings.HasPrefix(name, "PN ") {
+			t.result.Extra = append(t.result.Extra, name)
+		}
 		was, existed := t.before.objects[name]
 		var fields []api.FieldChange
 		if !existed {
@@ -78,9 +81,6 @@ func (t *trial) listChanges(after *export) map[string]bool {
 		}
 		if fields = append(fields, t.unseen[name]...); len(fields) > 0 {
 			list(api.ConfigUpdate, name, fields)
-		}
-		if _, named := t.named[name]; !named && !t.request.Prune && !strings.HasPrefix(name, "PN ") {
-			t.result.Extra = append(t.result.Extra, name)
 		}
 	}
 	for name, object := range objectsOf(&t.before.Config) {

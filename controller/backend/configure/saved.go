@@ -72,16 +72,31 @@ func (t *trial) save(ctx context.Context) error {
 	other, elsewhere := t.sys.elsewhere()
 	aim := fingerprint(t.after.Config, nil)
 	if elsewhere || last.Aim != aim || slices.ContainsFunc(t.result.Changes, func(c api.ConfigChange) bool { return !last.Pending[withoutTarget(c.Object)] }) {
-		last = saved{At: time.Now().UTC(), Loses: t.result.Loses, Aim: aim, Pending: map[string]bool{}, Midway: elsewhere && !other.Complete}
-		maps.Copy(last.Pending, t.tried)
-		for _, c := range t.result.Changes {
-			last.Pending[withoutTarget(c.Object)] = true
-		}
+		last = saved{At: time.Now().UTC(), Loses: t.result.Loses, Aim: aim, Pending: t.affected(), Midway: elsewhere && !other.Complete}
 		if err := t.undo(ctx, &last); err != nil {
 			return err
 		}
 	}
 	return t.sys.writeSaved(ctx, last)
+}
+
+// affected returns the objects that may differ from the file between two steps: also those that name a
+// number while nothing has it.
+func (t *trial) affected() map[string]bool {
+	all := map[string]bool{}
+	for name := range t.tried {
+		all[withoutTarget(name)] = true
+	}
+	for _, c := range t.result.Changes {
+		all[withoutTarget(c.Object)] = true
+	}
+	for _, p := range t.pruned.problems {
+		all[withoutTarget(p.object)] = true
+	}
+	for _, r := range t.pruned.ended {
+		all[withoutTarget(r.object)] = true
+	}
+	return all
 }
 
 // withoutTarget returns the name of an object, or the part of a route's that stays while its users are removed.

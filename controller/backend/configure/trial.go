@@ -29,6 +29,9 @@ type trial struct {
 	numbered   []string // the users whose public numbers the file names
 	handedOver bool     // a user has lost an identity
 
+	vacant  []reference         // those that have ended in pruned, and whose numbers nothing has there
+	revived map[string][]string // by object, the fields of those whose numbers the file gives anew
+
 	named   map[string]reflect.Value     // the objects of the file, by their canonical names
 	tried   map[string]bool              // those that have a step
 	unseen  map[string][]api.FieldChange // changes of secrets and audio, which no export shows
@@ -75,7 +78,7 @@ func (s *System) tryFile(ctx context.Context, r api.ConfigRequest) (*trial, erro
 	}
 	t := &trial{
 		draft: d, ctx: ctx, request: r, before: d.indexed(), earlier: d.plan.Draft(),
-		tried: map[string]bool{}, unseen: map[string][]api.FieldChange{},
+		tried: map[string]bool{}, revived: map[string][]string{}, unseen: map[string][]api.FieldChange{},
 	}
 	t.pruned, t.named = t.before, make(map[string]reflect.Value, len(t.before.objects))
 	t.numbered = unfold(&t.request.Config)
@@ -93,7 +96,7 @@ func (s *System) tryFile(ctx context.Context, r api.ConfigRequest) (*trial, erro
 // what is removed, so that no call finds a gap. Only numbers go first, since they may be given anew.
 func (t *trial) run() {
 	for _, phase := range []func(){
-		t.trySettings, t.tryPNs, t.pruneNumbers, t.tryTrunks, t.tryUsers, t.tryProfiles, t.tryRooms,
+		t.trySettings, t.tryPNs, t.pruneNumbers, t.tryTrunks, t.tryUsers, t.findRevived, t.tryProfiles, t.tryRooms,
 		func() { t.tryRoutes(false) }, t.tryNumbers, func() { t.tryRoutes(true) },
 		t.tryOverflows, t.tryHours, t.tryServices, t.tryVoicemail, t.tryAgentGroups, t.pruneOthers,
 	} {
@@ -118,6 +121,9 @@ func (t *trial) name(name string, object any) (differs bool) {
 
 // differs compares some fields of an object of the file, or all.
 func (t *trial) differs(name string, fields ...string) bool {
+	if slices.ContainsFunc(t.revived[name], func(field string) bool { return fields == nil || slices.Contains(fields, field) }) {
+		return true
+	}
 	return !satisfies(t.before.objects[name], t.named[name], fields) || t.pruned != t.before && !satisfies(t.pruned.objects[name], t.named[name], fields)
 }
 

@@ -124,10 +124,21 @@ func routeName(c api.ConfigRoute) string { return "route " + configtext.RouteNam
 func (d *draft) exportRoutes(e *export) {
 	shortened := map[string]bool{} // the routes that have lost a user, which may then be the same as another
 	for stored, live := range d.plan.StoredRoutes() {
+		c := d.configRoute(live)
+		if live.Target() == "" {
+			c = d.configRoute(stored)
+		}
+		for _, user := range stored.Users {
+			if !slices.Contains(live.Users, user) {
+				e.ended = append(e.ended, reference{routeName(c), "user", d.short(user)})
+			}
+		}
+		if live.Voicemail != stored.Voicemail {
+			e.ended = append(e.ended, reference{routeName(c), "voicemail", d.short(stored.Voicemail)})
+		}
 		if live.Target() == "" {
 			continue
 		}
-		c := d.configRoute(live)
 		if e.Routes = append(e.Routes, c); len(live.Users) < len(stored.Users) {
 			shortened[routeName(c)] = false
 		}
@@ -154,7 +165,7 @@ func (t *trial) tryRoutes(incoming bool) {
 			continue
 		}
 		name := routeName(*c)
-		if object := reflect.ValueOf(c).Elem(); satisfies(t.pruned.objects[name], object, nil) {
+		if object := reflect.ValueOf(c).Elem(); satisfies(t.pruned.objects[name], object, nil) && t.revived[name] == nil {
 			t.name(name, c)
 			continue
 		}
@@ -168,7 +179,7 @@ func (t *trial) tryRoutes(incoming bool) {
 		if differs := t.name(name, c); !differs {
 			continue
 		}
-		if _, exists := t.pruned.objects[name]; !exists && incoming {
+		if _, exists := t.pruned.objects[name]; incoming && (!exists || t.revived[name] != nil) {
 			slots[slotOf(r)] = true
 		}
 		changed, t.tried[name] = append(changed, r), true

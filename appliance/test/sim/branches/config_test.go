@@ -46,6 +46,10 @@ func TestTheExampleOfAnOfficeApplies(t *testing.T) {
 	simulate(t, 3, 0, 0, func(f *firm) { roundtrip.Office(f.T, f.branches[1].adminClient()) })
 }
 
+func TestAFileGivesARemovedUsersNumberAway(t *testing.T) {
+	simulate(t, 3, 0, 0, func(f *firm) { roundtrip.GiveAway(f.T, f.branches[1].adminClient(), soak.Seed(t), 6) })
+}
+
 func TestPNsPassTheirNamesOnInOneApply(t *testing.T) {
 	simulate(t, 3, 0, 0, func(f *firm) { roundtrip.Rename(f.T, f.branches[1].adminClient()) })
 }

@@ -50,31 +50,92 @@ func Edit(t *testing.T, c *api.Client, seed uint64, count int) {
 	s, applied := newSystem(t, c), 0
 	d := &drawer{system: s, random: rand.New(rand.NewPCG(seed, 0))}
 	for s.empty(); applied < count; {
-		folder, prune, damaged := t.TempDir(), d.chance(75), d.chance(25)
-		must(0, os.WriteFile(filepath.Join(folder, configfile.InFolder), []byte(d.drawEdit()), 0o600))
+		prune, damaged := d.chance(75), d.chance(25)
+		text := d.drawEdit()
 		if damaged {
 			d.did(nil, s.RemoveSubscriber(t.Context(), pick(d, "20", "21", "22")+"@"+s.domain))
 			d.did(nil, s.RemoveAttendant(t.Context(), "23"))
 		}
-		before := s.returnable()
-		p := must(s.PlanConfig(t.Context(), api.ConfigRequest{Config: s.load(folder), Prune: prune}))
-		if len(p.Problems) > 0 || len(p.Changes) == 0 {
-			continue
+		if tried := s.edit(text, prune, d.random.IntN(8), d.chance(50)); tried {
+			applied++
 		}
-		applied++
-		t.Logf("edit %d, prune %t:\n%s", applied, prune, read(folder))
-		s.apply(folder, prune, d.random.IntN(8))
-		s.apply(folder, prune, -1)
-		if again := s.plan(api.ConfigRequest{Config: s.load(folder), Prune: prune}, read(folder)); len(again.Changes) > 0 || !slices.Equal(again.Extra, p.Extra) {
-			t.Fatalf("after the plan %+v over\n%s\na second apply has the plan %+v", p, before, again)
+	}
+}
+
+func (s system) write(text string) (folder string) {
+	folder = s.t.TempDir()
+	must(0, os.WriteFile(filepath.Join(folder, configfile.InFolder), []byte(text), 0o600))
+	return folder
+}
+
+// edit applies a file, which it cuts off once, and reports whether that was neither refused nor without changes.
+func (s system) edit(text string, prune bool, cutAt int, rollBack bool) bool {
+	folder, before := s.write(text), s.returnable()
+	p := must(s.PlanConfig(s.t.Context(), api.ConfigRequest{Config: s.load(folder), Prune: prune}))
+	if len(p.Problems) > 0 || len(p.Changes) == 0 {
+		return false
+	}
+	s.t.Logf("prune %t, cut at %d:\n%s", prune, cutAt, text)
+	s.apply(folder, prune, cutAt)
+	s.apply(folder, prune, -1)
+	if again := s.plan(api.ConfigRequest{Config: s.load(folder), Prune: prune}, text); len(again.Changes) > 0 || !slices.Equal(again.Extra, p.Extra) {
+		s.t.Fatalf("after the plan %+v over\n%s\na second apply has the plan %+v", p, before, again)
+	}
+	if !rollBack {
+		return true
+	}
+	back := s.plan(api.ConfigRequest{Rollback: true}, "the saved configuration")
+	s.run(api.ConfigRequest{Rollback: true}, -1, before)
+	if !slices.ContainsFunc(back.Warnings, func(text string) bool { return strings.Contains(text, "cannot return") }) {
+		s.compare("the export after a rollback", before, s.returnable())
+	}
+	return true
+}
+
+// GiveAway applies files that give a number to another owner. A group, a room or an attendant would be
+// reached by whatever named its user; a file without those references must be applied as it is written.
+func GiveAway(t *testing.T, c *api.Client, seed uint64, count int) {
+	const (
+		first = `
+users: {20: {}, 21: {number: '+4930555001'}, 22: {forward: 21}}
+groups: {23: {members: [21, 20], overflow: 21}}
+hours: {21: {timezone: UTC, closed: 20, night: on}}
+routes: [{match: '+4930555002', user: [21, 20]}]
+`
+		others = `
+routes: [{match: '+4930555002', user: 20}]
+users: {20: {}, 22: {forward: off}}
+groups:
+  23: {members: 20}
+`
+	)
+	successors := []string{"  21: {members: 20}\n", "rooms: {21: {}}\n", "attendants: {21: {menus: {main: {keys: {1: transfer 20}}}}}\n"}
+	s, random := newSystem(t, c), rand.New(rand.NewPCG(seed, 0))
+	for i := range count {
+		s.empty()
+		s.apply(s.write(first), false, -1)
+		must(0, s.RemoveSubscriber(t.Context(), "21@"+s.domain))
+		if tried := s.edit(others+successors[i%3], i%2 == 0, random.IntN(8), true); !tried {
+			t.Fatalf("the file with %s is refused", successors[i%3])
 		}
-		if d.chance(50) {
-			continue
-		}
-		back := s.plan(api.ConfigRequest{Rollback: true}, "the saved configuration")
-		s.run(api.ConfigRequest{Rollback: true}, -1, before)
-		if !slices.ContainsFunc(back.Warnings, func(text string) bool { return strings.Contains(text, "cannot return") }) {
-			s.compare("the export after a rollback", before, s.returnable())
+	}
+
+	// The next holder of a number is no member of a team mailbox.
+	s.empty()
+	s.apply(s.write("users: {20: {}, 21: {mailbox: {members: 20}}}"), false, -1)
+	must(0, s.RemoveSubscriber(t.Context(), "20@"+s.domain))
+	if p := s.plan(api.ConfigRequest{Config: s.load(s.write("users: {20: {}, 21: {mailbox: true}}"))}, ""); len(p.Changes) != 1 {
+		t.Errorf("the addition of a user has the changes %+v", p.Changes)
+	}
+
+	// The target of a menu, and a member whom the file takes out, changes its kind and is missing in between.
+	const menu = "attendants:\n  22: {menus: {main: {keys: {1: transfer 21}}}}\n"
+	for i := range 4 {
+		s.empty()
+		s.apply(s.write(menu+"  21: {menus: {main: {keys: {1: transfer 20}}}}\nusers: {20: {}}\ngroups: {23: {members: [21, 20]}}"), false, -1)
+		owner := []string{"users: {20: {}}\nrooms: {21: {}}", "users: {20: {}, 21: {}}"}[i%2]
+		if tried := s.edit(menu+"groups: {23: {members: 20}}\n"+owner, true, i/2, true); !tried {
+			t.Fatalf("the file with %q is refused", owner)
 		}
 	}
 }
