@@ -17,7 +17,7 @@ func TestTheScreenOfADemoRing(t *testing.T) {
 	c := sit(t, dir, fmt.Sprintf(`LANG=C.UTF-8 TMPDIR=$PWD %s demo --p2p; echo ended with $?; cat`, e2e.Binary(t)))
 	c.sees(`PNs: \d of 5 up`, `40 users`, `calls ok`)
 	c.press("f", "1007", "Enter")
-	c.sees(`Owner +[A-E] 127\.`, `Phone +sip:1007@`)
+	c.sees(`Owner +[A-E] pn\d`, `Phone +sip:1007@`)
 	c.press("v")
 	c.sees(`sip:1007@p2p.test has no mailbox`)
 	c.press("e", "1234", "Enter", "15", "Enter", "Enter", "Enter", "Enter", "Enter", "Enter", "Enter")
