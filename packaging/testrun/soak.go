@@ -56,8 +56,10 @@ func soakSteps(index int) []step {
 	steps := []step{
 		step{name: "simulation", tag: "soak", packages: busy, selects: everything}.
 			only(func(t test) bool { return !raced(t) }),
-		step{name: "race detector", tag: "soak", race: true, packages: busy, selects: wholeIf(raced)}.
-			only(func(t test) bool { return !isTimed(t) }),
+		step{name: "its short cases", tag: "soak", race: true, short: true, packages: busy, selects: wholeIf(raced)}.
+			only(func(t test) bool { return !raced(t) }),
+		step{name: "race detector", tag: "soak", race: true, packages: busy, selects: everything}.
+			only(func(t test) bool { return raced(t) && !isTimed(t) }),
 		step{name: "real-time bounds", tag: "soak", race: true, packages: 1, parallel: 1, selects: everything}.
 			only(isTimed),
 	}

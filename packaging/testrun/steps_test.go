@@ -160,3 +160,23 @@ func TestAnUnknownPartIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortCaseByTestingShortRunsOnlyInAShortStep(t *testing.T) {
+	tests, err := load(fstest.MapFS{simulation + "/a_test.go": {Data: []byte("package sim\n//test:soak -short\nfunc TestA() { go f() }")}}, []string{simulation}, nil)
+	must(t, err)
+	steps, _, err := plan([]string{"soak"}, "")
+	must(t, err)
+	raced := 0
+	for _, s := range steps {
+		extent := s.extent(tests[0])
+		if extent != none && s.short != (extent == shortCase) {
+			t.Errorf("%s: -short=%t", s.name, s.short)
+		}
+		if extent != none && s.race {
+			raced++
+		}
+	}
+	if raced != 1 {
+		t.Errorf("%d steps have the race detector", raced)
+	}
+}
