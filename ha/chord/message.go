@@ -156,6 +156,9 @@ const (
 	// maxKey is the most bytes that the records of a key take, with recordOverhead for each.
 	maxKey         = 256 << 10
 	recordOverhead = 64
+	// A key of more than nearlyFull bytes keeps only the latest keptDeletions bytes of its deletions.
+	nearlyFull    = maxKey * 3 / 4
+	keptDeletions = maxKey / 4
 )
 
 func (r Record) large() bool { return len(r.Value) > maxSmall }

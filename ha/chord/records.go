@@ -52,10 +52,27 @@ func (n *Node) Put(now time.Time, key string, records ...Record) (seq uint64, er
 	if v == nil {
 		return 0, ErrNotOwner
 	}
+	n.makeRoom(v, key)
 	if records, err = n.change(key, records); err != nil {
 		return 0, err
 	}
 	return n.replicate(v, Message{Records: records}, n.report), nil
+}
+
+// makeRoom has all peers forget the older deletions of a key that is nearly full. It waits until the
+// ring is settled, as a peer that has missed a deletion would bring the record back.
+func (n *Node) makeRoom(v *vnode, key string) {
+	e := n.store.get(Hash(key))
+	if e == nil || e.size(n.now) <= nearlyFull || !n.Settled() {
+		return
+	}
+	forgotten := e.olderDeletions(n.now)
+	if len(forgotten) == 0 {
+		return
+	}
+	n.mergeAll(forgotten) // which tells the keepers
+	n.forget(e, func(it item) bool { return passed(it.Forgotten, n.now.Add(time.Nanosecond)) })
+	n.replicate(v, Message{Records: forgotten}, func(Result) {}) // what a peer keeps comes back, and goes again
 }
 
 // change stores new versions of a key's records at this peer, and returns them.

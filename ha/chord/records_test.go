@@ -3,6 +3,7 @@ package chord_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -276,6 +277,45 @@ func TestAPeerThatWasCutOffBringsNoOldRecordBack(t *testing.T) {
 		away.Side = 0
 		w.Run(2 * chord.RoundTicks)
 		has(t, w, fmt.Sprint("round=", round))
+	}
+}
+
+//test:long
+func TestDeletionsDoNotFillAKey(t *testing.T) {
+	w := ring(t, 3, 1, 8, 1)
+	owner := w.Peer(w.Lookup(w.Any(), chord.Hash(key(0))).Owner.Peer)
+	away := w.Live()[slices.IndexFunc(w.Live(), func(p *sim.Peer) bool { return p != owner })]
+	write := func(name, value string) error {
+		seq, err := owner.Put(w.Now(owner), key(0), chord.Record{Name: name, Value: []byte(value)})
+		if err != nil {
+			return err
+		}
+		return w.Await(owner, seq).Err
+	}
+	churn := func(from, to int) (err error) {
+		for i := from; i < to && err == nil; i++ {
+			name := fmt.Sprintf("message/%0200d", i)
+			err = errors.Join(write(name, "1"), write(name, ""))
+			w.Run(1)
+		}
+		return err
+	}
+	must(t, errors.Join(write("kept", "1"), write("deleted", "1")))
+	w.Run(chord.RepublishTicks)
+	must(t, churn(0, 2000))
+
+	// While a peer is down, the key fills up rather than forget what that peer has missed.
+	away.Side = 1
+	w.Run(2 * chord.RoundTicks)
+	must(t, write("deleted", ""))
+	if err := churn(2000, 4000); !errors.Is(err, chord.ErrTooLarge) {
+		t.Errorf("without a peer: %v", err)
+	}
+	away.Side = 0
+	w.Run(2 * chord.RepublishTicks)
+	must(t, churn(4000, 5000))
+	if records, err := w.Get(key(0)); err != nil || show(records) != "kept=1" {
+		t.Errorf("the key has %q, %v", show(records), err)
 	}
 }
 

@@ -98,6 +98,31 @@ func (e *entry) records(now time.Time) (all []Record) {
 	return all
 }
 
+// size is that of those records, as it counts towards maxKey.
+func (e *entry) size(now time.Time) (size int) {
+	for _, it := range e.items {
+		if !passed(it.Forgotten, now) {
+			size += it.record(now).size() + recordOverhead
+		}
+	}
+	return size
+}
+
+// olderDeletions returns, for the deleted and expired records beyond keptDeletions, versions that are
+// forgotten at once. They outrank no version but the one that they replace.
+func (e *entry) olderDeletions(now time.Time) (forgotten []Record) {
+	ended := slices.DeleteFunc(slices.Clone(e.items), func(it item) bool { return it.current(now) || passed(it.Forgotten, now) })
+	slices.SortStableFunc(ended, func(a, b item) int { return cmp.Compare(b.Version, a.Version) })
+	size := 0
+	for _, it := range ended {
+		size += it.record(now).size() + recordOverhead
+		if size > keptDeletions {
+			forgotten = append(forgotten, Record{Key: it.Key, Name: it.Name, Version: it.Version + 1, Retain: time.Nanosecond})
+		}
+	}
+	return forgotten
+}
+
 // contents returns the small ones of those records, or offers of the large ones, or both.
 func (e *entry) contents(now time.Time, small, offer bool) (m Message) {
 	for _, it := range e.items {

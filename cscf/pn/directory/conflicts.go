@@ -254,7 +254,12 @@ func (dir *Directory) editsWith(key string, changes []chord.Record) []chord.Reco
 	}
 	// The records of a new holder have new names, and those of a former one are not read again.
 	succession := slices.ContainsFunc(changes, func(r chord.Record) bool { return isNamed(r.Name, holderName) || isNamed(r.Name, formerName) })
-	records := editsFor(key, dir.peers.Ring.Copy(key).Records, changes, dir.listed(key), dir.writer(), time.Now(), func(kind *recordKind) bool {
+	stored := dir.peers.Ring.Copy(key).Records
+	if isUserKey(key) {
+		h := holdersOf(stored)
+		changes = slices.DeleteFunc(slices.Clone(changes), func(r chord.Record) bool { return r.Value == nil && h.isLeftover(r.Name) })
+	}
+	records := editsFor(key, stored, changes, dir.listed(key), dir.writer(), time.Now(), func(kind *recordKind) bool {
 		return succession || kind == routeKind && len(changes) > bulkRoutes && dir.ReachesAll()
 	})
 	if len(records) > 0 {

@@ -161,14 +161,20 @@ func nameRecord(since uint64, name string) kv.Record {
 	return textRecord(heldName(displayNameName, since), name)
 }
 
-// leftovers returns the stored records that will not be read again, by holder.
+// isLeftover reports whether a stored record will not be read again. Its edits go with it.
+func (h holders) isLeftover(stored string) bool {
+	name, since := cutHolder(cmp.Or(editedName(stored), stored))
+	// The records of an unknown holder may have come before the one that adds it.
+	known := since == 0 || since == vacant || slices.Contains(h.ended, since) || slices.Contains(h.rivals, since)
+	return since != h.present && known && (isBelonging(name) || isIdentifying(name))
+}
+
+// leftovers returns those records, by holder.
 func (h holders) leftovers(stored []chord.Record) map[uint64][]kv.Record {
 	left := map[uint64][]kv.Record{}
 	for _, r := range plain(stored) {
-		name, since := cutHolder(r.Name)
-		// The records of an unknown holder may have come before the one that adds it.
-		known := since == 0 || since == vacant || slices.Contains(h.ended, since) || slices.Contains(h.rivals, since)
-		if since != h.present && known && (isBelonging(name) || isIdentifying(name)) {
+		if h.isLeftover(r.Name) {
+			name, since := cutHolder(r.Name)
 			r.Name = name
 			left[since] = append(left[since], r)
 		}

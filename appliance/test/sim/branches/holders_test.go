@@ -364,3 +364,22 @@ func (o *turnover) check() error {
 	}
 	return nil
 }
+
+// Each holder leaves deletions and edits under the number's key, which has a limit.
+//
+//test:long
+func TestANumberHasFourHundredHolders(t *testing.T) {
+	simulate(t, 2, 1, 0, func(f *firm) {
+		hq := f.branches[0]
+		time.Sleep(time.Minute) // until every PN writes edits
+		for i := range 400 {
+			f.must(hq.putUser("21", "Guest", password))
+			f.must(hq.putUser("21", fmt.Sprint("Guest ", i), "new"))
+			_, err := hq.voicemail().SetMailbox(f.Context(), "21", api.MailboxChange{RingSeconds: 10, Email: []string{"guest@example.org"}})
+			f.must(err)
+			f.must(hq.removeUser("21"))
+		}
+		f.must(hq.putUser("21", "Ann", password))
+		f.holder("21", "Ann")
+	})
+}
