@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -115,6 +116,8 @@ type office struct {
 	*ims
 	mu      sync.Mutex
 	parties map[string]*agent
+	// lost430: a node has died with its 430 for a silent phone. The next one waits for the phone anew.
+	lost430 atomic.Bool
 }
 
 func (c *ims) newOffice(t *testing.T, call officeCall) *office {
@@ -152,7 +155,11 @@ func (o *office) play(t *testing.T, call officeCall) {
 				a.answer(m, 200)
 				return
 			}
-			asked = append(asked, strings.TrimSuffix(fmt.Sprintf("%s@%d0", askedAs(name, m), time.Since(began)/(10*time.Second)), "@00"))
+			after := time.Since(began)
+			if o.lost430.Load() {
+				after -= 4500 * time.Millisecond
+			}
+			asked = append(asked, strings.TrimSuffix(fmt.Sprintf("%s@%d0", askedAs(name, m), after/(10*time.Second)), "@00"))
 			behave(a, m, call.does[name])
 		}
 	}
@@ -248,6 +255,8 @@ func (call officeCall) sweepWith(t *testing.T, node victim, play func(*testing.T
 		for at, total := 0, 1; at <= total; at++ {
 			c.lives("victim", false, node.groups...)
 			k := &killer{c: c, victim: node, at: at, began: time.Now()}
+			o.lost430.Store(false)
+			k.killed = func(m *sipmsg.Message) { o.lost430.Store(m.Status() == 430) }
 			c.Watch(k.watch)
 			if play(t, o); t.Failed() {
 				t.Fatalf("message %d of %d:\n%s", at, total, strings.Join(k.log, "\n"))

@@ -82,6 +82,7 @@ type killer struct {
 	n, at  int
 	began  time.Time
 	log    []string
+	killed func(at *sipmsg.Message) // may be nil
 }
 
 func (k *killer) watch(m *sipmsg.Message) {
@@ -93,6 +94,9 @@ func (k *killer) watch(m *sipmsg.Message) {
 	k.log = append(k.log, fmt.Sprintf("%d after %v: %s %d of %s, Via %s", k.n, time.Since(k.began), m.Method(), m.Status(), of, via.SentBy()))
 	if k.n != k.at {
 		return
+	}
+	if k.killed != nil {
+		k.killed(m)
 	}
 	for _, g := range k.victim.groups {
 		k.c.at(g).Die()
