@@ -88,20 +88,27 @@ func (t *trial) pruneNumbers() {
 // findRevived follows the users, and precedes the other owners of numbers.
 func (t *trial) findRevived() {
 	for _, r := range t.vacant {
-		if t.plan.Exists(r.number) || t.named["group "+r.number].IsValid() || t.named["room "+r.number].IsValid() || t.named["attendant "+r.number].IsValid() {
+		if t.plan.Exists(r.number) || t.names(r.number, "group", "room", "attendant") {
 			t.revived[r.object] = append(t.revived[r.object], r.field)
 		}
 	}
 }
 
-// pruneHours also removes those that have outlived their number. No export has them, and its next holder would.
+// names reports whether the file gives a number to an object of one of some kinds.
+func (t *trial) names(number string, kinds ...string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool { return t.named[kind+" "+number].IsValid() })
+}
+
+// pruneHours also removes those that have outlived their number. No export has them, and its next owner
+// would, so they go even without pruning if the file has that owner.
 func (t *trial) pruneHours() {
 	named := map[string]bool{}
 	for _, h := range t.request.Config.Hours {
 		named[t.plan.Number(h.Number)] = true
 	}
 	for e := range t.plan.State.Extensions() {
-		if e.Hours != nil && t.request.Prune && !named[e.Number] {
+		inherited := !t.before.objects["hours "+e.Number].IsValid() && t.names(e.Number, "user", "group", "room", "attendant")
+		if e.Hours != nil && (t.request.Prune || inherited) && !named[e.Number] {
 			t.removeExtension("hours "+e.Number, e.Number, api.ExtensionHours)
 		}
 	}

@@ -128,6 +128,16 @@ groups:
 		t.Errorf("the addition of a user has the changes %+v", p.Changes)
 	}
 
+	// Nor does a number's next owner get the hours that have outlived an attendant.
+	s.empty()
+	s.apply(s.write("users: {20: {}}\nattendants: {21: {menus: {main: {keys: {1: transfer 20}}}}}\nhours: {21: {timezone: UTC, closed: 20, night: on}}"), false, -1)
+	must(0, s.RemoveAttendant(t.Context(), "21"))
+	settle()
+	tried := s.edit("users: {21: {}}", false, -1, false)
+	if after := s.returnable(); !tried || strings.Contains(after, "hours") {
+		t.Errorf("after a user has got an attendant's number:\n%s", after)
+	}
+
 	// The target of a menu, and a member whom the file takes out, changes its kind and is missing in between.
 	const menu = "attendants:\n  22: {menus: {main: {keys: {1: transfer 21}}}}\n"
 	for i := range 4 {
