@@ -12,7 +12,7 @@ import (
 func TestAudioThroughAHubThatOnlyConnectsOutwards(t *testing.T) {
 	r := sites.Start(t, netns.NewLAN(t, [3]byte{10, 90, 0}), domain, 2)
 	east, west, start := r.Sites[0], r.Sites[1], new(office).speakersAt(t, r)
-	r.JoinOutwards(t).RandomisePorts(t)
+	r.JoinOutwards(t, "--forward").RandomisePorts(t)
 	eastDesk, westDesk := start(east.NewHost(t, 20)), start(west.NewHost(t, 20))
 	sites.Separate(t, east, west)
 	sites.AwaitForwarded(t, west, east)

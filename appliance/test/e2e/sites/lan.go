@@ -29,10 +29,10 @@ func (s *Site) RandomisePorts(t testing.TB) {
 }
 
 // JoinOutwards adds an ordinary node whose router forwards no port. It is not among the Sites.
-func (r *Ring) JoinOutwards(t testing.TB) *Site {
+func (r *Ring) JoinOutwards(t testing.TB, flags ...string) *Site {
 	t.Helper()
 	s := r.newSite(t)
-	s.Public, s.Flags = s.nat.Public, append(s.Flags, "--ordinary")
+	s.Public, s.Flags = s.nat.Public, slices.Concat(s.Flags, []string{"--ordinary"}, flags)
 	must(t, s.Join(t.Context(), r.Sites[0].PN))
 	return s
 }
