@@ -79,7 +79,9 @@ func (t *trial) pruneNumbers() {
 		delete(t.attendants, t.long(at.Number))
 		t.addMedia(name, api.MediaQuery{Op: api.RemoveAttendant, User: t.long(at.Number)})
 	}
-	if t.pruneUsers(); len(t.steps) > steps {
+	t.pruneUsers()
+	t.removeOutlivedHours()
+	if len(t.steps) > steps {
 		t.pruned = t.indexed()
 	}
 	t.vacant = slices.DeleteFunc(slices.Clone(t.pruned.ended), func(r reference) bool { return t.plan.Exists(r.number) })
@@ -99,16 +101,24 @@ func (t *trial) names(number string, kinds ...string) bool {
 	return slices.ContainsFunc(kinds, func(kind string) bool { return t.named[kind+" "+number].IsValid() })
 }
 
-// pruneHours also removes those that have outlived their number. No export has them, and its next owner
-// would, so they go even without pruning if the file has that owner.
+// pruneHours also removes those that have outlived their number, which no export has.
 func (t *trial) pruneHours() {
 	named := map[string]bool{}
 	for _, h := range t.request.Config.Hours {
 		named[t.plan.Number(h.Number)] = true
 	}
 	for e := range t.plan.State.Extensions() {
-		inherited := !t.before.objects["hours "+e.Number].IsValid() && t.names(e.Number, "user", "group", "room", "attendant")
-		if e.Hours != nil && (t.request.Prune || inherited) && !named[e.Number] {
+		if e.Hours != nil && t.request.Prune && !named[e.Number] {
+			t.removeExtension("hours "+e.Number, e.Number, api.ExtensionHours)
+		}
+	}
+}
+
+// removeOutlivedHours leaves none for the next owner of a number, who gets those of the file.
+// The hours of a public number are its route's.
+func (t *trial) removeOutlivedHours() {
+	for e := range t.plan.State.Extensions() {
+		if e.Hours != nil && !strings.HasPrefix(e.Number, "+") && !t.plan.Exists(e.Number) && t.names(e.Number, "user", "group", "room", "attendant") {
 			t.removeExtension("hours "+e.Number, e.Number, api.ExtensionHours)
 		}
 	}

@@ -138,6 +138,16 @@ groups:
 		t.Errorf("after a user has got an attendant's number:\n%s", after)
 	}
 
+	// Hours that stay in the file are stored again for the next owner.
+	const hours = "\nhours: {21: {timezone: UTC, closed: 20, night: on}}"
+	for _, owner := range []string{"attendants: {21: {menus: {main: {keys: {1: transfer 20}}}}}", "rooms: {21: {}}"} {
+		s.empty()
+		s.apply(s.write("users: {20: {}}\n"+owner+hours), false, -1)
+		if tried := s.edit("users: {20: {}, 21: {}}"+hours, true, -1, true); !tried {
+			t.Fatalf("the file after %q is refused", owner)
+		}
+	}
+
 	// The target of a menu, and a member whom the file takes out, changes its kind and is missing in between.
 	const menu = "attendants:\n  22: {menus: {main: {keys: {1: transfer 21}}}}\n"
 	for i := range 4 {
