@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
+	"bellwether/media/mediaserver/attendant"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -79,7 +80,8 @@ func (p *plan) listing(impi string) (l listing) {
 
 func isListed(stored string) bool {
 	name, _ := cutHolder(stored)
-	return isIdentifying(name) || name == formerName || name == clusterPasswordName || name == servicesName
+	return isIdentifying(name) || name == formerName || name == clusterPasswordName || name == servicesName ||
+		strings.HasPrefix(name, attendant.Prefix) // an attendant outlives a holder's record of services
 }
 
 // unlisted is the listings that this PN is yet to write.
@@ -264,9 +266,9 @@ func (dir *Directory) directoryChanges(changed map[string]bool, audit bool) chan
 				continue
 			}
 			if !want.Subscriber {
-				ringSeconds, attendant := want.RingSeconds, want.Attendant
+				ringSeconds, hasAttendant := want.RingSeconds, want.Attendant
 				want = have
-				want.RingSeconds, want.Attendant = ringSeconds, attendant
+				want.RingSeconds, want.Attendant = ringSeconds, hasAttendant
 			}
 		}
 		dir.list(changes, aor, want)

@@ -383,3 +383,28 @@ func TestANumberHasFourHundredHolders(t *testing.T) {
 		f.holder("21", "Ann")
 	})
 }
+
+func TestANumberIsFreeOnceItsUserAndThenItsAttendantAreRemoved(t *testing.T) {
+	simulate(t, 2, 0, 0, func(f *firm) {
+		hq := f.branches[0]
+		hasAttendant := func(want bool) {
+			f.Helper()
+			f.within(time.Second, func() error {
+				if st, _ := hq.Directory.DialPlan(); st.UserServices("sip:21@"+domain).Attendant != want {
+					return fmt.Errorf("the directory does not have attendant=%t", want)
+				}
+				return nil
+			})
+		}
+		f.must(hq.putUser("20", "", password))
+		f.must(hq.putUser("21", "", password))
+		_, err := hq.voicemail().SetAttendant(f.Context(), "21", api.AttendantChange{Menu: []byte("menus: {main: {keys: {1: transfer 20}}}")})
+		f.must(err)
+		hasAttendant(true)
+		f.must(hq.removeUser("21"))
+		time.Sleep(100 * time.Millisecond)
+		hasAttendant(true)
+		f.must(hq.voicemail().RemoveAttendant(f.Context(), "21"))
+		hasAttendant(false)
+	})
+}
