@@ -64,7 +64,7 @@ func (w *window) measure(took time.Duration, now time.Time) {
 	case queueing < target/2:
 		size += size / 4
 	default:
-		size = max(size/2, int(time.Duration(size)*(w.base+target)/mean))
+		size = min(max(size/2, int(time.Duration(size)*(w.base+target)/mean)), size+size/4)
 	}
 	*w = window{size: min(max(size, minWindow), maxWindow), base: w.base, began: now, last: now}
 }
