@@ -113,27 +113,36 @@ func callAtSize(b *testing.B, size, rate int) (microseconds float64) {
 }
 
 // BenchmarkCapacityByNodes gives each node the same part of a core, and keeps it busy: with 24
-// calls that are being set up or ended, or with 96 first registrations.
+// calls that are being set up or ended, or with 96 first registrations. Each iteration measures
+// every size once, since a shared machine changes its speed; the medians count.
 func BenchmarkCapacityByNodes(b *testing.B) {
 	const leastOfThree = 1.25 // times what one node carries
+	sizes := []int{1, 2, 3, 5}
 	for _, load := range []bench.Options{{Kind: bench.Call, AtOnce: 24, Users: 1000}, {Kind: bench.Register, AtOnce: 96, Users: 20_000}} {
 		b.Run(string(load.Kind), func(b *testing.B) {
+			done := map[int][]float64{}
 			for b.Loop() {
-				done := map[int]float64{}
-				for _, nodes := range []int{1, 2, 3, 5} {
+				for _, nodes := range sizes {
 					o := load
 					o.Binary, o.Host, o.Err = e2e.Binary(b), freshNet(), io.Discard
 					o.Nodes, o.AtOnce, o.Cores, o.For = nodes, nodes*load.AtOnce, *nodeCores, 10*time.Second
 					r, err := bench.Run(b.Context(), o)
-					if err != nil || r.Done < r.Offered {
-						b.Fatalf("%d nodes: %v; failed: %v", nodes, err, r.Failed)
+					if err != nil {
+						b.Fatalf("%d nodes: %v", nodes, err)
 					}
-					done[nodes] = r.Goodput
-					b.ReportMetric(r.Goodput, fmt.Sprintf("/s-at-%d", nodes))
+					if r.Done < r.Offered {
+						b.Errorf("%d nodes: of %d, these failed: %v", nodes, r.Offered, r.Failed)
+					}
+					done[nodes] = append(done[nodes], r.Goodput)
 				}
-				if done[3] < leastOfThree*done[1] {
-					b.Errorf("three nodes carry less than %v times what one does: %v", leastOfThree, done)
-				}
+			}
+			median := func(nodes int) float64 { return slices.Sorted(slices.Values(done[nodes]))[len(done[nodes])/2] }
+			for _, nodes := range sizes {
+				b.Logf("%d nodes: %.0f a second", nodes, done[nodes])
+				b.ReportMetric(median(nodes), fmt.Sprintf("/s-at-%d", nodes))
+			}
+			if median(3) < leastOfThree*median(1) {
+				b.Errorf("three nodes carry less than %v times what one does", leastOfThree)
 			}
 		})
 	}
