@@ -13,7 +13,7 @@ const quota = 0.3
 type Throughput struct{ Nodes, Calls, Registrations int }
 
 // ByNodes is the result of BenchmarkCapacityByNodes. benchmarks.md has the same table.
-var ByNodes = []Throughput{{1, 148, 260}, {2, 150, 361}, {3, 213, 389}, {5, 263, 481}}
+var ByNodes = []Throughput{{1, 151, 335}, {2, 165, 331}, {3, 197, 439}, {5, 320, 671}}
 
 // largest is the cluster whose costs count for every plan. A smaller one needs less CPU.
 var largest = ByNodes[len(ByNodes)-1]

@@ -64,13 +64,13 @@ var (
 		Registration: largest.cost(largest.Registrations),
 		Call:         largest.cost(largest.Calls),
 		Peer:         0.004,                   // BenchmarkIdleBySize: what each node adds at the leader
-		Trunk:        2400 * time.Microsecond, // not measured: that of bellwether bench call on one node
+		Trunk:        1700 * time.Microsecond, // not measured: that of bellwether bench call on one node
 
 		Media: MediaCosts{
 			Go:         0.18 / 100, // make bench-rtpengine
 			Kernel:     0.03 / 100, // the same
-			Transcoded: 1.7 / 100,  // BenchmarkCalls of media/relay/transcode: Opus with PCMA
-			Voicemail:  0.22 / 100, // not measured: that of a member in BenchmarkRoomBeside
+			Transcoded: 1.2 / 100,  // BenchmarkCalls of media/relay/transcode: Opus with PCMA
+			Voicemail:  0.25 / 100, // not measured: that of a member in BenchmarkRoomBeside
 		},
 
 		Subscriber: 280,       // bellwether bench scale: HSS and assignment
