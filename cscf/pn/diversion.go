@@ -43,6 +43,7 @@ func (p *PN) callOf(m *sipmsg.Message) reach.Call {
 func (p *PN) startHunt(j *job, m *sipmsg.Message, plan reach.Plan) {
 	p.track(j, nil)
 	h := &reach.Hunt{Proxy: serviceProxy{p, j}, Request: j.r, Invite: m, Network: p.cfg.Home, Call: p.callOf(m), Plan: plan, State: p.Directory.State}
+	h.Removed = func() bool { return p.Directory.RemovedSince(h.Call.State, plan.Identity) }
 	h.Start()
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/kv"
@@ -58,6 +59,13 @@ func (dir *Directory) succeed(ctx context.Context, aor string, s succession, rec
 	body, _ := cbor.Marshal(s) // its types always encode
 	_, _, err := dir.peers.AskOwner(ctx, peers.Query{Op: peers.SuccessionOp, Key: aor, Records: records, Body: body})
 	return err
+}
+
+// RemovedSince reports whether this PN has stored the removal of a subscriber of some state. That
+// ends the user's calls, and comes before State shows it.
+func (dir *Directory) RemovedSince(st *state.State, aor string) bool {
+	l := listingIn(st, aor)
+	return l.Subscriber && slices.Contains(holdersOf(dir.peers.Ring.Copy(aor).Records).ended, l.Since)
 }
 
 // answerSuccession answers a successionOp.

@@ -48,6 +48,7 @@ type Hunt struct {
 	Call    Call
 	Plan    Plan
 	State   func() *state.State // the present one; that of Call is the one that has made the Plan
+	Removed func() bool         // if not nil, it may know of the served user's removal before State does
 
 	position
 	from    string // header of the INVITE
@@ -113,7 +114,7 @@ func (h *Hunt) endWithHolder() {
 	h.Request.Layer().Env().After(holderInterval, func() {
 		switch {
 		case h.Request.Finished():
-		case h.changedHands(h.served):
+		case h.servedUserRemoved():
 			h.Request.Cancel(release.SubscriberRemoved)
 		default:
 			h.endWithHolder()
@@ -121,7 +122,9 @@ func (h *Hunt) endWithHolder() {
 	})
 }
 
-func (h *Hunt) served(Call) string { return h.Plan.Identity }
+func (h *Hunt) servedUserRemoved() bool {
+	return h.changedHands(func(Call) string { return h.Plan.Identity }) || h.Removed != nil && h.Removed()
+}
 
 func (h *Hunt) follow(p Plan) {
 	h.Plan, h.position = p, position{step: -1, event: p.Event, deflected: p.deflects()}
@@ -175,7 +178,7 @@ func (h *Hunt) deflects(t *transaction.Target, refusal *sipmsg.Message) bool {
 }
 
 func (h *Hunt) branches(s Step) (all []transaction.Target) {
-	if h.changedHands(h.served) {
+	if h.servedUserRemoved() {
 		return nil
 	}
 	fallback := h.hasFallback() || s.Phones && s.Ring > 0 // else silence would count as no answer
