@@ -189,7 +189,11 @@ func (w *world) advance(h *hunt) {
 		return
 	default:
 		h.over = true
-		w.refused(h.parent, cmp.Or(h.cause, unreachable))
+		if h.cause == busy { // its caller gets 486 or 480
+			w.refused(h.parent, busy)
+		} else {
+			w.refused(h.parent, unreachable)
+		}
 		return
 	}
 	h.step, h.steps, h.refusal, h.pending, h.latest = h.steps[0], h.steps[1:], 0, 1, 0
@@ -244,6 +248,9 @@ func (w *world) offer(h *hunt, p *party) {
 	merges := p.ringingFor(c) != nil && !p.habits.Has("takes-merged")
 	if l := p.ringingFor(c); l != nil && l.since == w.event.from && (merges || p.habits.Has("single") || p.refuses(c)) {
 		c.merged, w.raced = true, w.raced || h.goesOnWithout(l.ringing) || l.ringing.goesOnWithout(h)
+	}
+	if l := p.incoming(); l != nil && l.since == w.event.from && l.ringing.call != c && p.habits.Has("single") {
+		w.raced = true
 	}
 	switch {
 	case w.isBusy(UserOf(p.name)) && !c.isTransferor(UserOf(p.name)):

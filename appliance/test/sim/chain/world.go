@@ -26,7 +26,7 @@ type world struct {
 	doubtful []*party                 // whose calls the present action may have ended
 
 	hadFault bool
-	raced    bool          // who rings depends on the order of two branches that have reached a party at once, or on a failover
+	raced    bool          // who rings depends on the order of two branches or calls that have reached a party at once, or on a failover
 	event    span          // in which what is happening reaches the parties
 	settling time.Duration // that it needs beyond event
 }
