@@ -30,6 +30,8 @@ type branch struct {
 	timedOut   bool            // Timer C cancelled it
 	merged     bool            // see awaitTimerI
 	paused     bool            // by that
+	serial     uint64          // in the order in which the layer has made its branches
+	refusal    refusal         // see refusedTogether
 	lost       bool            // nothing can be sent to its peer
 	sought     time.Time       // until when its target is looked for; zero: it is not
 	reason     string          // the CANCEL's Reason
@@ -53,7 +55,8 @@ func (r *Request) newBranch(f *Forward, t *Target, index, breadth int) *branch {
 	if t.Leg {
 		via += ";" + legParam
 	}
-	b := &branch{req: r, forward: f, target: t, index: index, id: id, via: via, own: !proxied, ring: l.env.Now().Add(l.cfg.TimerC)}
+	l.serial++
+	b := &branch{req: r, forward: f, target: t, index: index, serial: l.serial, id: id, via: via, own: !proxied, ring: l.env.Now().Add(l.cfg.TimerC)}
 	countHop(m)
 	m.Set(sipmsg.MaxBreadth, strconv.Itoa(breadth))
 	m.Push(sipmsg.ViaHeader, b.via)

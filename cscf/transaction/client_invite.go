@@ -48,6 +48,7 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 		c.retry.clear()
 		to, _ := m.Value(sipmsg.To)
 		b.final, b.ack = m, b.hopRequest("ACK", to, "")
+		b.noteRefusal()
 		if b.tryAgain() || b.awaitTimerI() {
 			return
 		}
