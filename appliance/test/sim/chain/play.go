@@ -213,7 +213,11 @@ func (w *world) begin(a Action, took span) {
 			t.to = max(t.to, w.event.to)
 		}
 	}
+	earlier := len(w.misses)
 	w.apply(a)
+	if a.Fault != nil && a.removes() {
+		w.mayBeUnknown(a.Target, w.misses[earlier:])
+	}
 	if a.Fault != nil {
 		w.raced = w.raced || w.hasChangedPlan()
 		w.interrupt()

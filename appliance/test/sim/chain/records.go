@@ -115,6 +115,16 @@ func (w *world) noteMiss(c *call) {
 	}
 }
 
+// mayBeUnknown takes some misses of a removed user back. A successor routes those calls again, and
+// their callers are told that there is no such number.
+func (w *world) mayBeUnknown(user string, misses []miss) {
+	for _, m := range slices.Clone(misses) {
+		if m.user == user {
+			w.misses, m.record.missed = without(w.misses, m), false
+		}
+	}
+}
+
 // has allows for a record's rounding to milliseconds.
 func (s span) has(t, began time.Time) bool {
 	// A record has whole milliseconds, of a clock that may be nanoseconds behind.
