@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"time"
 
 	"bellwether/controller/fitness"
@@ -101,19 +102,22 @@ func (p *Process) ask(ctx context.Context, by func(*front) *link.Conn, method st
 func (p *Process) tryFronts(ctx context.Context, method string, attempt func(context.Context, *front) error) error {
 	pause := 20 * time.Millisecond
 	last := errNoFront
-	for try := 0; ; try++ {
+	tries := map[string]int{} // by node, since the order of the fronts changes
+	for {
 		if fronts := p.links.fronts(); len(fronts) > 0 {
+			f := slices.MinFunc(fronts, func(a, b *front) int { return tries[a.node] - tries[b.node] })
 			timeout := attemptWithin
 			if p.fitness.Report().SyncTime >= fitness.SlowSync { // a second attempt would queue behind the first
 				timeout = commitWithin
 			}
-			actx, cancel := context.WithTimeout(ctx, timeout)
-			err := attempt(actx, fronts[try%len(fronts)])
+			actx, cancel := p.links.attempt(ctx, f, timeout)
+			err := attempt(actx, f)
 			cancel()
 			if err == nil {
 				return nil
 			}
 			last = err
+			tries[f.node]++
 		}
 		select {
 		case <-ctx.Done():

@@ -72,6 +72,9 @@ type front struct {
 	still      bool         // it is the own one, and answers nothing: see watch
 	renewed    atomic.Int64 // when it last answered a request for a lease, on the lease clock
 	used       atomic.Bool  // SIP was sent to its node since the last report
+
+	running context.Context    // ends when it is next found to stand still
+	stall   context.CancelFunc // ends running; nil: no attempt has asked for that
 }
 
 // front returns the front of a node, or nil.

@@ -25,7 +25,7 @@ func (p *Process) askNode(ctx context.Context, node, service string, request []b
 	}
 	payload, err := rpc.Encode(rpc.NodeMsg{Node: node, Service: service, Request: request}), errNoFront
 	for _, f := range fronts[:min(len(fronts), nodeAttempts)] {
-		attempt, cancel := context.WithTimeout(ctx, attemptWithin)
+		attempt, cancel := p.links.attempt(ctx, f, attemptWithin)
 		reply, err = f.Call(attempt, rpc.Node, payload)
 		if cancel(); err == nil {
 			break

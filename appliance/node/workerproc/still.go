@@ -44,8 +44,28 @@ func (l *links) watch(ctx context.Context, f *front) {
 		if still := owed > stillAfter; still != f.still {
 			f.still, l.ownStill = still, still
 			l.refeed()
+			if still && f.stall != nil {
+				f.stall()
+				f.stall = nil
+			}
 		}
 		l.mu.Unlock()
+	}
+}
+
+// attempt bounds a request that another front can answer, too. It ends early when f is found
+// to stand still.
+func (l *links) attempt(ctx context.Context, f *front, timeout time.Duration) (context.Context, context.CancelFunc) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f.stall == nil {
+		f.running, f.stall = context.WithCancel(context.Background())
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	stop := context.AfterFunc(f.running, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
 	}
 }
 

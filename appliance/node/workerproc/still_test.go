@@ -1,11 +1,13 @@
 package workerproc
 
 import (
+	"context"
 	"maps"
 	"testing"
 	"time"
 
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/state"
 )
 
 func TestTheLeaderIsToldOfAnOwnFrontThatStandsStill(t *testing.T) {
@@ -74,6 +76,22 @@ func TestAStalledOwnFrontStaysStalledOnANewLink(t *testing.T) {
 		defer c.mu.Unlock()
 		if !c.renewed["n1"].FrontStill {
 			t.Error("the leader is told that the front runs")
+		}
+	})
+}
+
+func TestAProposalGoesToAnotherFrontWhenTheOwnOneStalls(t *testing.T) {
+	pairOf(t, func(t *testing.T, c *two) {
+		thaw := make(chan struct{})
+		defer close(thaw)
+		c.mu.Lock()
+		c.still = map[string]chan struct{}{"n1": thaw}
+		c.mu.Unlock()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := c.procs["n1"].propose(ctx, state.Command{Set: &state.Set{Name: state.TakeoversSetting}})
+		if err != nil {
+			t.Error(err)
 		}
 	})
 }
