@@ -13,6 +13,7 @@ import (
 // that are shown together belong together.
 type Picture struct {
 	Nodes     map[string]bool          // of which a process is linked, and the own one
+	Since     map[string]time.Time     // when the oldest link of each other node began
 	Certs     map[string]time.Time     // when the certificate of each linked node runs out
 	Processes map[string]uint64        // the instance of each node's worker process
 	Reports   map[string]rpc.LoadMsg   // of each worker process, by node
@@ -27,7 +28,7 @@ func (w *Hub) Picture() Picture {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := Picture{
-		Nodes: map[string]bool{w.cfg.Node: true}, Certs: map[string]time.Time{},
+		Nodes: map[string]bool{w.cfg.Node: true}, Since: map[string]time.Time{}, Certs: map[string]time.Time{},
 		Processes: map[string]uint64{}, Reports: map[string]rpc.LoadMsg{},
 		Loads: map[uint32]rpc.GroupLoad{}, Pairs: map[uint32]rpc.PairLoad{},
 	}
@@ -35,6 +36,9 @@ func (w *Hub) Picture() Picture {
 	for _, pr := range w.conns {
 		if pr.hello != nil {
 			s.Nodes[pr.node] = true
+			if since, ok := s.Since[pr.node]; pr.node != w.cfg.Node && (!ok || pr.since.Before(since)) {
+				s.Since[pr.node] = pr.since
+			}
 			if pr.cert.NotAfter.After(s.Certs[pr.node]) { // a connection keeps the one that it began with
 				s.Certs[pr.node] = pr.cert.NotAfter
 			}

@@ -36,6 +36,7 @@ type nodeEvents struct {
 	planned bool // the node was down for maintenance
 	crashed time.Time
 	falls   [3]time.Time // when it last went down, the latest first
+	rose    time.Time    // when it was first seen up after that
 
 	fitness fitness.Report
 	unfit   time.Time // its last time with a finding that counts as an incident
@@ -43,6 +44,19 @@ type nodeEvents struct {
 }
 
 func (n *nodeEvents) stopping() bool { return n.Stop != "" && !n.Back }
+
+// noteLinks takes whether the node is linked, and since when by its oldest link. It has gone down
+// when none of its links has lasted, even if they ended in turns, or between two observations.
+func (n *nodeEvents) noteLinks(linked bool, since, now time.Time) {
+	fell := n.Up && (!linked || since.After(n.rose))
+	if fell {
+		n.falls = [...]time.Time{now, n.falls[0], n.falls[1]}
+	}
+	if fell || !n.Up {
+		n.rose = now
+	}
+	n.Up = linked
+}
 
 // flaps reports whether a node keeps going down, as when neither of its processes runs for long.
 func (t *timeline) flaps(node string, now time.Time) bool {
@@ -133,10 +147,8 @@ func (mon *Monitor) observe(st *state.State, now time.Time) {
 		_, replicates := voting[node.Name]
 		t.note(node.Name, func(n *nodeEvents) {
 			r := seen.Reports[node.Name]
-			if n.Up && !seen.Nodes[node.Name] {
-				n.falls = [...]time.Time{now, n.falls[0], n.falls[1]}
-			}
-			n.Up, n.Started, n.fitness = seen.Nodes[node.Name], time.Time{}, reports[node.Name]
+			n.noteLinks(seen.Nodes[node.Name], seen.Since[node.Name], now)
+			n.Started, n.fitness = time.Time{}, reports[node.Name]
 			// A takeover, a recovery and a restore leave only one node in the Raft configuration.
 			n.Outdated = led && !n.Up && !replicates && node.Controller
 			n.Reports = n.Reports || node.Name == mon.cfg.Node
