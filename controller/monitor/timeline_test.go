@@ -9,7 +9,7 @@ func TestANodeFlapsWhenNoneOfItsLinksLasts(t *testing.T) {
 	start := time.Unix(1e9, 0)
 	// renewed returns the start of a link that is replaced every 2 s, in the given phase.
 	renewed := func(phase, at time.Duration) time.Time {
-		return start.Add((at+phase).Truncate(2*time.Second) - phase)
+		return start.Add((at + phase).Truncate(2*time.Second) - phase)
 	}
 	for name, c := range map[string]struct {
 		oldest func(at time.Duration) time.Time
