@@ -42,14 +42,18 @@ var faults = []struct {
 	}},
 }
 
-// untilMoved begins an operation, and returns when the address of n1 has moved.
+// untilMoved begins an operation, and returns when both other nodes know that the address of n1 has
+// moved. An earlier call could ring over the old connection, and so show no outage. Its response
+// would be lost, and linphonec 5.1 crashes when it then gets the INVITE again.
 func (s *site) untilMoved(t *testing.T, operation func() error) (wait func()) {
 	done := make(chan error, 1)
 	go func() { done <- operation() }()
-	eventually.True(t, soak.HangTimeout, "the address moves", func() bool {
-		status, err := s.Nodes[2].Admin.Status(t.Context())
-		return err == nil && cmp.Or(status.Nodes[0].Holder, "n1") != "n1"
-	})
+	for _, n := range s.Nodes[1:] {
+		eventually.True(t, soak.HangTimeout, "the address moves", func() bool {
+			status, err := n.Admin.Status(t.Context())
+			return err == nil && cmp.Or(status.Nodes[0].Holder, "n1") != "n1"
+		})
+	}
 	return func() { must(t, <-done) }
 }
 
