@@ -23,10 +23,11 @@ func isBanned(st *state.State, visitor netip.Addr) (banned bool) {
 
 // endBannedCalls looks at the calls when the bans have changed. Only report calls it.
 func (g *group) endBannedCalls(st *state.State) {
-	if g.bansOf != nil && st.SameBans(g.bansOf) {
+	before := g.bansOf
+	g.bansOf = st
+	if before != nil && st.SameBans(before) {
 		return
 	}
-	g.bansOf = st
 	for _, s := range g.node.allSessions(g) {
 		if isBanned(st, s.view().Address) {
 			s.post(func() { s.call.Terminate() })

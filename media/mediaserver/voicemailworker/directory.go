@@ -179,11 +179,15 @@ func (g *group) maintain() {
 		case <-time.After(pause):
 		}
 		st := g.env.State()
-		if holder, _ := st.VoicemailGroup(); holder.ID != g.env.Group.ID || !g.env.Serving() {
+		if holder, _ := st.VoicemailGroup(); holder.ID != g.env.Group.ID {
+			last = nil // an old state can take as much memory as the present one
 			continue
 		}
-		due := g.unpublished.Swap(false) || time.Since(audited) >= auditInterval || hasHolders(st) != hasHolders(last)
-		if !st.SameSubscribers(last) {
+		if !g.env.Serving() {
+			continue
+		}
+		due := g.unpublished.Swap(false) || time.Since(audited) >= auditInterval || last == nil || hasHolders(st) != hasHolders(last)
+		if last == nil || !st.SameSubscribers(last) {
 			g.lamps.RefreshShared()
 		}
 		last = st
