@@ -35,7 +35,7 @@ func TestAsteriskFirstPicture(t *testing.T) {
 	browsers := map[string]*browser{"Chromium": o.browser}
 	o.net.laptop.Do(t, func() { browsers["Firefox"] = startFirefox(t) })
 	browsers["Firefox"].site = o.browser.site // which may call
-	pace := time.Tick(7 * time.Second) // both are one visitor, who may start 10 calls a minute
+	pace := time.Tick(7 * time.Second)        // both are one visitor, who may start 10 calls a minute
 	for name, b := range browsers {
 		measured := 0
 		for call := 0; call < 20 && measured < 3; call++ {
