@@ -217,7 +217,7 @@ func (w *world) canTransfer(p *party, target string) bool {
 func (w *world) transfer(p *party, a Action) { w.transferTo(p.toHangUp(), a.Target) }
 
 func (w *world) transferTo(l *leg, target string) {
-	c := &call{caller: l.peer, target: target, transferor: l.party}
+	c := &call{caller: l.peer, target: target, transferor: l.party, wasHeld: l.held}
 	w.noteTransfer(l)
 	l.held = l.party != nil
 	if l.held && l.peer.party.habits.Has("pbx") {

@@ -27,6 +27,7 @@ type call struct {
 	name       string // that the caller had when it began
 	transferor *party // nil: none, or the menu
 	recall     bool   // it returns to the transferor
+	wasHeld    bool   // by the transferor, before the transfer
 	replaces   *leg   // of the transferor, with a phone that ignores Replaces
 	merged     bool   // two of its branches have reached a party at once
 	mayMiss180 bool   // the network has lost packets, and no RFC has a 180 repeated
@@ -200,7 +201,7 @@ func (w *world) advance(h *hunt) {
 	if h.step.ring > 0 {
 		h.timers = append(h.timers, w.after(h.step.ring, w.pace.Slack/2, func() { w.next(h, noAnswer) }))
 	}
-	for _, p := range w.parties {
+	for _, p := range slices.Concat(w.parties, w.staleContacts(h.number)) {
 		if h.step.phones && UserOf(p.name) == h.number && !p.removed {
 			h.pending++
 			w.offer(h, p)
@@ -249,8 +250,8 @@ func (w *world) offer(h *hunt, p *party) {
 	if l := p.ringingFor(c); l != nil && l.since == w.event.from && (merges || p.habits.Has("single") || p.refuses(c)) {
 		c.merged, w.raced = true, w.raced || h.goesOnWithout(l.ringing) || l.ringing.goesOnWithout(h)
 	}
-	if l := p.incoming(); l != nil && l.since == w.event.from && l.ringing.call != c && p.habits.Has("single") {
-		w.raced = true
+	if l := p.incoming(); l != nil && l.ringing.call != c && p.habits.Has("single") {
+		w.raced = w.raced || l.since == w.event.from || w.mayTimeOut(l.ringing)
 	}
 	switch {
 	case w.isBusy(UserOf(p.name)) && !c.isTransferor(UserOf(p.name)):
@@ -270,6 +271,12 @@ func (w *world) offer(h *hunt, p *party) {
 		l.remote, l.since = c.caller.user(), w.event.from
 		w.limitRinging(l)
 	}
+}
+
+// mayTimeOut reports whether a step may end within the present event, as while the menu speaks.
+func (w *world) mayTimeOut(h *hunt) bool {
+	due := func(t *timer) bool { return t.from < w.event.to && slices.Contains(w.timers, t) }
+	return h != nil && (slices.ContainsFunc(h.timers, due) || w.mayTimeOut(h.parent))
 }
 
 // limitRinging has a phone refuse a call that has rung for as long as its habit says.
@@ -426,7 +433,7 @@ func (w *world) fail(c *call) {
 	case l.peer != nil && l.peer.service == Menu:
 		w.repeatMenu(l.peer)
 	case l.peer != nil:
-		if p := l.peer.party; l.party.outside() && p != nil && p.habits.Has("holds-first") { // any other phone now sends a re-INVITE
+		if p := l.peer.party; l.party.outside() && p != nil && (c.wasHeld || p.habits.Has("holds-first")) { // any other phone now sends a re-INVITE
 			l.peer.failed = new(w.event)
 		}
 	case c.transferor != nil && l.party.outside() && !c.recall:

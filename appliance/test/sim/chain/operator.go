@@ -44,7 +44,7 @@ type holder struct {
 	mailbox bool
 }
 
-// formerPhone is one of a removed holder that is still on.
+// formerPhone is one of a removed holder.
 type formerPhone struct {
 	name   string
 	serial int
@@ -185,7 +185,11 @@ func (w *world) removeUser(a Action) {
 		w.event.to += releaseTime
 	}
 	for _, p := range phones {
-		if !p.removed && !p.unplugged {
+		switch {
+		case p.removed:
+		case p.unplugged:
+			w.off = append(w.off, formerPhone{p.name, h.serial})
+		default:
 			w.former[user] = append(w.former[user], formerPhone{p.name, h.serial})
 		}
 		p.removed = true

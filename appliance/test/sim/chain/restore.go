@@ -73,6 +73,17 @@ func (w *world) restore(user string) {
 	}
 }
 
+// staleContacts returns the phones that a restored user had unplugged before the removal. Their
+// registrations may not have expired.
+func (w *world) staleContacts(user string) (phones []*party) {
+	for _, p := range w.off {
+		if h := w.holders[user]; h != nil && h.serial == p.serial && UserOf(p.name) == user {
+			phones = append(phones, &party{name: p.name, habits: w.site[p.name], unplugged: true})
+		}
+	}
+	return phones
+}
+
 // restoreAll adds to a ring what it lacks. A cluster returns to the backup, but keeps the later mailboxes
 // of its users, and may lose its calls.
 func (w *world) restoreAll(Action) {

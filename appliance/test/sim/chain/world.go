@@ -20,6 +20,7 @@ type world struct {
 
 	directory
 	former   map[string][]formerPhone // by number
+	off      []formerPhone            // those that were unplugged when their users were removed
 	backup   *backup                  // the last one, or nil
 	serial   int                      // of the last new holder
 	arrived  []string                 // the numbers that the present action has given a holder

@@ -108,6 +108,9 @@ var groupNames = regexp.MustCompile(`^((Sales|\+\d+): )*`)
 // cutGroupName is what may be left of one.
 var cutGroupName = regexp.MustCompile(`^(S|Sa|Sal|Sale|Sales|\+\d*):?$`)
 
+// anonymousName is the display name of RFC 3323 §4.1.1.3, which says no more than the number.
+const anonymousName = "Anonymous"
+
 // fullFrame is the size from which a UDP datagram has no room for a further character, of up to four
 // bytes, in each of From and two asserted identities.
 const fullFrame = 1472 - 3*4
@@ -119,7 +122,7 @@ func (l *line) caller() string {
 	}
 	from, _ := l.incoming.request.From()
 	number, name := userPart(from.URI), groupNames.ReplaceAllString(from.Display, "")
-	if name == number || name == "Anonymous" {
+	if name == number || name == anonymousName {
 		name = ""
 	}
 	for asserted := range l.incoming.request.Elements(sipmsg.PAssertedIdentity) {
@@ -129,7 +132,7 @@ func (l *line) caller() string {
 	if size := len(l.incoming.request.Bytes()); l.habits.Has("tcp") || size <= fullFrame {
 		return strings.TrimSpace(number + " " + name)
 	}
-	if cutGroupName.MatchString(name) || strings.HasPrefix(number, name) {
+	if cutGroupName.MatchString(name) || strings.HasPrefix(number, name) || strings.HasPrefix(anonymousName, name) && number == "anonymous" {
 		name = ""
 	}
 	return number + " " + name + chain.Cut
