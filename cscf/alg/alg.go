@@ -109,7 +109,8 @@ type ALG struct {
 	onKey   atomic.Pointer[func(Key)]
 
 	gatewayHasAMR atomic.Bool
-	nats          natSources
+	nats          sources // whose REGISTER has shown a NAT
+	innerSDP      sources // whose last SDP has
 
 	mu      sync.Mutex
 	calls   map[string][]*leg // by Call-ID, with those that ended a moment ago

@@ -41,6 +41,27 @@ func TestWhichCallsAreRelayed(t *testing.T) {
 	}
 }
 
+func TestACalleeIsRelayedIfItsLastSDPHadAnInnerAddress(t *testing.T) {
+	for _, c := range []struct{ phone, caller string }{{"203.0.113.7", "192.0.2.9"}, {"10.0.0.2", "10.0.0.3"}} {
+		run(t, c.phone, func(w *world) {
+			w.caller, w.edge.NAT = core, false
+			w.edge.Flow.Remote = netip.AddrPortFrom(netip.MustParseAddr(c.phone), 5060)
+			offer, inner, own := sdpAt(c.caller, audio), sdpAt("192.168.1.2", audio), sdpAt(c.phone, audio)
+			call := func(callID, answer string) (relayed bool) {
+				w.callID = callID
+				relayed = w.pass(core, 0, "1 INVITE", offer) != offer
+				w.pass(access, 200, "1 INVITE", answer)
+				return relayed
+			}
+			w.equal(call("first", own), false)
+			w.pass(access, 0, "2 INVITE", inner) // the direct media of a PBX
+			w.equal(call("second", inner), false)
+			w.equal(call("third", own), true)
+			w.equal(call("fourth", own), false)
+		})
+	}
+}
+
 func TestOfferAndAnswer(t *testing.T) {
 	run(t, "ICE ends at the relay, and unknown lines pass", func(w *world) {
 		offer := w.pass(access, 0, "1 INVITE", near("a=ice-ufrag:x", audio, "a=rtcp:4005", "a=candidate:1", "a=x-new:1", "?"))

@@ -40,7 +40,9 @@ func (a *ALG) relays(m *sipmsg.Message, from Direction, e Edge) bool {
 	case !offered.IsValid() || peer.IsLoopback():
 		return false
 	case from == access:
-		return state.IsPrivate(offered) && (!state.IsPrivate(peer) || e.isPhone() && offered != peer && sameFamily(offered, peer))
+		return e.isInner(offered)
+	case a.innerSDP.has(e.Flow.Remote):
+		return true
 	}
 	// Some phones hide their NAT in REGISTER, but not in their answer, which comes too late.
 	// If the caller is relayed anyway, a second session is the safe choice.

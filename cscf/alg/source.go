@@ -21,6 +21,7 @@ import (
 func (a *ALG) Pass(l *transaction.Layer, m *sipmsg.Message, from Direction, e Edge) (refusal int) {
 	if from == access && !e.Transit {
 		private.SetSource(m, private.Source{})
+		a.noteSDP(m, e)
 	}
 	body, peer := m.Body(), e.Flow.Remote.Addr().Unmap()
 	refusal = a.pass(l, m, from, e)

@@ -100,7 +100,11 @@ func (t *table) register(reg registration, now time.Time, done func(error)) {
 			}
 		}
 		old := t.at(reg.id)
-		b.HiddenNAT = (reg.nat || old != nil && old.HiddenNAT && old.Flow.Remote == b.Flow.Remote) && !b.behindNAT()
+		if old != nil && old.HiddenNAT && old.Flow.Remote.Addr() == b.Flow.Remote.Addr() {
+			reg.nat = true
+			t.c.alg.NoteNAT(b.Flow.Remote) // if the port is new, the phone's next contact has it
+		}
+		b.HiddenNAT = reg.nat && !b.behindNAT()
 		switch {
 		case t.bindings[reg.id].order.outdates(reg.order, true):
 			last = old // the 200 waits until the newer binding is durable

@@ -102,6 +102,7 @@ func (s *chainStage) restoreCluster() error {
 	err := errors.Join(s.welcomeBack(chain.Users...), s.plugIn(watcher))
 	for _, name := range s.site.Phones() {
 		if a := s.agents[name]; a != nil && !a.IsClosed() {
+			a.ForgetNAT() // the manual has the operator restart it
 			a.RegisterAnew()
 			err = errors.Join(err, s.awaitRegistration(name))
 		}

@@ -45,6 +45,17 @@ func (n *Network) Exempt(inside netip.Addr, destinations ...netip.Addr) {
 	n.natOf(inside).exempt = destinations
 }
 
+// Rebind has the router of an address forget its mappings, and choose other ports.
+func (n *Network) Rebind(inside netip.Addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r, used := n.natOf(inside), map[netip.AddrPort]uint16{}
+	for _, port := range r.ports {
+		used[netip.AddrPortFrom(r.outer, port)] = port
+	}
+	r.ports, r.mappings = used, map[natFlow]netip.AddrPort{}
+}
+
 // natOf returns the router that an address is behind, or nil.
 func (n *Network) natOf(a netip.Addr) *nat {
 	return n.findNAT(func(r *nat) bool { return r.inside.Contains(a) })

@@ -44,6 +44,15 @@ func (a *Agent) RegisterAnew() {
 	a.Register()
 }
 
+// ForgetNAT has the phone write its own address again, as after a restart.
+func (a *Agent) ForgetNAT() {
+	a.locked(func() {
+		if !a.habits.Has("tcp") { // a new connection does that
+			a.addr = netip.AddrPortFrom(a.cfg.Local, sipPort)
+		}
+	})
+}
+
 // IsClosed reports whether the phone is off.
 func (a *Agent) IsClosed() bool {
 	a.mu.Lock()
