@@ -62,6 +62,7 @@ func Over(at string, dial func(context.Context) (net.Conn, error)) *Client {
 			DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
 			DisableCompression: true,
 			MaxIdleConns:       2,
+			IdleConnTimeout:    30 * time.Second, // before the node closes it, which a request could cross
 		}},
 	}
 }

@@ -1,0 +1,38 @@
+package api
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"testing"
+	"time"
+
+	"bellwether/packaging/virtualtime"
+)
+
+// A node closes a connection that is idle for a minute, and a change that crosses that is not repeated.
+func TestAClientClosesAnIdleConnectionBeforeTheNode(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		defer func() { _ = far.Close() }()
+		closed := make(chan error, 1)
+		go func() {
+			requests := bufio.NewReader(far)
+			_, _ = http.ReadRequest(requests)
+			_, _ = io.WriteString(far, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
+			_, err := requests.ReadByte()
+			closed <- err
+		}()
+		c := Over("a pipe", func(context.Context) (net.Conn, error) { return near, nil })
+		if _, err := c.Access(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case <-closed:
+		case <-time.After(50 * time.Second):
+			t.Error("the connection is still open")
+		}
+	})
+}
