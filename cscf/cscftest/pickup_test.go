@@ -69,6 +69,18 @@ func TestPickup(t *testing.T) {
 		_, call := k.replaces(t, "*8")
 		k.goesToCarol(t, call)
 	}, state.MMTel{IMPI: "bob", ForwardNoAnswer: "dave"}.Put(), state.MMTel{IMPI: "carol", DoNotDisturb: true}.Put())
+	whileBobRings(t, "the code's call lasts until the phone has the INVITE that replaces it", func(t *testing.T, k ringingCall) {
+		_, call := k.replaces(t, "*8")
+		k.Sleep(5 * time.Second)
+		for m, more := k.carol.Take(); more; m, more = k.carol.Take() {
+			if m.Status() >= 300 {
+				t.Errorf("the code has got %d", m.Status())
+			}
+		}
+		k.carol.Answer(call, 180)
+		k.Sleep(2 * time.Second)
+		k.carol.Expect(487, "INVITE")
+	})
 	whileBobRings(t, "a phone without Replaces rings, also through a failover", func(t *testing.T, k ringingCall) {
 		isRefused(k.carol, k.carol.Call("INVITE", "sip:*8@ims.test"), 487)
 		k.Sleep(300 * time.Millisecond)

@@ -65,6 +65,7 @@ func (p *PN) answerPickup(o pickup.Order) (found []pickup.Ringing, _ error) {
 			continue
 		}
 		r := pickup.Ringing{CallID: h.CallID, User: strings.TrimPrefix(h.User, "sip:"), Since: h.Started}
+		r.Unanswered = r.CallID == o.Invited && j.r.LegUnanswered()
 		if o.Selects(r, h.From) && (o.CallID == "" || len(found) == 0 && p.forkToPicker(j, o, phone.URI, flow)) {
 			found = append(found, r)
 		}

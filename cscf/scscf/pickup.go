@@ -57,6 +57,7 @@ func (c *CSCF) askRinging(o pickup.Order) (all []pickup.Ringing) {
 
 func (c *CSCF) respondPickup(_ context.Context, o pickup.Order) (found []pickup.Ringing, _ error) {
 	for k, ringing := range c.dialogs.ringing(o) {
+		ringing.Unanswered = ringing.CallID == o.Invited && c.withRinging(k, o.Invited, (*transaction.Request).LegUnanswered)
 		if o.CallID == "" || len(found) == 0 && c.forkToPicker(k, o) {
 			found = append(found, ringing)
 		}
@@ -79,25 +80,30 @@ func (t *dialogTable) ringing(o pickup.Order) map[hash]pickup.Ringing {
 // forkToPicker adds the picker to the phones that the set k rings. It blocks. After a failover an
 // order can come twice.
 func (c *CSCF) forkToPicker(k hash, o pickup.Order) bool {
-	forked := make(chan bool, 1)
-	c.cfg.Do(o.CallID, func(l *transaction.Layer, err error) {
+	return c.withRinging(k, o.CallID, func(r *transaction.Request) bool {
+		uri := string(o.Phone)
+		if _, sealed := cutTarget(uri); r.Message.Secure() { // a tel URI cannot ask for TLS
+			uri = withTarget(c.sipURI(o.Picker), sealed)
+		}
+		return c.pickerOf(r.PendingLeg()) == o.Picker || r.ForkLeg(c.spiral(o.Invite(r.Message, uri), o.Picker, false))
+	})
+}
+
+// withRinging calls fn for the INVITEs that ring the phones of the set k, until it reports true. It blocks.
+func (c *CSCF) withRinging(k hash, callID string, fn func(*transaction.Request) bool) bool {
+	result := make(chan bool, 1)
+	c.cfg.Do(callID, func(l *transaction.Layer, err error) {
 		ok := false
 		if err == nil {
 			l.Each(func(r *transaction.Request) bool {
-				if c.ringsPhones(r, k) {
-					uri := string(o.Phone)
-					if _, sealed := cutTarget(uri); r.Message.Secure() { // a tel URI cannot ask for TLS
-						uri = withTarget(c.sipURI(o.Picker), sealed)
-					}
-					ok = c.pickerOf(r.PendingLeg()) == o.Picker || r.ForkLeg(c.spiral(o.Invite(r.Message, uri), o.Picker, false))
-				}
+				ok = c.ringsPhones(r, k) && fn(r)
 				return !ok
 			})
 		}
-		forked <- ok
+		result <- ok
 	})
 	select {
-	case ok := <-forked:
+	case ok := <-result:
 		return ok
 	case <-time.After(pickupTimeout):
 		return false

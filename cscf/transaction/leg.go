@@ -43,6 +43,11 @@ func (r *Request) PendingLeg() *sipmsg.Message {
 	return r.live[i].target.Message
 }
 
+// LegUnanswered reports whether the branch of ForkLeg is pending, and has had no response but 100.
+func (r *Request) LegUnanswered() bool {
+	return slices.ContainsFunc(r.live, func(b *branch) bool { return b.isLeg() && !b.alerted })
+}
+
 func (b *branch) isLeg() bool { return strings.HasSuffix(b.via, legParam) }
 
 // counts reports whether the refusal of a branch that has ended takes part in the decision.

@@ -51,6 +51,7 @@ type Order struct {
 	Phone    []byte   `json:"phone"`  // the picker's, as the proxy names it
 	CallID   string   `json:"call_id,omitempty"`
 	Replaces string   `json:"replaces,omitempty"`
+	Invited  string   `json:"invited,omitempty"` // the Call-ID for which to report Unanswered
 }
 
 // Ringing is a call that an Order has found, or picked up.
@@ -58,6 +59,8 @@ type Ringing struct {
 	CallID string    `json:"call_id"`
 	User   string    `json:"user"`
 	Since  time.Time `json:"since"`
+	// Unanswered: the picker's phone has not responded to its INVITE, which may still be on its way.
+	Unanswered bool `json:"unanswered,omitempty"`
 }
 
 // Selects reports whether an order means a call from an identity.
@@ -168,7 +171,23 @@ func (p pickup) replace(o Order) {
 				p.r.Reply(486, "Already Picked Up", nil)
 				return
 			}
-			p.after(replaceTimeout, func() { p.ring(o) })
+			p.awaitReplacement(o)
+		})
+	})
+}
+
+// awaitReplacement keeps the code's call while an INVITE that names it may still arrive, as after
+// a lost connection. The phone would refuse that one with 481.
+func (p pickup) awaitReplacement(o Order) {
+	question := o
+	question.CallID, question.Invited = "", o.CallID
+	p.after(replaceTimeout, func() {
+		p.order(question, func(found []Ringing) {
+			if slices.ContainsFunc(found, func(call Ringing) bool { return call.Unanswered }) {
+				p.awaitReplacement(o)
+			} else {
+				p.ring(o)
+			}
 		})
 	})
 }
