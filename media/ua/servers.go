@@ -104,6 +104,7 @@ type layers struct {
 func (u *UA) newLayers(config *tls.Config) layers {
 	quiet := slog.New(slog.DiscardHandler) // sipgo logs whole messages, with their credentials
 	transport := sip.NewTransportLayer(net.DefaultResolver, sip.NewParser(), config, sip.WithTransportLayerLogger(quiet))
+	transport.OnMessage(u.arrivals.read) // before the transaction layer gets it
 	transactions := sip.NewTransactionLayer(transport,
 		sip.WithTransactionLayerLogger(quiet), sip.WithTransactionLayerUnhandledResponseHandler(func(*sip.Response) {}))
 	transactions.OnRequest(u.receive)

@@ -5,10 +5,11 @@
 // a handler has passed sipmsg's checks.
 //
 // Invariants: Send and Respond do not block; the messages of one Call-ID leave in
-// order; every request but an ACK gets a final response, if only a 408 or 503.
+// order, and the requests of a dialog arrive so; every request but an ACK gets a final
+// response, if only a 408 or 503.
 //
 // Failure modes: there is no TLS listener, so a peer must use the connection that
-// the user agent opened. Received requests may overtake each other.
+// the user agent opened.
 package ua
 
 import (
@@ -79,6 +80,7 @@ type UA struct {
 
 	cfg           atomic.Pointer[Config]
 	servers       locate.Cache
+	arrivals      *arrivals
 	after         func(time.Duration, func()) *time.Timer
 	ctx           context.Context
 	cancelTimeout time.Duration
@@ -129,7 +131,7 @@ func Listen(cfg Config) (*UA, error) {
 	u := &UA{
 		ctx: ctx, cancelTimeout: transactionTimeout, last: map[string]chan struct{}{}, invites: map[string]*outgoing{},
 		sources: map[netip.AddrPort]bool{}, peers: map[netip.Addr]bool{}, subscribers: map[string]*subscriber{},
-		reregister: make(chan struct{}, 1), registerNow: make(chan struct{}, 1),
+		reregister: make(chan struct{}, 1), registerNow: make(chan struct{}, 1), arrivals: newArrivals(),
 	}
 	u.cfg.Store(&cfg)
 	u.servers.DNS, u.after, u.layers = cfg.DNS, time.AfterFunc, u.newLayers(nil)
@@ -385,6 +387,8 @@ func (u *UA) collect(request *sipmsg.Message, tx *sip.ClientTx, respond func(dia
 
 func (u *UA) receive(request *sip.Request, tx *sip.ServerTx) {
 	defer u.closeLate()
+	endTurn := u.arrivals.await(request)
+	defer endTurn()
 	raw := []byte(request.String())
 	source, _ := netip.ParseAddrPort(request.Source())
 	u.trace(raw, request.Transport(), source, false)
