@@ -17,13 +17,13 @@ func TestAClientClosesAnIdleConnectionBeforeTheNode(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
-		closed := make(chan error, 1)
+		closed := make(chan struct{})
 		go func() {
+			defer close(closed)
 			requests := bufio.NewReader(far)
 			_, _ = http.ReadRequest(requests)
 			_, _ = io.WriteString(far, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
-			_, err := requests.ReadByte()
-			closed <- err
+			_, _ = requests.ReadByte() // until the client closes
 		}()
 		c := Over("a pipe", func(context.Context) (net.Conn, error) { return near, nil })
 		if _, err := c.Access(t.Context()); err != nil {
