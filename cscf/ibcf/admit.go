@@ -32,7 +32,7 @@ func (b *IBCF) invite(r *transaction.Request) {
 		}
 	}
 	c := &call{ID: id, CallID: strings.Clone(m.CallID())}
-	in := c.add(callersLeg(r))
+	in := c.add(b.callersLeg(r))
 	switch {
 	case r.Recovered(): // without its call
 		r.Reply(500, "", nil)
@@ -49,7 +49,7 @@ func (b *IBCF) invite(r *transaction.Request) {
 }
 
 // callersLeg is the leg that an initial INVITE begins.
-func callersLeg(r *transaction.Request) leg {
+func (b *IBCF) callersLeg(r *transaction.Request) leg {
 	m := r.Message
 	from, to := firstAddress(m, sipmsg.From), firstAddress(m, sipmsg.To)
 	in := leg{Dialog: dialog.Dialog{
@@ -57,7 +57,7 @@ func callersLeg(r *transaction.Request) leg {
 		CallID: strings.Clone(m.CallID()), Routes: dialog.RecordedRoutes(m),
 	}}
 	if r.From.Group != 0 {
-		in.Party = partyOf(m)
+		in.Party = b.callerOf(m)
 	}
 	in.refreshTarget(m)
 	in.receiveInvite(r)

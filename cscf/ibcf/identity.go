@@ -31,6 +31,16 @@ func partyOf(m *sipmsg.Message) party {
 	return party{Identity: strings.Clone(u.AOR())}
 }
 
+// callerOf returns the party of an initial INVITE from the core. In a diverted call from a ring,
+// only the leg names a caller who withholds the identity.
+func (b *IBCF) callerOf(m *sipmsg.Message) party {
+	p, user := partyOf(m), private.LegOf(m).Withheld
+	if p == (party{}) && user != "" {
+		p.Identity = dialplan.Identity(b.env.State(), b.cfg.Home.Domain, user)
+	}
+	return p
+}
+
 func servedUser(m *sipmsg.Message) string { return firstAddress(m, sipmsg.PServedUser).URI }
 
 func isMediaServer(identity string) bool {

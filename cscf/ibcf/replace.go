@@ -16,7 +16,7 @@ type replacement struct{ Old, New, Outside int } // indexes of legs
 
 // replace takes the initial INVITE of a joined dialog, in the shard of the Call-ID home.
 func (b *IBCF) replace(r *transaction.Request, home string) {
-	in := callersLeg(r)
+	in := b.callersLeg(r)
 	replaces, _ := ua.ReplacesOf(r.Message)
 	for _, c := range b.calls.withCallID(home) {
 		if known := c.find(in.LocalTag, in.RemoteTag); known != nil {
