@@ -61,7 +61,7 @@ func (a *ALG) EndMusic(callID string) {
 	}
 }
 
-// MissedBye takes a caller's BYE that stands for one that has not passed this proxy. It concerns no trunk.
+// MissedBye takes a BYE of either party that may not have passed this proxy's edges. It concerns no trunk.
 func (a *ALG) MissedBye(bye *sipmsg.Message) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -70,7 +70,7 @@ func (a *ALG) MissedBye(bye *sipmsg.Message) {
 		case g.Trunk != "":
 		case g.CallerTag == bye.FromTag():
 			a.bye(g, bye.ToTag(), bye, core)
-		case g.HoldOnly && g.CallerTag == bye.ToTag():
+		case g.CallerTag == bye.ToTag():
 			a.bye(g, bye.FromTag(), bye, core)
 		}
 	}

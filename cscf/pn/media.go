@@ -215,6 +215,9 @@ func (p *PN) mediaUpstream(j *job, resp *sipmsg.Message) {
 	if e := j.media.sender; e != nil {
 		p.alg.Pass(p.layer, resp, alg.FromCore, *e)
 	}
+	if j.r.Message.Method() == "BYE" && resp.Status()/100 == 2 { // it may have come by another PN than the INVITE went
+		p.alg.MissedBye(j.r.Message)
+	}
 	if transport.IsPhone(j.r.From) {
 		private.Strip(resp, private.Nothing)
 	}
