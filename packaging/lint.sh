@@ -4,7 +4,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 release=87528a0
-version=v2.15.0
+version=v2.16.0
 go=${GO:-go}
 
 if ! git cat-file -e "$release^{commit}" 2>/dev/null; then

@@ -55,6 +55,7 @@ func TestOrdinaryVariantsOfAFileMeanTheSame(t *testing.T) {
 		"keywords in capitals":       edited("warn", "WARNING", "json", "JSON", "built-in", "Built-In", "local", "Local"),
 		"a fully qualified domain":   edited("example.test", "example.test."),
 		"sections without keys":      blockStyle + "metrics:\n  # listen: 127.0.0.1:9091\nflood: ~\nworkers:\ncdr:\n",
+		"a comment after a quote":    edited("json", `"json"# or text`),
 		"a code fence":               "```yaml\n" + blockStyle + "```\n",
 		"a final document marker":    "---\n" + blockStyle + "---\n",
 		"no-break spaces":            edited(" ", "\u00a0"),

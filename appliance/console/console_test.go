@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/charmbracelet/x/vt"
+	"charm.land/cvt"
 	"go.uber.org/goleak"
 	"golang.org/x/crypto/ssh"
 
@@ -248,7 +248,7 @@ func TestTheScreensFollowTheWindowAndLeaveTheTerminalAsItWas(t *testing.T) {
 		t.Fatal(err)
 	}
 	for end := time.Now().Add(patience); ; <-time.After(5 * time.Millisecond) {
-		terminal := vt.NewEmulator(200, 50)
+		terminal := cvt.NewEmulator(200, 50)
 		_, shown, _ := strings.Cut(s.screen.String(), "\x1b[2J") // what comes before asks the terminal questions
 		_, _ = terminal.WriteString(shown)
 		if lines := strings.Split(terminal.String(), "\n"); len(lines) == 50 && strings.Contains(lines[49], "q quit") {

@@ -22,7 +22,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pion/dtls/v3"
+	"github.com/pion/dtls/v4"
+	"github.com/pion/dtls/v4/pkg/protocol"
 	"github.com/pion/srtp/v3"
 
 	"bellwether/media/stream/secure"
@@ -130,11 +131,13 @@ func (t *Transport) newDTLS(c *recordConn, peer fingerprint, active bool) (*dtls
 	certificate, verify := dtls.WithCertificates(t.certificate), dtls.WithVerifyPeerCertificate(peer.verify)
 	profiles := dtls.WithSRTPProtectionProfiles(
 		dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AEAD_AES_256_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80)
+	// In DTLS 1.3 a peer may update its keys and wait for an ACK, but nothing reads the association after the handshake.
+	version := dtls.WithMaxVersion(protocol.Version1_2)
 	if active {
-		return dtls.ClientWithOptions(c, c.LocalAddr(), certificate, verify, profiles,
+		return dtls.Client(c, c.LocalAddr(), certificate, verify, profiles, version,
 			dtls.WithInsecureSkipVerify(true)) // the fingerprint replaces a chain of trust
 	}
-	return dtls.ServerWithOptions(c, c.LocalAddr(), certificate, verify, profiles,
+	return dtls.Server(c, c.LocalAddr(), certificate, verify, profiles, version,
 		dtls.WithClientAuth(dtls.RequireAnyClientCert),
 		dtls.WithInsecureSkipVerifyHello(true)) // ICE has verified the address
 }

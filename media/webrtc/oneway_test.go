@@ -3,7 +3,7 @@ package webrtc
 import (
 	"testing"
 
-	"github.com/pion/dtls/v3"
+	"github.com/pion/dtls/v4"
 )
 
 // Firefox nominates in every check, and repeats the checks of a pair on which nothing reaches it.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	tea "charm.land/bubbletea/v2"
-	"github.com/charmbracelet/x/vt"
+	"charm.land/cvt"
 
 	"bellwether/controller/admin"
 	"bellwether/controller/admin/admintest"
@@ -106,14 +106,14 @@ func TestNoColoursWhereNoneAreWanted(t *testing.T) {
 type screen struct {
 	*tea.Program
 	t     *testing.T
-	shown *vt.SafeEmulator
+	shown *cvt.SafeEmulator
 	end   func()
 	ended chan error
 }
 
 func run(t *testing.T, node *api.Client) screen {
 	ctx, cancel := context.WithCancel(t.Context())
-	s := screen{t: t, shown: vt.NewSafeEmulator(80, 24), end: cancel, ended: make(chan error)}
+	s := screen{t: t, shown: cvt.NewSafeEmulator(80, 24), end: cancel, ended: make(chan error)}
 	env := []string{"TERM=xterm-256color", "LANG=C.UTF-8"}
 	s.Program = tea.NewProgram(New(ctx, Config{Client: node, Env: env}),
 		append(Options(ctx, env), tea.WithInput(nil), tea.WithOutput(newlines{s.shown}), tea.WithWindowSize(80, 24))...)

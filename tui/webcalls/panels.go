@@ -133,11 +133,11 @@ func describeCall(c *view.Context, call api.WebCall) (left, right []view.Propert
 		state.Text += fmt.Sprint(", position ", call.Position)
 	}
 	return []view.Property{
-			{Label: "State", Value: state}, view.Prop("Agent", call.Agent), view.Prop("Group", call.Group), view.Prop("Subject", call.Subject),
-			view.Prop("Started", draw.Span(c.Now.Sub(call.Started))+" ago"),
-		}, slices.Concat(
-			audio(call.LossPercent, call.JitterMS, call.MOS), audioFault(call),
-			[]view.Property{view.Prop("Codec", call.Codec), view.Prop("Proxy", call.Worker), view.Prop("Call-ID", call.CallID)})
+		{Label: "State", Value: state}, view.Prop("Agent", call.Agent), view.Prop("Group", call.Group), view.Prop("Subject", call.Subject),
+		view.Prop("Started", draw.Span(c.Now.Sub(call.Started))+" ago"),
+	}, slices.Concat(
+		audio(call.LossPercent, call.JitterMS, call.MOS), audioFault(call),
+		[]view.Property{view.Prop("Codec", call.Codec), view.Prop("Proxy", call.Worker), view.Prop("Call-ID", call.CallID)})
 }
 
 func audio(lossPercent, jitterMS, mos float64) []view.Property {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/charmbracelet/x/vt"
+	"charm.land/cvt"
 
 	"bellwether/appliance/cli/ptytest"
 	"bellwether/controller/consensus"
@@ -97,7 +97,7 @@ type terminal struct {
 	b      *testing.B
 	keys   io.Writer
 	output chan chunk
-	screen *vt.Emulator
+	screen *cvt.Emulator
 }
 
 // chunk is output with its time of arrival, so that the emulator's own time is not measured.
@@ -112,7 +112,7 @@ func startTerminal(b *testing.B, cmd *exec.Cmd) *terminal {
 	ptytest.Resize(b, tty, columns, lines)
 	cmd.Env = append(os.Environ(), "TERM=xterm-256color", "LANG=C.UTF-8")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
-	t := &terminal{b, user, make(chan chunk, 1024), vt.NewEmulator(columns, lines)}
+	t := &terminal{b, user, make(chan chunk, 1024), cvt.NewEmulator(columns, lines)}
 	if err := cmd.Start(); err != nil {
 		b.Fatal(err)
 	}

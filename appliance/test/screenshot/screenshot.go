@@ -13,9 +13,9 @@ import (
 	"strconv"
 	"strings"
 
+	"charm.land/cvt"
 	uv "github.com/charmbracelet/ultraviolet"
 	"github.com/charmbracelet/x/ansi"
-	"github.com/charmbracelet/x/vt"
 )
 
 // Theme is the palette of a terminal.
@@ -56,7 +56,7 @@ func SVG(text string, theme Theme) string {
 	for _, l := range lines {
 		w = max(w, ansi.StringWidth(l))
 	}
-	term := vt.NewEmulator(w, len(lines))
+	term := cvt.NewEmulator(w, len(lines))
 	_, _ = term.WriteString(strings.Join(lines, "\r\n")) // fails only after Close
 	var out strings.Builder
 	fmt.Fprintf(&out, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" font-size="13.2" `+

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/nyaruka/phonenumbers"
+	"github.com/nyaruka/phonenumbers/v2"
 
 	"bellwether/controller/state"
 )
@@ -16,7 +16,7 @@ func TestEveryRegionReadsEachFormatFromEachTrunk(t *testing.T) {
 	for region := range phonenumbers.GetSupportedRegions() {
 		c, empty := countryByRegion(region), cluster(t, region)
 		for kind := phonenumbers.FIXED_LINE; kind < phonenumbers.UNKNOWN; kind++ {
-			n := phonenumbers.GetExampleNumberForType(region, kind)
+			n := phonenumbers.GetExampleNumberForTypeInRegion(region, kind)
 			if n == nil {
 				continue
 			}

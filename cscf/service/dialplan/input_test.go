@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nyaruka/phonenumbers"
+	"github.com/nyaruka/phonenumbers/v2"
 
 	"bellwether/controller/state"
 )
@@ -31,7 +31,7 @@ func TestEveryCountryDialsItsExampleNumbers(t *testing.T) {
 	for region := range countries() {
 		st := cluster(t, region, world)
 		for _, kind := range []phonenumbers.PhoneNumberType{phonenumbers.FIXED_LINE, phonenumbers.MOBILE} {
-			n := phonenumbers.GetExampleNumberForType(region, kind)
+			n := phonenumbers.GetExampleNumberForTypeInRegion(region, kind)
 			if n == nil {
 				continue
 			}

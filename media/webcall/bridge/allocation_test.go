@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/pion/dtls/v3"
+	"github.com/pion/dtls/v4"
 
 	"bellwether/media/stream"
 	"bellwether/media/stream/udp"

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pion/dtls/v3"
-	"github.com/pion/dtls/v3/pkg/crypto/selfsign"
+	"github.com/pion/dtls/v4"
+	"github.com/pion/dtls/v4/pkg/crypto/selfsign"
 	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
 	"github.com/pion/srtp/v3"
@@ -105,9 +105,9 @@ func (p *Peer) Handshake(profile dtls.SRTPProtectionProfile) error {
 	var conn *dtls.Conn
 	var err error
 	if p.Passive {
-		conn, err = dtls.ServerWithOptions(lent, p.Conn.RemoteAddr(), certificate, profiles, dtls.WithClientAuth(dtls.RequireAnyClientCert))
+		conn, err = dtls.Server(lent, p.Conn.RemoteAddr(), certificate, profiles, dtls.WithClientAuth(dtls.RequireAnyClientCert))
 	} else {
-		conn, err = dtls.ClientWithOptions(lent, p.Conn.RemoteAddr(), certificate, profiles, dtls.WithInsecureSkipVerify(true))
+		conn, err = dtls.Client(lent, p.Conn.RemoteAddr(), certificate, profiles, dtls.WithInsecureSkipVerify(true))
 	}
 	p.must(err)
 	defer func() {
