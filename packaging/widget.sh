@@ -17,7 +17,12 @@ build | lint | axe | jssip | bundle) ;;
 	;;
 esac
 
-packaging/deps.sh node:nodejs npm:npm
+# Debian's Node.js is too old, so deps.sh cannot install it.
+needed=$(sed -n 's/.*"node": ">=\([0-9]*\)".*/\1/p' "$widget/package.json")
+if ! [ "$(node -p 'parseInt(process.versions.node)' 2>/dev/null || echo 0)" -ge "$needed" ]; then
+	echo "widget: install Node.js $needed or later, with npm, from https://nodejs.org/, then run this again" >&2
+	exit 1
+fi
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/bellwether
 tools=$cache/widget-$(cat "$widget/package.json" "$widget/package-lock.json" | sha256sum | cut -c 1-16)
@@ -67,7 +72,7 @@ echo "lint: tsc, ESLint and unit tests of the widget"
 tsc --noEmit
 # Sites get api.ts as widget.d.ts, so it must be valid as that, and by itself.
 cp src/api.ts widget.d.ts
-tsc --noEmit --strict --skipDefaultLibCheck --lib es2020,dom --typeRoots none widget.d.ts
+tsc --ignoreConfig --noEmit --strict --skipDefaultLibCheck --lib es2020,dom --typeRoots none widget.d.ts
 eslint --max-warnings 0 src
 esbuild src/*.test.ts --bundle --platform=node --format=esm --log-level=warning --outdir=tests
 if ! node --test tests/*.test.js >tests.log 2>&1; then

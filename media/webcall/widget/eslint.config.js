@@ -1,6 +1,7 @@
+import { defineConfig } from "eslint/config";
 import tseslint from "typescript-eslint";
 
-export default tseslint.config(tseslint.configs.recommendedTypeChecked, {
+export default defineConfig(tseslint.configs.recommendedTypeChecked, {
   languageOptions: { parserOptions: { projectService: true } },
   rules: {
     eqeqeq: "error",
