@@ -200,6 +200,10 @@ func (w *world) removeUser(a Action) {
 	}
 	for _, h := range own { // it is cancelled, with whatever the user's services have it ring
 		w.raced = w.raced || h.call.merged // the branch that has won may be this one
+		// The calls go on in any order, so one may reach the other's caller before or after its only line is free.
+		if caller := h.call.caller.party; len(own) > 1 && caller != nil && caller.habits.Has("single") {
+			w.raced = true
+		}
 		if h.steps = nil; !h.over {
 			w.next(h, unreachable)
 		}
