@@ -3,9 +3,8 @@ package ha
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // A server whose disk fails tells nobody, since what only it knows is gone when
@@ -37,7 +36,7 @@ func TestAServerWhoseDiskFails(t *testing.T) {
 		{"no standby is in sync", false, false, false, broken, 0, 100 * time.Millisecond},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := couple(t)
 				w.awaitSync(1, 2)
 				a, b := w.nodes["a"].r, w.nodes["b"].r

@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 var (
@@ -106,7 +105,7 @@ func (w *world) verify(when string, r *Replicated, group uint32, l *ledger, vola
 func TestPromisesOutliveEveryFault(t *testing.T) {
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
 		t.Run(fmt.Sprintf("seed %d", s), func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) { ordeal(t, s) })
+			synctest.Test(t, func(t *testing.T) { ordeal(t, s) })
 		})
 		if t.Failed() {
 			t.Fatalf("seed %d failed: go test ./ha -run TestPromisesOutliveEveryFault -seed %d -seeds 1", s, s)

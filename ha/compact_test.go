@@ -13,8 +13,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // churn overwrites one key until the journal has compacted n times.
@@ -136,7 +134,7 @@ func TestFailedCompactionLeavesTheJournalWorking(t *testing.T) {
 
 // A disk without room for a snapshot does not fail the journal, which needs what
 // is free: the compaction comes when there is room.
-func TestACompactionDoesNotFillTheDisk(t *testing.T) { virtualtime.Test(t, compactsWhenThereIsRoom) }
+func TestACompactionDoesNotFillTheDisk(t *testing.T) { synctest.Test(t, compactsWhenThereIsRoom) }
 
 func compactsWhenThereIsRoom(t *testing.T) {
 	d := newFakeDisk()

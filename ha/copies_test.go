@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/ha/pair"
-	"bellwether/packaging/virtualtime"
 )
 
 // stop is an orderly shutdown.
@@ -86,7 +86,7 @@ func TestAWorseCopyNeverWins(t *testing.T) {
 		for _, victim := range []string{"a", "b"} {
 			for _, variant := range []string{"in sync", "in sync, no watermark", "out of sync", "out of sync, no watermark"} {
 				t.Run(fmt.Sprintf("%s on %s, %s", fault, victim, variant), func(t *testing.T) {
-					virtualtime.Test(t, func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
 						w, older, want := stoppedPair(t, 0)
 						n, marked := w.nodes[victim], !strings.Contains(variant, "no watermark")
 						if spoil(n.disk, older[victim]); !marked {
@@ -126,7 +126,7 @@ func TestABetterCopyThatComesLateIsMerged(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w, older, _ := stoppedPair(t, 1000)
 				n := w.nodes[tt.worse]
 				if n.disk = older[tt.worse]; tt.worse == "b" {
@@ -165,7 +165,7 @@ func TestABetterCopyThatComesLateIsMerged(t *testing.T) {
 }
 
 func TestAnOverruledCopyIsSetAside(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, older, _ := stoppedPair(t, 0)
 		w.nodes["b"].disk = older["b"]
 		w.overruled = func(_ uint32, head pair.Position) bool { return head.Epoch < 2 }
@@ -182,7 +182,7 @@ func TestAnOverruledCopyIsSetAside(t *testing.T) {
 }
 
 func TestAPowerCutIsNoLoss(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, _, _ := stoppedPair(t, 0)
 		for i := range 30 {
 			w.start("a")

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // hookedFS lets a test hold up or fail the operations on a disk, outside of its lock.
@@ -57,7 +55,7 @@ func TestAJournalOutlastsItsDiskAndReturns(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for step := 1; step <= 90; step++ {
-				virtualtime.Test(t, func(t *testing.T) { outlastDisk(t, step, fault) })
+				synctest.Test(t, func(t *testing.T) { outlastDisk(t, step, fault) })
 			}
 		})
 	}

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // Bad input (a damaged journal): a journal or snapshot that is truncated or altered at any byte
@@ -22,7 +20,7 @@ func TestDamageAnywhereIsFetchedFromThePartner(t *testing.T) {
 	server := mustOpen(t, "s", Options{fs: newFakeDisk()})
 	var keys, values []string
 	// In a bubble each compaction ends before the next record, so the files are always the same.
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		j := mustOpen(t, "d", Options{fs: d, CompactAt: 900, SegmentSize: 500, Gather: -1})
 		for i, tail := 0, 0; tail < 8; i++ {
 			keys, values = append(keys, fmt.Sprint("key", i%7)), append(values, fmt.Sprint("value", i))

@@ -4,14 +4,14 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/ha/pair"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAnIdleStoreSkipsEverySecondBeat(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var busy atomic.Bool
 		sent := make(chan []byte, 100)
 		r := NewReplicated(mustOpen(t, "d", Options{fs: newFakeDisk()}), PairOptions{

@@ -19,8 +19,6 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) {
@@ -463,7 +461,7 @@ func TestSyncGroupsGatherThoseWhoWaitTogether(t *testing.T) {
 		{"several share every sync", 4, rounds + 1, (rounds+1)*oneSync + 3*time.Millisecond},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				d := newFakeDisk()
 				j := mustOpen(t, "d", Options{fs: d})
 				d.hook = func(op, _ string) error {
@@ -496,7 +494,7 @@ func TestSyncGroupsGatherThoseWhoWaitTogether(t *testing.T) {
 // TestWhatNobodyWaitsForSharesSyncs proves that it is safe soon all the same, and that
 // a power cut at any moment before leaves a journal that opens.
 func TestWhatNobodyWaitsForSharesSyncs(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newFakeDisk()
 		j := mustOpen(t, "d", Options{fs: d})
 		rng := rand.New(rand.NewPCG(1, 2))

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // withoutTmpfs is a disk on which the overflow directory cannot be made.
@@ -37,7 +35,7 @@ func openWithoutTmpfs(t *testing.T, d *fakeDisk) *Journal {
 // The disk fills at a write, a sync or a new segment. The power goes at each step of the return.
 func TestAPowerCutDuringTheReturnToTheDiskDamagesNothing(t *testing.T) {
 	for _, failing := range []string{"write", "sync", "create"} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			for step, returned := 1, false; !returned; step++ {
 				d := newFakeDisk()
 				j := openWithoutTmpfs(t, d)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"bellwether/ha/pair"
-	"bellwether/packaging/virtualtime"
 )
 
 // couple is a world of two nodes, a serving group 1 with b as its standby, and
@@ -39,7 +38,7 @@ func (w *world) wantSame(group uint32) {
 }
 
 func TestWhatIsSafeIsAtTheStandby(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		a, b := w.nodes["a"].r, w.nodes["b"].r
 		for i := range 100 {
@@ -76,7 +75,7 @@ func TestWhatIsSafeIsAtTheStandby(t *testing.T) {
 }
 
 func TestASilentStandbyIsFirstRecordedThenDoneWithout(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1)
 		a := w.nodes["a"].r
@@ -120,7 +119,7 @@ func TestAPartnerThatIsScheduledLate(t *testing.T) {
 		{"pauses that are too long", 250 * time.Millisecond, 100 * time.Millisecond, 40},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := couple(t)
 				w.awaitSync(1, 2)
 				w.mu.Lock()
@@ -155,7 +154,7 @@ func TestAPartnerThatIsScheduledLate(t *testing.T) {
 // Records that come close after one another travel together, and their callers
 // do not wait noticeably longer for it.
 func TestRecordsTravelTogether(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1, 2)
 		w.mu.Lock()
@@ -194,7 +193,7 @@ func flush(r *Replicated, group uint32) error {
 
 // What the disk need not have before it counts is not held up by it.
 func TestVolatileRecordsDoNotWaitForTheDisk(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1, 2)
 		a := w.nodes["a"].r
@@ -223,7 +222,7 @@ func TestVolatileRecordsDoNotWaitForTheDisk(t *testing.T) {
 // Who is alone need not wait for the disk either: what is written outlives the
 // process, and what only a power cut would lose is of no use after one.
 func TestVolatileRecordsDoNotWaitForTheDiskAlone(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, "a")
 		w.state[1] = &pairing{epoch: 1, serving: "a"}
 		w.start("a")
@@ -257,7 +256,7 @@ func TestVolatileRecordsDoNotWaitForTheDiskAlone(t *testing.T) {
 
 // A short interruption costs no resync.
 func TestAnInterruptionIsMadeUpFromTheRing(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		a := w.nodes["a"].r
 		for i := range 2000 {
@@ -284,7 +283,7 @@ func TestAnInterruptionIsMadeUpFromTheRing(t *testing.T) {
 }
 
 func TestARestartedStandbyGetsOnlyWhatItLacks(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		a := w.nodes["a"].r
 		for i := range 2000 {
@@ -312,7 +311,7 @@ func TestARestartedStandbyGetsOnlyWhatItLacks(t *testing.T) {
 // A standby removes nothing by itself, whatever its clock and its journal
 // think; the server does, some time after, and the standby follows.
 func TestOnlyTheServerExpiresRecords(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, "a", "b")
 		w.compactAt = 2000
 		w.state[1] = &pairing{epoch: 1, serving: "a", standby: "b"}
@@ -349,7 +348,7 @@ func TestOnlyTheServerExpiresRecords(t *testing.T) {
 
 // A planned switch loses nothing and needs no more than two commits.
 func TestAPlannedSwitchLosesNothing(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1)
 		a, b := w.nodes["a"].r, w.nodes["b"].r
@@ -383,7 +382,7 @@ func TestAPlannedSwitchLosesNothing(t *testing.T) {
 
 // A standby whose disk fails is given up, and serving goes on.
 func TestAStandbyWithAFailedDiskIsGivenUp(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1)
 		d := w.nodes["b"].disk
@@ -414,7 +413,7 @@ func TestAServerThatGoesOnInTheNextEpochKeepsItsPromises(t *testing.T) {
 }
 
 func goesOn(t *testing.T, epoch uint64, want error) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1)
 		a := w.nodes["a"].r
@@ -513,7 +512,7 @@ func TestASlowDiskDoesNotSilenceAServer(t *testing.T) {
 
 // Where nothing happens, each side sends its heartbeats and nothing else.
 func TestAnIdlePairSendsHeartbeatsOnly(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1, 2)
 		time.Sleep(time.Second)

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/ha/pair"
-	"bellwether/packaging/virtualtime"
 )
 
 // catchUp gives one journal the records that a server's has, by the protocol.
@@ -208,7 +208,7 @@ func TestAnEmptyServerDoesNotEmptyItsStandby(t *testing.T) {
 }
 
 func emptied(t *testing.T, spoil func(*station), both bool) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1, 2)
 		for i := range 20 {

@@ -8,9 +8,8 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 const day = 24 * time.Hour
@@ -104,7 +103,7 @@ func TestNothingEndsBeforeItHasAged(t *testing.T) {
 	const keep = 30 * day
 	type written struct{ at, stamp, expires time.Time }
 	for seed := range uint64(100) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			rng, wall := rand.New(rand.NewPCG(seed, 0)), new(wallClock)
 			wrong := func() { wall.set(clockErrors[rng.IntN(len(clockErrors))] * time.Duration(rng.IntN(3))) }
 			wrong()
@@ -148,7 +147,7 @@ func TestNothingEndsBeforeItHasAged(t *testing.T) {
 }
 
 func TestAPartnersClockHoldsBackTheCutoff(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		wall := new(wallClock)
 		wall.set(40 * day) // since its first start
 		c := wall.open(t)
@@ -166,7 +165,7 @@ func TestAPartnersClockHoldsBackTheCutoff(t *testing.T) {
 func TestLifetimesSurviveClocksThatDiffer(t *testing.T) {
 	for _, by := range clockErrors {
 		t.Run(by.String(), func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w, walls := newWorld(t, 1, "a", "b"), map[string]*wallClock{"a": {}, "b": {}}
 				w.state[1] = &pairing{epoch: 1, serving: "a", standby: "b"}
 				start := func(name string) {
@@ -218,7 +217,7 @@ func TestAJournalKeepsWhatAStartWithAWrongClockWouldEnd(t *testing.T) {
 		},
 	} {
 		t.Run("its file is "+name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				dir := t.TempDir()
 				store := filepath.Join(dir, "store")
 				later := func() Options {

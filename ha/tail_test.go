@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // afterKill opens what a process leaves that is killed now: all its writes, and its tail.
@@ -28,7 +26,7 @@ func afterKill(t *testing.T, d *fakeDisk, memory []byte) (*Journal, *fakeDisk) {
 
 func TestKeptEntriesOutliveTheProcess(t *testing.T) {
 	for seed := range uint64(4) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, memory, rng := newFakeDisk(), make([]byte, 4000), rand.New(rand.NewPCG(seed, 0))
 			j := mustOpen(t, "d", Options{fs: d, Tail: memory, SegmentSize: 9000})
 			must(t, put(j, 1, "1", "v", time.Time{}))
@@ -60,7 +58,7 @@ func TestKeptEntriesOutliveTheProcess(t *testing.T) {
 }
 
 func TestATailNeedsNoDiskAndIsSyncedWithin100ms(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newFakeDisk()
 		j := mustOpen(t, "d", Options{fs: d, Tail: make([]byte, 1<<16)})
 		must(t, put(j, 1, "first", "v", time.Time{}))
@@ -88,7 +86,7 @@ func TestANewJournalIgnoresAnOldTail(t *testing.T) {
 }
 
 func TestAnOldValueInTheTailIsNoEntry(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, memory := newFakeDisk(), make([]byte, 4000)
 		j := mustOpen(t, "d", Options{fs: d, Tail: memory})
 		forged := appendEntry(nil, entry{kind: putEntry, Record: Record{Group: 1, Key: "forged", Seq: 4}})
@@ -113,7 +111,7 @@ func FuzzTail(f *testing.F) {
 }
 
 func TestASteadyLoadSharesSyncsOnAFastDisk(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, rng := newFakeDisk(), rand.New(rand.NewPCG(1, 0))
 		j := mustOpen(t, "d", Options{fs: d, Tail: make([]byte, 1<<16)})
 		d.before(func(string, string) error { time.Sleep(200 * time.Microsecond); return nil })

@@ -2,13 +2,12 @@ package ha
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAStandbyTakesOver(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1, 2)
 		must(t, put(w.nodes["a"].r, 1, "k", "one", time.Time{}))
@@ -37,7 +36,7 @@ func TestAStandbyTakesOver(t *testing.T) {
 // The new server of a group that was handed over ends before its disk has
 // anything: the one before it has everything, and serves again.
 func TestWhoHandedAGroupOverCanTakeItBackAtOnce(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1, 2)
 		w.nodes["b"].disk.before(func(op, _ string) error {
@@ -70,7 +69,7 @@ func TestWhoHandedAGroupOverCanTakeItBackAtOnce(t *testing.T) {
 // A store that began empty, and is not yet complete, serves a group that was
 // handed over to it: of that one it has everything.
 func TestAStoreThatIsNotCompleteServesWhatItIsHanded(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, "a", "b", "c")
 		w.state[1] = &pairing{epoch: 1, serving: "a", standby: "b"}
 		w.state[2] = &pairing{epoch: 1, serving: "c", standby: "b"} // c is down: nobody tells b what it lacks
@@ -92,7 +91,7 @@ func TestAStoreThatIsNotCompleteServesWhatItIsHanded(t *testing.T) {
 // written everything that it had acknowledged, so it is not made the server, and
 // nothing is lost when the other one is back.
 func TestAStandbyThatBeganAnewIsNotMadeTheServer(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1, 2)
 		time.Sleep(time.Second) // the new stores are marked as complete at a heartbeat
@@ -123,7 +122,7 @@ func TestAStandbyThatBeganAnewIsNotMadeTheServer(t *testing.T) {
 // A server that was replaced without knowing it promises nothing, and what it
 // alone has is gone when it is back.
 func TestADeposedServerPromisesNothing(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := couple(t)
 		w.awaitSync(1, 2)
 		a, b := w.nodes["a"].r, w.nodes["b"].r

@@ -4,9 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // flip damages each entry of the first segment that contains a text.
@@ -39,7 +38,7 @@ func (w *world) wantAfterStart(t *testing.T, want map[string]string) {
 
 // Without a quorum, a process gets the cluster state of the last Raft snapshot.
 func TestAStartInAnOldEpochDoesNotMakeACopyOlder(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, _, want := stoppedPair(t, 0)
 		w.change(func() { w.state[1].epoch = 3 })
 		w.wantAfterStart(t, want)
@@ -61,7 +60,7 @@ func TestAStartInAnOldEpochDoesNotMakeACopyOlder(t *testing.T) {
 // With worker serve-alone, the cluster state does not learn that the standby is out of sync.
 func TestWritesSinceARestartOutliveATakeover(t *testing.T) {
 	for restarts := range 2 {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w, _, _ := stoppedPair(t, 0)
 			want := serveAlone(t, w)
 			for range restarts {
@@ -79,7 +78,7 @@ func TestWritesSinceARestartOutliveATakeover(t *testing.T) {
 }
 
 func TestWritesToAnOlderCopyAreSetAsideAfterATakeover(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, older, want := stoppedPair(t, 0)
 		w.nodes["a"].disk = older["a"]
 		serveAlone(t, w)
@@ -104,7 +103,7 @@ func TestADamagedCopyKeepsWhatTheOtherLacks(t *testing.T) {
 		"no position, the standby is behind": {position, "behind"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w, older, want := stoppedPair(t, 0)
 				flip(w.nodes["a"].disk, tt.damage)
 				switch b := w.nodes["b"]; tt.standby {

@@ -3,9 +3,8 @@ package ha
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAServerThatRestartsBeforeItsFailover(t *testing.T) {
@@ -20,7 +19,7 @@ func TestAServerThatRestartsBeforeItsFailover(t *testing.T) {
 		"the standby does not return": {func(w *world) { w.kill("a", true); w.kill("b", true) }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, 1, "a", "b")
 				defer w.close()
 				a, b := w.nodes["a"], w.nodes["b"]
@@ -53,7 +52,7 @@ func TestAServerThatRestartsBeforeItsFailover(t *testing.T) {
 // Each disk operation takes 5 ms, so the cuts fall between any two of a rotation and compaction.
 func TestAPowerCutDuringARotationLosesNoAcknowledgedWrite(t *testing.T) {
 	for cut := time.Millisecond; cut < 100*time.Millisecond; cut += 5 * time.Millisecond {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 1, "a", "b")
 			defer w.close()
 			a, b := w.nodes["a"], w.nodes["b"]
@@ -82,7 +81,7 @@ func TestAPowerCutDuringARotationLosesNoAcknowledgedWrite(t *testing.T) {
 
 // A standby acknowledges before its disk has a write, which is safe only while the active's disk counts.
 func TestAPowerCutJustAfterATakeoverLosesNoRegistration(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, "a", "b")
 		defer w.close()
 		w.nodes["b"].tail = make([]byte, 1<<16)

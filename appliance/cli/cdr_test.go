@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestCallRecords(t *testing.T) {
@@ -50,7 +50,7 @@ func TestSinceIsATimeToLookBackOrADate(t *testing.T) {
 		{"a time may have a zone", "2026-11-30T12:00:00+01:00", "2026-11-30 11:00:00"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) { // it is 2000-01-01
+			synctest.Test(t, func(t *testing.T) { // it is 2000-01-01
 				var since sinceFlag
 				if err := since.Set(tt.text); err != nil || since.at.UTC().Format(time.DateTime) != tt.want {
 					t.Errorf("got %v, %v; want %s", since.at, err, tt.want)

@@ -6,9 +6,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // TestALogIsNotFilledByWhoProvokesLines: of ten thousand lines that differ only
@@ -16,7 +15,7 @@ import (
 func TestALogIsNotFilledByWhoProvokesLines(t *testing.T) {
 	for _, format := range []string{"text", "json"} {
 		t.Run(format, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				var out bytes.Buffer
 				level := new(slog.LevelVar)
 				log := slog.New(Log{Format: format}.Handler(&out, level)).With("node", "n1")

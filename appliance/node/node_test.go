@@ -16,6 +16,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -30,7 +31,6 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
-	"bellwether/packaging/virtualtime"
 )
 
 var within = soak.Timeout(15 * time.Second) // for anything that must happen
@@ -245,7 +245,7 @@ func TestANodeWaitsForWhatIsLeftOfAKilledOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, tt := range []struct {
 			lasts time.Duration
 			want  string

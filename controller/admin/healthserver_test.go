@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // pipeListener hands out in-memory connections, so that timeouts run in virtual time.
@@ -78,7 +76,7 @@ func TestSlowClientsDelayNoProbeAndAreLimited(t *testing.T) {
 		"do not end their header": {"GET /metrics HTTP/1.1\r\nHost: n\r\n", healthReadTimeout},
 		"do not read":             {"GET /metrics HTTP/1.1\r\nHost: n\r\n\r\n", healthWriteTimeout},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l, start := startHealth(t), time.Now()
 			other := l.dial(t, 2, "")
 			var slow []net.Conn
@@ -121,7 +119,7 @@ func TestTheMetricsListenerServesNothingElse(t *testing.T) {
 
 		"GET /livez HTTP/1.1\r\nX: " + strings.Repeat("x", 20<<10): "431",
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			response, _ := io.ReadAll(startHealth(t).dial(t, 1, request+"\r\nHost: n\r\n\r\n"))
 			if !strings.HasPrefix(string(response), "HTTP/1.1 "+want) {
 				t.Errorf("%.30q: got %q, want %s", request, response, want)

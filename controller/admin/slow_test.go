@@ -10,12 +10,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/admin"
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 )
 
 // one is a listener that gives out one connection.
@@ -70,7 +70,7 @@ func long() *admintest.Source {
 func TestWhoDoesNotReadIsCutOff(t *testing.T) {
 	for _, path := range []string{api.PathStatus, api.PathAudit, api.PathWatch} {
 		t.Run(path, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := reader(t, long(), path)
 				time.Sleep(11 * time.Second)
 				_ = c.SetDeadline(time.Now().Add(time.Second))
@@ -83,7 +83,7 @@ func TestWhoDoesNotReadIsCutOff(t *testing.T) {
 }
 
 func TestWhoReadsSlowlyGetsAll(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
 		r, err := http.ReadResponse(bufio.NewReader(slow{reader(t, long(), api.PathAudit)}), nil)
 		if err != nil {

@@ -7,14 +7,13 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // A node closes a connection that is idle for a minute, and a change that crosses that is not repeated.
 func TestAClientClosesAnIdleConnectionBeforeTheNode(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
 		closed := make(chan struct{})

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 	"bellwether/controller/hub"
-	"bellwether/packaging/virtualtime"
 )
 
 func code(err error) api.Code {
@@ -46,7 +46,7 @@ func TestAPlanOutlivesAChangeOfTheLeader(t *testing.T) {
 		{"there is no majority", []error{noLeader()}, api.NoLeader, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				began, asked := time.Now(), 0
 				_, err := untilLed(t.Context(), func() (api.PlanResult, error) {
 					asked++

@@ -12,7 +12,6 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 // ledger is a cluster state that whoever leads changes at once.
@@ -121,7 +120,7 @@ func TestASettingStaysOnlyIfItIsConfirmed(t *testing.T) {
 		}, " ", "settings set done root@n1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				l := &ledger{st: state.New()}
 				_, _ = l.CommitHere(nil, []state.Command{{Set: &state.Set{Name: name, Value: tt.before}}})
 				tr, stop := l.leads(t)

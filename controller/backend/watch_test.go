@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestWatchersHearOfAChangeAtOnceAndOfFiguresEachSecond(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		st, looks := api.Status{Workers: []api.Worker{{ID: "s1", Serving: "s1"}}}, 0
 		p := &Backend{board: newBoard()}
 		ctx, stop := context.WithCancel(t.Context())

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -20,7 +21,6 @@ import (
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 	"bellwether/packaging/testport"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) {
@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 // Every test with a cluster needs it. The sockets are virtual; the files are real.
 func simulate(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
-	virtualtime.Test(t, virtual.OnOneHost(test))
+	synctest.Test(t, virtual.OnOneHost(test))
 }
 
 // cluster is some members in one process, each with its own mesh on

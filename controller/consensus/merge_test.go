@@ -5,14 +5,14 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestABarrierHandsOutEachBatchOnce(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var b barrier[int]
 		var wg sync.WaitGroup
 		taken, began := make(chan string, 5), time.Now()

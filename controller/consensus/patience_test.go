@@ -5,12 +5,12 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 // A member that was away takes part at once when it is back: with another one
@@ -48,7 +48,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, _ *raft.Append
 // A follower hears at once of entries and of what is committed, and of nothing
 // else more than now and then.
 func TestAFollowerIsNotToldTheSameAgainAndAgain(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := new(pipeline)
 		q := &terse{AppendPipeline: p, mute: new(atomic.Bool), quiet: new(quiescence), suspend: func(_, _ uint64) {}}
 		say := func(commit uint64, entries int) (sent bool) {
@@ -89,7 +89,7 @@ func TestAFollowerIsNotToldTheSameAgainAndAgain(t *testing.T) {
 }
 
 func TestAPipelineWhoseResponsesNobodyReadsEnds(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		transport := raft.NewNetworkTransport(lossy{done: t.Context().Done()}, 1, rpcTimeout, io.Discard)
 		defer func() { _ = transport.Close() }()
 		p, err := newPatient(&Controller{disk: new(disk)}, transport).AppendEntriesPipeline("b", "b:1")

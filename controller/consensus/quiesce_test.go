@@ -5,11 +5,10 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestWhatEndsASuspension(t *testing.T) {
@@ -30,7 +29,7 @@ func TestWhatEndsASuspension(t *testing.T) {
 		{"the leader is deposed", func(s scene) { close(s.deposed) }, at},
 		{"the controller is closed", func(s scene) { close(s.closed) }, at},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := scene{newDisk(t.Context(), raft.NewInmemStore(), nil), make(chan struct{}), make(chan struct{})}
 			if err := s.StoreLog(&raft.Log{Index: 7}); err != nil {
 				t.Fatal(err)
@@ -49,7 +48,7 @@ func TestWhatEndsASuspension(t *testing.T) {
 }
 
 func TestReplicationIsSuspendedOnlyWhenTheFollowerKnowsAll(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var suspended bool
 		q := &terse{AppendPipeline: new(pipeline), mute: new(atomic.Bool), quiet: new(quiescence), suspend: func(_, _ uint64) { suspended = true }}
 		for _, tt := range []struct {
@@ -91,7 +90,7 @@ func (lossy) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 }
 
 func TestThePipelineStandsInForALostHeartbeatBeforeTheElectionTimeout(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		transport := raft.NewNetworkTransport(lossy{done: t.Context().Done()}, 1, rpcTimeout, io.Discard)
 		defer func() { _ = transport.Close() }()
 		c := &Controller{ctx: t.Context(), disk: new(disk)}
@@ -112,7 +111,7 @@ func TestThePipelineStandsInForALostHeartbeatBeforeTheElectionTimeout(t *testing
 
 // Raft would spin on a pipeline that returns at once.
 func TestNoRequestIsLeftOutDuringALeadershipTransfer(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := new(pipeline)
 		q := &terse{AppendPipeline: p, mute: new(atomic.Bool), quiet: new(quiescence)}
 		defer q.quiet.hold()()

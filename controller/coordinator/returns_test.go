@@ -3,13 +3,12 @@ package coordinator
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestEachReturnOfAnAddressWaitsForCallSetups(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const ringing = 4 * time.Second
 		began := time.Now()
 		o := &Coordinator{now: func() time.Duration { return time.Since(began) }}

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/link"
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestCoalescedRegistersAllArriveInTheOrderOfTheirSource(t *testing.T) {
@@ -63,7 +63,7 @@ func TestRegistersWithAndWithoutCredentialsTakeTurns(t *testing.T) {
 	ph := newPhone(t)
 	f.Bind(ph.flow(f, 'p'), p1, time.Now().Add(time.Hour))
 	// The link's goroutines are outside the bubble, so only the counter is observed.
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := settled(f)
 		r.at.registers.since, r.at.registers.count = r.now, coalesceAfter
 		<-time.After(time.Millisecond)

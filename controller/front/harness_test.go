@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -23,7 +24,6 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
 	"bellwether/packaging/testport"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // simulate runs a test in virtual time, and its fixtures on a virtual machine. It is for
 // tests that wait for a timer of the front, or must be done before one.
 func simulate(t *testing.T, test func(*testing.T)) {
-	virtualtime.Test(t, virtual.OnOneHost(test))
+	synctest.Test(t, virtual.OnOneHost(test))
 }
 
 // Groups of the test cluster, in the order in which their workers came.

@@ -10,8 +10,6 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // batching is a BatchHandler.
@@ -97,7 +95,7 @@ func TestWhatSendersWriteThemselvesKeepsItsOrder(t *testing.T) {
 }
 
 func TestASlowLinkIsWaitedForAndAStuckOneOnce(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		c := New(near, nopHandler{}, Options{QueueBytes: 4000})
 		go func() { _ = c.Run() }()

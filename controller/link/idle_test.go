@@ -5,9 +5,8 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // lossyConn counts its writes, and loses them once it is cut.
@@ -37,7 +36,7 @@ func TestKeepAlivesFollowTheTraffic(t *testing.T) {
 		{"and so does SIP to the peer", func(a, _ *Conn) error { return a.SendSIP(&SIP{}) }, 60, 1750 * time.Millisecond},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				na, nb := net.Pipe()
 				wire, o := &lossyConn{Conn: na}, Options{MayIdle: func() bool { return true }}
 				a, b := New(wire, nopHandler{}, o), New(nb, nopHandler{}, o)

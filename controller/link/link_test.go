@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -254,7 +252,7 @@ func (c *countedConn) count() int {
 }
 
 func TestSilentPeerIsNoticedWithinTwoSeconds(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		na, nb := net.Pipe()
 		go io.Copy(io.Discard, nb) // takes everything, says hello and no more
 		go nb.Write(appendHello(nil, 1, 1, ""))
@@ -271,7 +269,7 @@ func TestSilentPeerIsNoticedWithinTwoSeconds(t *testing.T) {
 }
 
 func TestQuietLinkStaysUp(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		na, nb := net.Pipe()
 		a, b := New(na, nopHandler{}, Options{}), New(nb, nopHandler{}, Options{})
 		go a.Run()
@@ -290,7 +288,7 @@ func TestQuietLinkStaysUp(t *testing.T) {
 }
 
 func TestLateReaderAccusesNobody(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		na, nb := net.Pipe()
 		// The first look finds its deadline passed; the bytes are there.
 		s := &source{nc: &lateConn{Conn: na}, wait: time.Second, grace: time.Second}
@@ -318,7 +316,7 @@ func (c *lateConn) SetReadDeadline(t time.Time) error {
 }
 
 func TestPeerThatTakesNothingIsGivenUp(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		na, nb := net.Pipe()
 		go func() { // speaks, but never reads
 			nb.Write(appendHello(nil, 1, 1, ""))

@@ -5,10 +5,10 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/machine/cadence"
-	"bellwether/packaging/virtualtime"
 )
 
 // answering returns a connection whose peer counts words and, unless cut, echoes them.
@@ -29,7 +29,7 @@ func answering(t *testing.T, count *atomic.Int32, cut *atomic.Bool) net.Conn {
 }
 
 func TestHeartbeatsTakeThePlaceOfPings(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := &way{m: &Mesh{began: time.Now()}, began: time.Now().Add(-time.Second), choice: newChoice(0)}
 		var pings, beats atomic.Int32
 		var pingsLost, beatsLost atomic.Bool
@@ -97,7 +97,7 @@ func TestWhichHeartbeatsSpareAFollowersPings(t *testing.T) {
 		{"each after the timeout of the one before", 2 * time.Second, false, false},
 		{"relayed", pingEvery, true, false},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := &way{began: time.Now(), choice: newChoice(0)}
 			m := new(Mesh)
 			m.roster.Store(&roster{ways: map[string]*way{"b": w}})

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -24,14 +25,13 @@ import (
 	"bellwether/controller/mesh/meshtest"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // simulate runs a test in virtual time. Its meshes come from config, and listen at fixed ports.
 func simulate(t *testing.T, test func(*testing.T)) {
-	virtualtime.Test(t, virtual.OnOneHost(test))
+	synctest.Test(t, virtual.OnOneHost(test))
 }
 
 // config is ca.Config on the test's machine.

@@ -2,9 +2,8 @@ package mesh
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // TestWhichWayIsTaken feeds a choice with the answers of a direct way and of one
@@ -80,7 +79,7 @@ func TestOnlyANodeThatAnswersReconnects(t *testing.T) {
 		{"not for a lease, however late all do", 800 * ms, 0, patience, false},
 		{"never", 0, 0, 0, false},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m := &Mesh{began: time.Now().Add(-time.Minute)}
 			w := &way{m: m, began: m.began, choice: newChoice(0)}
 			m.roster.Store(&roster{ways: map[string]*way{"b": w}})

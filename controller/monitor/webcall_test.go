@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -14,7 +15,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 	"bellwether/cscf/service/adminquery"
-	"bellwether/packaging/virtualtime"
 )
 
 // proxyCluster returns a state with an S-CSCF and the proxies w1 to w3, and a query
@@ -68,7 +68,7 @@ func TestTheRepliesOfProxiesAreMerged(t *testing.T) {
 			api.WebCallStatus{Proxies: []api.WebProxy{}, Calls: []api.WebCall{}, Agents: []api.Agent{}, Silent: 3}, proxyTimeout},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				st, send := proxyCluster(t, api.WebCallQuery, tt.replies)
 				start := time.Now()
 				if diff := cmp.Diff(queryProxies(t.Context(), st, send, role.AskOnce, adminquery.WebCalls, role.None{}), tt.want); diff != "" {
@@ -83,7 +83,7 @@ func TestTheRepliesOfProxiesAreMerged(t *testing.T) {
 }
 
 func TestAScrapeLeavesOutAFrozenProxy(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		st, send := proxyCluster(t, api.WebCallBriefQuery, map[string]any{
 			"w1": api.WebCallStatus{Proxies: []api.WebProxy{{
 				Registration: "registered", Connections: 1, Queued: 2, Redirected: 3, Started: 4, Answered: 5, Refused: 6, Resumed: 7, NoSound: 8,

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
@@ -21,7 +22,6 @@ import (
 	"bellwether/media/codec"
 	"bellwether/media/relay/control"
 	"bellwether/media/relay/session"
-	"bellwether/packaging/virtualtime"
 )
 
 // cluster has a world for each of the nodes a, b, c and so on, at 198.51.100.1 and up.
@@ -78,7 +78,7 @@ func (s *leasedStore) Put(g uint32, key string, value []byte, expires time.Time,
 
 func runCluster(t *testing.T, name string, size int, test func(c *cluster)) {
 	t.Run(name, func(t *testing.T) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := &cluster{Cluster: cscftest.New(t), t: t}
 			c.changed.Store(new(make(chan struct{})))
 			for i := range byte(size) {

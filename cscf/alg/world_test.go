@@ -20,7 +20,6 @@ import (
 	"bellwether/ha"
 	"bellwether/media/relay/control"
 	"bellwether/media/relay/session"
-	"bellwether/packaging/virtualtime"
 )
 
 // world is an ALG at 198.51.100.1, with a phone behind a NAT, and a gateway without
@@ -64,7 +63,7 @@ func newWorld(t testing.TB) *world {
 
 func run(t *testing.T, name string, test func(w *world)) {
 	t.Run(name, func(t *testing.T) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			w.startFront()
 			defer func() { w.stopFront() }()

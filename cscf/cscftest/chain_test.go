@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -24,7 +25,6 @@ import (
 	"bellwether/cscf/routing/locate"
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -74,7 +74,7 @@ func newIMS(t testing.TB) *ims {
 func run(t *testing.T, name string, test func(t *testing.T, c *ims)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := newIMS(t)
 			test(t, c)
 			c.Sleep(5 * time.Minute)

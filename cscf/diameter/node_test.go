@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"bellwether/cscf/diameter/diametertest"
-	"bellwether/packaging/virtualtime"
 )
 
 const (
@@ -86,7 +85,7 @@ func startClient(t *testing.T, network *diametertest.Network, edits ...func(*Con
 }
 
 func inBubble(t *testing.T, name string, f func(*testing.T, *diametertest.Network)) {
-	t.Run(name, func(t *testing.T) { virtualtime.Test(t, func(t *testing.T) { f(t, new(diametertest.Network)) }) })
+	t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { f(t, new(diametertest.Network)) }) })
 }
 
 func wantAnswer(t *testing.T, client *Node, from string, limit time.Duration) {

@@ -4,13 +4,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // Executors wake each other, so one that blocks must have woken the next.
 func TestBlockedHandlersDelayNoOtherShard(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		var done atomic.Int64
 		r := New(Config{Floor: 8, Cap: 8}, func(_ int, blocks bool) {

@@ -6,13 +6,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // One executor takes 10 ms an event, so the last of two hundred waits two seconds.
 func TestWhatWaitsForTooLongIsRefusedTheLeastImportantFirst(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := New(Config{Floor: 1, Cap: 1, Queue: 1000}, func(int, int) { time.Sleep(10 * time.Millisecond) })
 		defer r.Close()
 		for key := range uint64(200) {
@@ -49,7 +47,7 @@ func TestWhatWaitsForTooLongIsRefusedTheLeastImportantFirst(t *testing.T) {
 }
 
 func TestAShortStallIsNoOverload(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, release := held(Config{Floor: 1, Cap: 1, Queue: 1000}, nil)
 		defer r.Close()
 		for key := range uint64(500) {
@@ -66,7 +64,7 @@ func TestAShortStallIsNoOverload(t *testing.T) {
 
 // A call takes four turns of 1 ms, some time apart, so one executor does 250 a second.
 func TestThreeTimesTooManyCallsLeaveTheQueueShortAndTheExecutorBusy(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var r *Router[int]
 		var done atomic.Int64
 		r = New(Config{Floor: 1, Cap: 1, Queue: 10_000}, func(shard, step int) {

@@ -5,12 +5,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestExecutorsGrowInStepsToTheCapAndReturnWhenIdle(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := New(Config{Floor: 50, Cap: 400, Queue: 10}, func(int, int) { time.Sleep(time.Second) })
 		defer r.Close()
 		for i := range 1000 {
@@ -40,7 +38,7 @@ func TestExecutorsGrowInStepsToTheCapAndReturnWhenIdle(t *testing.T) {
 }
 
 func TestOneHotKeyDoesNotMakeExecutorsGrow(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := New(Config{Floor: 2, Cap: 64, Queue: 10}, func(int, int) { time.Sleep(time.Millisecond) })
 		defer r.Close()
 		r.Post(5, 0)
@@ -56,7 +54,7 @@ func TestOneHotKeyDoesNotMakeExecutorsGrow(t *testing.T) {
 }
 
 func TestExecutorsDoNotShrinkBelowThoseThatAreBusy(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := New(Config{Floor: 2, Cap: 64, Queue: 4}, func(_ int, d int) { time.Sleep(time.Duration(d) * time.Second) })
 		defer r.Close()
 		for i := range 64 {
@@ -80,7 +78,7 @@ func TestExecutorsDoNotShrinkBelowThoseThatAreBusy(t *testing.T) {
 }
 
 func TestStatsShowWhatWaits(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, release := held(Config{Floor: 2, Cap: 2, Queue: 10}, nil)
 		for key := range uint64(10) {
 			r.Offer(key, Invite, Invite, 0)

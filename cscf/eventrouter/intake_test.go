@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // A call takes four turns of 1 ms, the later ones of the class Dialog, so one executor does 250 a second.
@@ -18,7 +16,7 @@ func TestWhatIsUnderWayDoesNotQueueBehindNewCalls(t *testing.T) {
 		step    int
 		offered time.Time
 	}
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var r *Router[event]
 		var mu sync.Mutex
 		var longest time.Duration
@@ -51,7 +49,7 @@ func TestWhatIsUnderWayDoesNotQueueBehindNewCalls(t *testing.T) {
 
 func TestEventsOfAKeyKeepTheirOrderThroughTheIntake(t *testing.T) {
 	type event struct{ key, number int }
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const keys = 50
 		var offered, ran [keys][]int
 		r := New(Config{Floor: 2, Cap: 2, Queue: 10_000, Window: 2}, func(_ int, e event) {
@@ -76,7 +74,7 @@ func TestEventsOfAKeyKeepTheirOrderThroughTheIntake(t *testing.T) {
 }
 
 func TestNewCallsWaitForAStandbyThatIsBehind(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ran := make(chan Class, 10)
 		var elsewhere atomic.Int32
 		r := New(Config{Window: 2, Elsewhere: func() int { return int(elsewhere.Load()) }}, func(_ int, c Class) { ran <- c })

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // step is one event of an activity.
@@ -51,7 +49,7 @@ func TestOrderHoldsWhileExecutorsGrowAndShrink(t *testing.T) {
 		burst     = 40 // events of a key at once
 		trickle   = 10 // events of a key over 40 s
 	)
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWitness(t, keys, func(e step) {
 			if e.n%7 == e.key%7 {
 				time.Sleep(time.Duration(e.key%5) * time.Millisecond)
@@ -135,7 +133,7 @@ func TestOrderHoldsAtFullSpeed(t *testing.T) {
 }
 
 func TestCallerRunsTheHeadNotItsOwnEvent(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var got []int
 		gate := make(chan struct{})
 		r := New(Config{Floor: 1, Cap: 1, Mailbox: 2}, func(_, n int) {
@@ -166,7 +164,7 @@ func TestCallerRunsTheHeadNotItsOwnEvent(t *testing.T) {
 }
 
 func TestSubmitWaitsWhileAnotherRunsTheHead(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var got []int
 		r := New(Config{Floor: 1, Cap: 1, Mailbox: 1}, func(_, n int) {
 			time.Sleep(time.Second)
@@ -208,7 +206,7 @@ func TestHandlersNeverWaitForEachOther(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) { // a deadlock ends the bubble with a report
+			synctest.Test(t, func(t *testing.T) { // a deadlock ends the bubble with a report
 				var r *Router[step]
 				var ran atomic.Int64
 				r = New(Config{Floor: 3, Cap: 3, Queue: 1, Mailbox: 1}, func(shard int, e step) {

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // held is a router whose executors are all kept busy until release.
@@ -37,7 +35,7 @@ func held(cfg Config, handle func(Class)) (r *Router[Class], release func()) {
 }
 
 func TestLessImportantClassesAreShedFirst(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, release := held(Config{Floor: 1, Cap: 1, Queue: 100}, nil)
 		var key uint64
 		offer := func(c Class) error { key++; return r.Offer(key%500, c, c, 0) }
@@ -78,7 +76,7 @@ func TestLessImportantClassesAreShedFirst(t *testing.T) {
 }
 
 func TestOneShardCannotTakeTheRoomOfAll(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, release := held(Config{Floor: 1, Cap: 1, Queue: 100, Mailbox: 5}, nil)
 		for range 5 {
 			if err := r.Offer(1, Invite, Invite, 0); err != nil {
@@ -100,7 +98,7 @@ func TestOneShardCannotTakeTheRoomOfAll(t *testing.T) {
 }
 
 func TestOfferWaitsNoLongerThanAllowed(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, release := held(Config{Floor: 1, Cap: 1, Queue: 10}, nil)
 		for key := uint64(0); r.Offer(key, Invite, Invite, 0) == nil; key++ {
 		}
@@ -124,7 +122,7 @@ func TestOfferWaitsNoLongerThanAllowed(t *testing.T) {
 }
 
 func TestFreeRoomGoesToTheMostImportantWaitingOffer(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, release := held(Config{Floor: 1, Cap: 1, Queue: 10}, func(Class) { time.Sleep(time.Millisecond) })
 		for key := uint64(0); r.Offer(key, Emergency, Emergency, 0) == nil; key++ {
 		}
@@ -152,7 +150,7 @@ func TestFreeRoomGoesToTheMostImportantWaitingOffer(t *testing.T) {
 }
 
 func TestHeartbeatsPassAFloodOfAnythingElse(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var after []Class
 		r, release := held(Config{Floor: 1, Cap: 1, Queue: 100}, func(c Class) { after = append(after, c) })
 		for key := uint64(0); r.Offer(key%900, Dialog, Dialog, 0) == nil; key++ {
@@ -169,7 +167,7 @@ func TestHeartbeatsPassAFloodOfAnythingElse(t *testing.T) {
 }
 
 func TestClassesShareExecutorsByTheirQuanta(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var order []Class
 		r, release := held(Config{Floor: 1, Cap: 1, Queue: 10_000}, func(c Class) { order = append(order, c) })
 		for i := range 100 {
@@ -198,7 +196,7 @@ func TestClassesShareExecutorsByTheirQuanta(t *testing.T) {
 }
 
 func TestAnUrgentEventPullsThoseBeforeItAlong(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var order []Class
 		r, release := held(Config{Floor: 1, Cap: 1, Queue: 10_000}, func(c Class) { order = append(order, c) })
 		for key := range uint64(200) {
@@ -216,7 +214,7 @@ func TestAnUrgentEventPullsThoseBeforeItAlong(t *testing.T) {
 }
 
 func TestCloseDrainsWhatIsWaitingAndWhatThatPosts(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var r *Router[int]
 		var ran atomic.Int64
 		r = New(Config{Floor: 2, Cap: 2}, func(shard, n int) {
@@ -248,7 +246,7 @@ func TestCloseDrainsWhatIsWaitingAndWhatThatPosts(t *testing.T) {
 }
 
 func TestCloseEndsWaitingOffers(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, release := held(Config{Floor: 1, Cap: 1, Queue: 1}, nil)
 		r.Offer(1, Emergency, Emergency, 0)
 		refused := make(chan error, 1)
@@ -297,7 +295,7 @@ func TestPanicEndsTheProcessByDefault(t *testing.T) {
 }
 
 func TestPanicOfACallerRunLeavesTheRouterWorking(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, release := held(Config{Floor: 1, Cap: 1, Mailbox: 1}, func(c Class) {
 			if c == Message {
 				panic("broke")

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/aka"
-	"bellwether/packaging/virtualtime"
 )
 
 var (
@@ -30,7 +30,7 @@ type homeNetwork struct {
 // subscriber alice, who has a SIM.
 func runHome(t *testing.T, name string, test func(t *testing.T, h *homeNetwork)) {
 	t.Run(name, func(t *testing.T) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			h := &homeNetwork{t: t, state: state.New(), hss: map[string]*Embedded{}}
 			for i, node := range []string{"c", "a", "b"} {
 				h.apply(state.Command{PutNode: &state.Node{Name: node, Service: netip.AddrFrom4([4]byte{127, 0, 0, byte(i + 1)}), S: 6060}})

@@ -2,12 +2,12 @@ package ibcf
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/role"
 	"bellwether/ha"
-	"bellwether/packaging/virtualtime"
 )
 
 // discardingStore keeps no record.
@@ -16,7 +16,7 @@ type discardingStore struct{ ha.Store }
 func (discardingStore) Put(uint32, string, []byte, time.Time, func(error)) {}
 
 func TestASharedCallbackThatComesAfterItsEndStaysEnded(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := &IBCF{env: role.Env{Store: discardingStore{}}}
 		b.callbacks.all, b.callbacks.ended = map[string]trunkstatus.Callback{}, map[string]time.Time{}
 		callNow := func(user string) trunkstatus.Callback {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -16,7 +17,6 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -59,7 +59,7 @@ type bench struct {
 func run(t *testing.T, name string, test func(t *testing.T, b *bench)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := &bench{Cluster: New(t)}
 			b.hss = &slow{HSS: hss.NewEmbedded(hss.Config{State: b.State, Realm: Domain})}
 			play := func(k state.Kind, node string) *Engine {

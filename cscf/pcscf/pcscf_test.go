@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -18,7 +19,6 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -36,7 +36,7 @@ type bench struct {
 func run(t *testing.T, name string, test func(t *testing.T, b *bench)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := &bench{Cluster: New(t), t: t}
 			p := b.AddGroup(state.PCSCF, "a")
 			b.i = b.NewEngine(b.AddGroup(state.ICSCF, "a"))

@@ -10,12 +10,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAHookRunsOnlyWhileItIsWanted(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var wanted, running atomic.Bool
 		var log bytes.Buffer
 		ctx, cancel := context.WithCancel(t.Context())
@@ -47,7 +45,7 @@ func TestAHookRunsOnlyWhileItIsWanted(t *testing.T) {
 }
 
 func TestAFailingHookIsCalledAgainAndLoggedOnce(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		ctx, cancel := context.WithTimeout(t.Context(), 3*hookInterval+hookInterval/2)
 		defer cancel()

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/ha"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAskRepeatsOnlyWhatIsSafe(t *testing.T) {
@@ -30,7 +30,7 @@ func TestAskRepeatsOnlyWhatIsSafe(t *testing.T) {
 		{"MaxWait ends the retries", Ask[int, int], Query[int, int]{MaxWait: 2 * retryPause}, DeliveryError{Err: failure}, 3},
 		{"a poll does not wait", AskOnce[int, int], read, DeliveryError{Err: failure}, 1},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second-time.Millisecond)
 			defer cancel()
 			attempts := 0

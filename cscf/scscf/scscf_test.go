@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -20,7 +21,6 @@ import (
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -66,7 +66,7 @@ type bench struct {
 func run(t *testing.T, name string, test func(t *testing.T, b *bench)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := &bench{Cluster: New(t), t: t, call: "one"}
 			b.hss = &faulty{Embedded: hss.NewEmbedded(hss.Config{
 				State: b.State, Realm: Domain, Node: "a",

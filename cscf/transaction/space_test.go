@@ -3,10 +3,10 @@ package transaction
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 // storing is an Env that adds up what it is given to keep, and what is there.
@@ -91,7 +91,7 @@ func TestARecordIsNotShortOfMoreThanItMayBe(t *testing.T) {
 // INVITEs that ring take no more than their space; what goes beyond it is told
 // when to come again, and nothing is stored for it.
 func TestInvitesBeyondTheirSpaceAreRefused(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig
 		cfg.Ringing = NewBudget(280_000)
 		env := &storing{there: map[string][]byte{}}

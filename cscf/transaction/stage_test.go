@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 // stage is a layer that may die at any step and is followed by another one,
@@ -450,7 +449,7 @@ type tale struct {
 // play performs a tale and returns the number of steps that the layers took.
 func play(t *testing.T, tl tale, s *stage) int {
 	t.Helper()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s.t, s.start = t, time.Now()
 		s.store = map[string][]byte{}
 		s.phones = map[Peer]*phone{}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -68,7 +67,7 @@ var testConfig = Config{SentBy: sentBy, Token: "tok1", Secret: []byte("secret")}
 // must come to its end by itself: no transaction and no timer may be left.
 func simulate(t *testing.T, cfg Config, fn func(w *world)) {
 	t.Helper()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, start: time.Now()}
 		w.request = func(r *Request) { t.Errorf("unexpected request %s", r.Message.Method()) }
 		w.layer = New(cfg, w, w)

@@ -2,15 +2,15 @@ package mediaserver
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"bellwether/cscf/service"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/ivr/ivrtest"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAnAnnouncementIsFollowedByItsDigits(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dialogue, _ := new(Server).route(ivr.Service{URI: service.AnnouncementURI(domain, service.ForwardingOn, "+49#")})
 		if got := ivrtest.Dial(t, dialogue).Rest(); got != "Call forwarding is on. four nine pound" {
 			t.Errorf("heard %q", got)

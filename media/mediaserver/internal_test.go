@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
@@ -11,7 +12,6 @@ import (
 	"bellwether/media/mediaserver/ivr/ivrtest"
 	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/mediaserver/options"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestATransferToARemovedUserReachesNoOutsideNumber(t *testing.T) {
@@ -36,7 +36,7 @@ func TestATransferToARemovedUserReachesNoOutsideNumber(t *testing.T) {
 		must(admin.SetVoicemailSettings(t.Context(), api.VoicemailSettingsChange{Operator: new("40022")}))
 	}
 	for key, want := range map[string]string{"1": "could not be connected", "2": "[transfer sip:5550100@"} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			dialogue, _ := s.route(ivr.Service{URI: menuURI + target})
 			c := ivrtest.Dial(t, dialogue)
 			c.Press(key)
@@ -77,7 +77,7 @@ func TestTheNextHolderIsNoMemberNoTargetOfAMenuAndNoOperator(t *testing.T) {
 				t.Errorf("the lists say %q of the operator, and %q of the menu", problem, menus[0].Warnings)
 			}
 			for keys, want := range map[string]string{"1": key1, "2": key2, "64#": login} {
-				virtualtime.Test(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					dialogue, _ := s.route(ivr.Service{URI: menuURI + target})
 					if keys == "64#" {
 						dialogue = func(c ivr.Call) { s.voicemail.RetrieveAny(c, "sip:41@"+domain) }

@@ -3,6 +3,7 @@ package mediaserver
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
 
 	"bellwether/controller/api"
 	"bellwether/cscf/service"
@@ -10,13 +11,12 @@ import (
 	"bellwether/media/mediaserver/ivr/ivrtest"
 	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/mediaserver/voicemail"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestARouteOrAMenuLeadsToTheLoginFromOutside(t *testing.T) {
 	for uri, key := range map[string]string{service.DepositURI(domain, "sip:*98@"+domain, 302): "", menuURI + target: "9"} {
 		for keys, want := range map[string]string{"21#4711#": "You have no messages.", "22#1234#": "incorrect", "23#4711#": "incorrect"} {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				store, log := &kvtest.Store{}, slog.New(slog.DiscardHandler)
 				s := &Server{cfg: Config{Store: store, Log: log}, voicemail: voicemail.Service{Store: store, Domain: domain, Log: log}}
 				admin := Admin{Store: store, Domain: domain}

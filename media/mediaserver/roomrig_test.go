@@ -26,7 +26,6 @@ import (
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/offer"
-	"bellwether/packaging/virtualtime"
 )
 
 const (
@@ -56,7 +55,7 @@ type venue struct {
 }
 
 func withVenue(t *testing.T, test func(*venue)) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newVenue(t, netip.MustParseAddr("192.0.2.1"))
 		v.machine.Virtual = v
 		v.start()

@@ -2,13 +2,13 @@ package mediaserver
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/ivr/ivrtest"
 	"bellwether/media/mediaserver/kv/kvtest"
-	"bellwether/packaging/virtualtime"
 )
 
 var transfers = api.AttendantChange{Menu: []byte("menus: {main: {extensions: 'xx, xxx, 0xxxxxxxxx', keys: {'*': transfer +4930123456}}}")}
@@ -46,7 +46,7 @@ func TestDialledDigitsReachNoOutsideNumber(t *testing.T) {
 	s.voicemail.Domain = domain
 	must(Admin{Store: s.cfg.Store, Domain: domain}.SetAttendant(t.Context(), "1001", transfers))
 	for keys, want := range map[string]string{"60#": "[transfer sip:60@", "*": "[transfer sip:+4930123456@", "112": "not a valid", "0301234567": "not a valid"} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			dialogue, _ := s.route(ivr.Service{URI: menuURI + target})
 			c := ivrtest.Dial(t, dialogue)
 			c.Press(keys)

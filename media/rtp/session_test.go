@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pion "github.com/pion/rtp"
@@ -14,7 +15,6 @@ import (
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/tone"
 	"bellwether/packaging/soak"
-	"bellwether/packaging/virtualtime"
 )
 
 var tones = []float64{440, 620, 1004, 1633}
@@ -29,7 +29,7 @@ func start(t *testing.T, c *Clock, cfg Config) *Session {
 }
 
 func TestClockSendsFiftyFramesASecond(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var c Clock
 		a, b := pair()
 		sa := start(t, &c, Config{Conn: a, Remote: b.addr, Law: g711.PCMA, ToneHz: 1004})
@@ -55,7 +55,7 @@ func TestClockSendsFiftyFramesASecond(t *testing.T) {
 }
 
 func TestLossIsCountedBySequenceNumbers(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var c Clock
 		a, b := pair()
 		a.drop = func(n int) bool { return n%10 == 5 } // none of the first or last
@@ -108,7 +108,7 @@ func TestClockCatchesUpAfterAStallWithoutLosingItsPace(t *testing.T) {
 }
 
 func TestClockGoroutineRunsOnlyWhileThereAreSessions(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var c Clock
 		for range 3 {
 			a, b := pair()
@@ -170,7 +170,7 @@ func TestPacketsOfOthersAreStrays(t *testing.T) {
 }
 
 func TestRedirectFollowsANewAddress(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var c Clock
 		a, b := pair()
 		s := start(t, &c, Config{Conn: a, Remote: netip.MustParseAddrPort("192.0.2.99:9"), Law: g711.PCMA})
@@ -193,7 +193,7 @@ func TestRedirectFollowsANewAddress(t *testing.T) {
 }
 
 func TestMutedSessionKeepsItsTime(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var c Clock
 		a, b := pair()
 		s := start(t, &c, Config{Conn: a, Remote: b.addr, Law: g711.PCMA})

@@ -5,11 +5,11 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/protocol"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestOrigins(t *testing.T) {
@@ -79,7 +79,7 @@ func TestLimits(t *testing.T) {
 }
 
 func TestASilentConnectionIsClosedAfterAMinute(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		page, server := net.Pipe()
 		s := &socket{Conn: server, tcp: server, l: &listener{}}
 		s.place = s.l.pending.PushBack(s)

@@ -14,13 +14,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 	"bellwether/media/webcall/agents"
 	"bellwether/media/webcall/balance"
-	"bellwether/packaging/virtualtime"
 )
 
 // twoProxies is a cluster whose proxies give one availability, unless they are unplugged.
@@ -102,7 +102,7 @@ func TestAPageLearnsWhetherAnybodyIsThere(t *testing.T) {
 		{"there is no such group", "group=%00", agents.Rings, "down", "", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newTwoProxies(t, sales)
 				c.availability = availability{readiness{Outage: tt.outage}, map[string]map[string]agents.Availability{"sales": {"": tt.expected, alice: agents.NoAgent}}}
 				if got := c.site()(tt.query); got.Availability != tt.want || got.Voicemail != tt.voicemail {
@@ -114,7 +114,7 @@ func TestAPageLearnsWhetherAnybodyIsThere(t *testing.T) {
 }
 
 func TestAGroupOpensOnTheSecond(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) { // from Saturday, 1 January 2000
+	synctest.Test(t, func(t *testing.T) { // from Saturday, 1 January 2000
 		g := state.NewAgentGroup("default", "sip:alice@pbx.test")
 		g.Hours, g.Timezone = "mon-fri 09:00-17:00", "Asia/Kolkata"
 		get := newTwoProxies(t, g).site()
@@ -131,7 +131,7 @@ func TestAGroupOpensOnTheSecond(t *testing.T) {
 }
 
 func TestPageViewsShareAQueryAndOutlastTheDispatcher(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newTwoProxies(t, state.NewAgentGroup("default", "sip:alice@pbx.test"))
 		c.availability.readiness = readiness{Outage: "down", Messages: true}
 		get := c.site()
@@ -188,7 +188,7 @@ func TestAPageLearnsAtOnceThatItMayNotCall(t *testing.T) {
 }
 
 func TestNobodyIsSentToAProxyThatWasJustUnplugged(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newTwoProxies(t)
 		b := &balancer{cluster: c, counts: balance.New(balance.LeastConnection, rand.New(rand.NewPCG(1, 2)))}
 		b.poll(t.Context())

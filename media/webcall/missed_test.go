@@ -10,7 +10,6 @@ import (
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 	"bellwether/media/webcall/call"
-	"bellwether/packaging/virtualtime"
 )
 
 // heldFiles is a role.MissedLog whose writes the test completes.
@@ -32,7 +31,7 @@ type fixedState struct {
 func (f fixedState) State() *state.State { return f.st }
 
 func TestAMessageIsConfirmedByTheFilesAndWrittenByASuccessor(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, files := ha.Memory(), make(heldFiles, 3)
 		defer func() { _ = store.Close() }()
 		serve := func() *group {

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/ua"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAnOutageNeedsEvidenceAndEndsWithAResponse(t *testing.T) {
@@ -33,7 +33,7 @@ func TestAnOutageNeedsEvidenceAndEndsWithAResponse(t *testing.T) {
 		{"the account has too many contacts", 401, 401, errors.New("403"), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				var p serverProbe
 				var server atomic.Int32
 				server.Store(tt.first)
@@ -94,7 +94,7 @@ func TestARefusedAccountIsAnOutageOnceACallIsRefusedToo(t *testing.T) {
 		"a call that rings": func(p *serverProbe) { p.called(480) },
 		"time":              func(*serverProbe) { time.Sleep(refusalMemory) },
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var p serverProbe
 			p.registered(forbidden)
 			before := p.outage()

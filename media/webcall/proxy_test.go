@@ -2,16 +2,16 @@ package webcall
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua/dialog"
 	"bellwether/media/webcall/call"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAnUnknownDialogIsNotDeniedWhileCallsMove(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var n node
 		want := func(method string, status int) {
 			t.Helper()
@@ -32,7 +32,7 @@ func TestAnUnknownDialogIsNotDeniedWhileCallsMove(t *testing.T) {
 }
 
 func TestASenderGetsOneBounceAtATime(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var n node
 		first, second, other := n.mayBounce("a"), n.mayBounce("a"), n.mayBounce("b")
 		if time.Sleep(bounceInterval + 1); !first || second || !other || !n.mayBounce("a") {

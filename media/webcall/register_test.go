@@ -2,14 +2,14 @@ package webcall
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAChangeOfTheProxiesMakesThoseThatServeRegister(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		before := newTwoProxies(t).st
 		after, _ := before.Apply(2, []state.Command{{PutWorker: &state.Worker{ID: "w3", Kind: state.WebCall, Node: "n2"}}})
 		change := time.Now().Add(time.Minute)

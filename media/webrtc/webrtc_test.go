@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pion/dtls/v4"
@@ -17,7 +18,6 @@ import (
 	"bellwether/media/stream/udp"
 	"bellwether/media/webrtc/webrtctest"
 	"bellwether/packaging/soak"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -204,7 +204,7 @@ func TestCandidatesAreThePublicAddress(t *testing.T) {
 func framed(b []byte) []byte { return append(binary.BigEndian.AppendUint16(nil, uint16(len(b))), b...) }
 
 func TestSilentTCPConnectionIsClosed(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		client, server := net.Pipe()
 		start := time.Now()
 		(&Listener{conns: map[*tcpConn]struct{}{}}).ServeTCP(server)

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 type recorder struct {
@@ -28,7 +27,7 @@ func TestOnlyALateConditionFailsTheTest(t *testing.T) {
 		"it is up; got 7": func(t testing.TB) { True(t, time.Second, "it is up", ok, func() any { return 7 }) },
 	} {
 		for delay, want := range map[time.Duration]string{999 * time.Millisecond: "", 1100 * time.Millisecond: "not within 1s: " + failure} {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				due = time.Now().Add(delay)
 				r := &recorder{TB: t}
 				if wait(r); r.failure != want || ok() != (want == "") {

@@ -5,12 +5,12 @@ import (
 	"io"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/admin"
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 	"bellwether/tui/viewtest"
 )
 
@@ -57,7 +57,7 @@ func TestAChangeIsNeverBrokenOff(t *testing.T) {
 		{"the end", []string{"9", "c", "q"}, "a change is in progress", true, confirmed},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				src := troubled()
 				s := run(t, inMemory(t, thinks(src, 300*time.Millisecond)))
 				s.shows(time.Second, "leader n1")
@@ -87,7 +87,7 @@ func confirmed(src *admintest.Source) bool { return src.SettingOf[0].Trial == ni
 
 // TestWhoQuitsTwiceDoesNotWait.
 func TestWhoQuitsTwiceDoesNotWait(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := run(t, inMemory(t, thinks(troubled(), 4*time.Second)))
 		time.Sleep(time.Second)
 		for _, k := range []string{"7", "a", "q"} {
@@ -113,7 +113,7 @@ func TestAChangeWithoutAnAnswerMayBeDone(t *testing.T) {
 		{[]string{"9", "c", "1"}, "confirm ha.giveback: the node did not answer within 5s"},
 		{[]string{"9", "c", "q"}, "confirm ha.giveback: the node did not answer within 5s"},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := run(t, inMemory(t, thinks(troubled(), time.Minute)))
 			time.Sleep(time.Second)
 			for _, k := range tt.keys {

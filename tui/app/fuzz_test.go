@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -16,7 +17,6 @@ import (
 	"bellwether/controller/admin"
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 	"bellwether/tui/draw"
 	"bellwether/tui/ladder/laddertest"
 	"bellwether/tui/view"
@@ -42,7 +42,7 @@ func FuzzWindow(f *testing.F) {
 		if len(steps) > 200 || len(text) > 2000 {
 			return
 		}
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := &window{t: t, m: New(t.Context(), Config{Client: inMemory(t, admin.Handler(strange(text))), Env: []string{"LANG=C.UTF-8"}, NoFiles: "they would stay"}), at: time.Now()}
 			for i := 0; i < len(steps); i += 2 {
 				arg := byte(0)

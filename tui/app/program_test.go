@@ -18,7 +18,6 @@ import (
 	"bellwether/controller/admin"
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 	"bellwether/tui/draw"
 	"bellwether/tui/viewtest"
 )
@@ -26,7 +25,7 @@ import (
 // TestWhatTheOperatorSeesWhenTheNodeGoes runs the whole program on a terminal:
 // there is no node, then a picture, then none again, and time passes.
 func TestWhatTheOperatorSeesWhenTheNodeGoes(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := run(t, api.New("/nowhere/admin.sock"))
 		s.shows(100*time.Millisecond, "NO CONNECTION: no node is running here")
 
@@ -42,7 +41,7 @@ func TestWhatTheOperatorSeesWhenTheNodeGoes(t *testing.T) {
 
 // TestASlowNodeIsNotLost has a node that takes 2 s for each answer.
 func TestASlowNodeIsNotLost(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		node := admin.Handler(&admintest.Source{State: *crowd(3, "x")})
 		s := run(t, inMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			time.Sleep(2 * time.Second)
@@ -56,7 +55,7 @@ func TestASlowNodeIsNotLost(t *testing.T) {
 
 // TestTheGraphsAreFullAtOnce, and go on with the node's new samples.
 func TestTheGraphsAreFullAtOnce(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := viewtest.Small()
 		next := api.Sample{Time: c.Now.Add(time.Second), SetupP99MS: 77}
 		before, after := admin.Handler(&admintest.Source{State: c.Status, Samples: c.History}), admin.Handler(&admintest.Source{Samples: []api.Sample{next}})
@@ -85,7 +84,7 @@ func TestTheGraphsAreFullAtOnce(t *testing.T) {
 func TestNoColoursWhereNoneAreWanted(t *testing.T) {
 	coloured := regexp.MustCompile(`\x1b\[([0-9]+;)*(3[0-8]|9[0-7])(;[0-9]+)*m`)
 	for value, want := range map[string]bool{"": true, "yes": false, "0": false} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var out bytes.Buffer
 			ctx, cancel := context.WithCancel(t.Context())
 			env := []string{"TERM=xterm-256color", "LANG=C.UTF-8", "TTY_FORCE=1", "NO_COLOR=" + value}

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 	"bellwether/tui/view"
 )
 
@@ -24,7 +24,7 @@ type selecting struct {
 }
 
 func inSelection(t *testing.T, test func(*selecting)) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		x := &selecting{t: t, c: view.Context{Detail: true}, loads: make(chan string, 1000), answers: make(chan view.Answer, 1000), cancel: func() {}}
 		x.s = view.Selection[string]{Every: 3 * time.Second, Load: func(_ context.Context, _ *api.Client, key, _ string) (string, error) {
 			x.loads <- key

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
 
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 	"bellwether/tui/draw"
 	"bellwether/tui/view"
 )
@@ -152,7 +152,7 @@ func (d *desk) shows(want ...string) {
 
 //test:long
 func TestAWindowGoesThroughALongListAndKeepsLittleOfIt(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := book(1500)
 		d := newDesk(t, b)
 		most := 0
@@ -181,7 +181,7 @@ func TestAWindowGoesThroughALongListAndKeepsLittleOfIt(t *testing.T) {
 }
 
 func TestAForwardWindowFindsItsWayBack(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := book(1500)
 		d := newDesk(t, b)
 		d.w.Forward = true
@@ -207,7 +207,7 @@ func TestAForwardWindowFindsItsWayBack(t *testing.T) {
 }
 
 func TestAWindowStaysAtItsRowWhateverComesAndGoes(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := book(300)
 		d := newDesk(t, b)
 		for range 55 {
@@ -234,7 +234,7 @@ func TestAWindowStaysAtItsRowWhateverComesAndGoes(t *testing.T) {
 
 // TestTheChosenRowOutlivesItsEnd: a key is about what the operator saw.
 func TestTheChosenRowOutlivesItsEnd(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := book(300)
 		d := newDesk(t, b)
 		d.w.Gone = func(name string) string { return name }
@@ -296,7 +296,7 @@ func TestAWindowDoesNotGrowWhileNothingIsDone(t *testing.T) {
 		{"some have less", func(look int) int { return 60 + look%40 }, 600},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				b := book(10_000)
 				d := newDesk(t, b)
 				d.w.Gone = func(name string) string { return name }
@@ -318,7 +318,7 @@ func TestAWindowDoesNotGrowWhileNothingIsDone(t *testing.T) {
 
 // TestWhoWentNowhereSeesWhatComesFirst keeps his row while that is on the screen.
 func TestWhoWentNowhereSeesWhatComesFirst(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := book(50)
 		d := newDesk(t, b)
 		come := func(names ...string) {
@@ -336,7 +336,7 @@ func TestWhoWentNowhereSeesWhatComesFirst(t *testing.T) {
 }
 
 func TestASearchGoesOnWhileTheNodeFindsLittle(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := book(5000)
 		b.most = 70
 		d := newDesk(t, b)
@@ -354,7 +354,7 @@ func TestASearchGoesOnWhileTheNodeFindsLittle(t *testing.T) {
 }
 
 func TestASearchWaitsForAPauseInTyping(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t, book(10))
 		d.press("/")
 		var asks []view.Ask
@@ -369,7 +369,7 @@ func TestASearchWaitsForAPauseInTyping(t *testing.T) {
 }
 
 func TestAnAnswerToAnEarlierSearchIsNotShown(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t, book(10))
 		d.press("/")
 		var late []view.Ask
@@ -386,7 +386,7 @@ func TestAnAnswerToAnEarlierSearchIsNotShown(t *testing.T) {
 }
 
 func TestAWindowSaysHowOldItIsWhileTheNodeIsAway(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := book(10)
 		d := newDesk(t, b)
 		b.err = api.Errorf(api.Unreachable, "the node \x1b[2J does not answer")
@@ -406,7 +406,7 @@ func TestAWindowSaysHowOldItIsWhileTheNodeIsAway(t *testing.T) {
 }
 
 func TestAWindowFitsWhereverItIsDrawn(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := &phoneBook{names: []string{"\x1b[31mred\r\n", strings.Repeat("長", 300), "‮right to left"}}
 		slices.Sort(b.names)
 		d := newDesk(t, b)

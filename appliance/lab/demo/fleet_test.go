@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 )
 
 // desk is a phone of a test.
@@ -105,7 +105,7 @@ func TestPhonesThatDoNotRegisterAreLeftOut(t *testing.T) {
 }
 
 func TestCallsGoOnUntilTheEnd(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStub(t, 2*callsAtOnce+7)
 		if err := s.register(t.Context()); err != nil {
 			t.Fatal(err)
@@ -130,7 +130,7 @@ func TestCallsGoOnUntilTheEnd(t *testing.T) {
 }
 
 func TestNobodyToCall(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStub(t, 1)
 		if err := s.register(t.Context()); err != nil {
 			t.Fatal(err)
@@ -169,7 +169,7 @@ func TestACallIsJudgedFromBothEnds(t *testing.T) {
 		{"packets are lost", func(a, b *desk) { a.answer = with(func(r *phone.Result) { r.RTPReceived = 94 }) }, true, false, "1 × only 94 of 100 packets arrived"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newStub(t, 2)
 				if err := s.register(t.Context()); err != nil {
 					t.Fatal(err)
@@ -220,7 +220,7 @@ func TestReportsNobodyAsksFor(t *testing.T) {
 }
 
 func TestPhonesReRegisterAndFailuresAreCounted(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStub(t, 1)
 		if err := s.register(t.Context()); err != nil {
 			t.Fatal(err)

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
 
 	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 // usim is what the core knows of a SIM. A nil one is none.
@@ -97,7 +97,7 @@ func TestRegistrationWithAKA(t *testing.T) {
 		{"challenges that were changed on their way", []string{"AKAv1-MD5"}, "", testK, nil, true, 401, aka.ErrMAC, 0, 3},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork()
 				c := newCore(t, n.listen)
 				c.algorithms = nil
@@ -143,7 +143,7 @@ func TestRegistrationWithAKA(t *testing.T) {
 }
 
 func TestEachAKARegistrationHasAChallengeOfItsOwn(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		c := newCore(t, n.listen)
 		c.algorithms = []string{akaMD5}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 // story is two phones, alice with 1004 Hz and bob with 620 Hz, and their core,
@@ -26,7 +25,7 @@ type story struct {
 
 // tell runs a story. Its network loses nothing at first.
 func tell(t *testing.T, bob func(*Config), f func(t *testing.T, s *story)) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &story{net: newNetwork(), heard: make(chan Result, 16)}
 		s.core = newCore(t, s.net.listen)
 		s.alice = s.core.registered(t, s.net.listen, "alice", func(c *Config) { c.ToneHz = 1004 })

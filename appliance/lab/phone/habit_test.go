@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 // withHabit returns a phone that is registered for an hour, and its connection.
@@ -57,7 +56,7 @@ func TestAHabitTimesTheRedial(t *testing.T) {
 			"the REGISTER is refused":  func(b *switchboard) { l := b.answer(); l.reply(l.next(), 503); l.hangUp() },
 		} {
 			t.Run(h.String()+": "+name, func(t *testing.T) {
-				virtualtime.Test(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					b := board(t)
 					_, l := b.withHabit(h, 1)
 					go func() { synctest.Wait(); _ = l.Close() }()
@@ -76,7 +75,7 @@ func TestAHabitTimesTheRedial(t *testing.T) {
 
 func TestNoHabitNoticesASilentPeerBeforeItsRefresh(t *testing.T) {
 	for _, h := range Habits() {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := board(t)
 			_, l := b.withHabit(h, 1)
 			go func() { _, _ = io.Copy(io.Discard, l) }()
@@ -89,7 +88,7 @@ func TestNoHabitNoticesASilentPeerBeforeItsRefresh(t *testing.T) {
 
 func TestTheSeedRepeatsThePauses(t *testing.T) {
 	pauses := func(seed uint64) (all []time.Duration) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := board(t)
 			_, l := b.withHabit(PJSUA, seed)
 			for range 3 {
@@ -107,7 +106,7 @@ func TestTheSeedRepeatsThePauses(t *testing.T) {
 }
 
 func TestAHabitGivesAnInviteUpWithItsConnection(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, l := board(t).withHabit(JsSIP, 1)
 		p.cfg.listen = newNetwork().listen // for its audio
 		ended := make(chan error, 1)

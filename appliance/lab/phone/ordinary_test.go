@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAnOrdinaryPhoneHasAPrivateAddressAndAShortName(t *testing.T) {
@@ -64,7 +63,7 @@ func TestAnOrdinaryPhoneFollowsTheRouteSetOverTCP(t *testing.T) {
 		{"a route to another address opens a connection", other, []netip.AddrPort{proxy, other}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				b := board(t)
 				var dialled []netip.AddrPort
 				p, err := New(Config{

@@ -9,7 +9,6 @@ import (
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/rtp"
-	"bellwether/packaging/virtualtime"
 )
 
 // peer is a hand-driven user agent that talks to a phone without a core.
@@ -27,7 +26,7 @@ type peer struct {
 
 // meet runs a test of a phone and a peer in virtual time.
 func meet(t *testing.T, edit func(*Config), f func(t *testing.T, p *peer)) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		p := &peer{t: t, got: make(chan *sipmsg.Message, 100), done: make(chan struct{})}
 		var err error

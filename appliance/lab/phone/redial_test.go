@@ -8,7 +8,6 @@ import (
 
 	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 // nextInvite reads an INVITE with its body.
@@ -34,7 +33,7 @@ func (l *line) nextInvite() *sipmsg.Message {
 func TestAnInviteOutlivesItsConnection(t *testing.T) {
 	for name, provisional := range map[string]int{"before any response": 0, "while it rings": 180} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				b := board(t)
 				p := b.phone(t)
 				p.cfg.listen = newNetwork().listen // for its audio
@@ -71,7 +70,7 @@ func TestAnInviteOutlivesItsConnection(t *testing.T) {
 }
 
 func TestARegistrationResetsTheBackOff(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := board(t)
 		p := b.phone(t)
 		l := b.answer()
@@ -109,7 +108,7 @@ func (l *line) until() *sipmsg.Message {
 }
 
 func TestASIMAnswersA407AcrossABrokenConnection(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := board(t)
 		p := b.phone(t)
 		p.cfg.SIM = aka.NewSIM(aka.Key{1}, aka.Key{2})

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestRegistrationWithDigest(t *testing.T) {
@@ -32,7 +32,7 @@ func TestRegistrationWithDigest(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork()
 				c := newCore(t, n.listen)
 				c.algorithms = tt.algorithms
@@ -61,7 +61,7 @@ func TestRegistrationWithDigest(t *testing.T) {
 }
 
 func TestRegistrationIsRefreshedUntilItIsRemoved(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		c := newCore(t, n.listen)
 		p := c.phone(t, n.listen, "alice", func(c *Config) { c.Expires = 100 * time.Second })
@@ -90,7 +90,7 @@ func TestRegistrationIsRefreshedUntilItIsRemoved(t *testing.T) {
 }
 
 func TestRefreshIsTriedAgainUntilItWorks(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		c := newCore(t, n.listen)
 		p := c.registered(t, n.listen, "alice", func(c *Config) { c.Expires = 600 * time.Second })
@@ -118,7 +118,7 @@ func TestRefreshIsTriedAgainUntilItWorks(t *testing.T) {
 }
 
 func TestRegistrationAsksForLongerAfter423(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		c := newCore(t, n.listen)
 		c.least = 1800
@@ -131,7 +131,7 @@ func TestRegistrationAsksForLongerAfter423(t *testing.T) {
 }
 
 func TestShorterGrantIsObeyed(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		c := newCore(t, n.listen)
 		c.grant = 20
@@ -144,7 +144,7 @@ func TestShorterGrantIsObeyed(t *testing.T) {
 }
 
 func TestRegistrationSurvivesLoss(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		c := newCore(t, n.listen)
 		p := c.phone(t, n.listen, "alice", nil)
@@ -161,7 +161,7 @@ func TestRegistrationSurvivesLoss(t *testing.T) {
 }
 
 func TestRegistrationEndsWithItsContextOrPhone(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		c := newCore(t, n.listen)
 		p := c.phone(t, n.listen, "alice", nil)
@@ -186,7 +186,7 @@ func TestRegistrationEndsWithItsContextOrPhone(t *testing.T) {
 }
 
 func TestServiceRouteIsKeptInOrder(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		c := newCore(t, n.listen)
 		c.edit = func(m *sipmsg.Message) {
@@ -210,7 +210,7 @@ func TestServiceRouteIsKeptInOrder(t *testing.T) {
 }
 
 func TestPasswordIsNeverLogged(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		c := newCore(t, n.listen)
 		var log strings.Builder

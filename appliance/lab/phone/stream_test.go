@@ -12,12 +12,12 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/lab/localcluster/loopback"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/rtp"
-	"bellwether/packaging/virtualtime"
 )
 
 // edge is a socket of the core for both transports: what comes over a TCP
@@ -295,7 +295,7 @@ func (l *line) registers(p *Phone) {
 }
 
 func TestBrokenConnectionIsReplacedAndTheRegistrationMoved(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := board(t)
 		p := b.phone(t)
 		first := b.answer()
@@ -341,7 +341,7 @@ func TestBrokenConnectionIsReplacedAndTheRegistrationMoved(t *testing.T) {
 }
 
 func TestAUserMayHaveThePhoneConnectAgain(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := board(t)
 		p := b.phone(t)
 		first := b.answer()
@@ -360,7 +360,7 @@ func TestAUserMayHaveThePhoneConnectAgain(t *testing.T) {
 }
 
 func TestUnreachablePCSCFIsTriedWithGrowingPauses(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := board(t)
 		refused := errors.New("connection refused")
 		b.refuse(func() error { return refused })
@@ -384,7 +384,7 @@ func TestUnreachablePCSCFIsTriedWithGrowingPauses(t *testing.T) {
 }
 
 func TestConnectionsThatBreakAtOnceAreNotMadeWithoutEnd(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := board(t)
 		b.phone(t)
 		for time.Since(b.began) < 10*time.Minute {
@@ -419,7 +419,7 @@ func TestKeepAlive(t *testing.T) {
 		{"none", nil, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				b := board(t)
 				p := b.phone(t)
 				l := b.answer()
@@ -467,7 +467,7 @@ func TestStreamThatCannotBeReadOnIsClosed(t *testing.T) {
 		"an endless line":   "SIP/2.0 200 OK\r\nX: " + strings.Repeat("x", 70<<10),
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				b := board(t)
 				b.phone(t)
 				l := b.answer()

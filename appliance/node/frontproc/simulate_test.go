@@ -5,16 +5,16 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 
 	"bellwether/controller/machine/virtual"
-	"bellwether/packaging/virtualtime"
 )
 
 // simulate runs a test in virtual time, beside others. Only a test that needs the kernel's sockets
 // or never waits runs without it.
 func simulate(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
-	virtualtime.Test(t, virtual.OnOneHost(test))
+	synctest.Test(t, virtual.OnOneHost(test))
 }
 
 // step stands for t.Run, which a test in virtual time cannot call.

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/trust/access"
@@ -29,7 +30,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
-	"bellwether/packaging/virtualtime"
 )
 
 // pass makes an access file, and has the cluster know it if granted.
@@ -401,7 +401,7 @@ func TestWatchesFromOutsideLeaveRoom(t *testing.T) {
 
 // TestWhoDoesNotReadIsCutOffAtOnce when the access ends: TLS would wait for it.
 func TestWhoDoesNotReadIsCutOffAtOnce(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca, err := pki.CreateCA("c1", "test")
 		if err != nil {
 			t.Fatal(err)

@@ -16,7 +16,6 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/controller/link/rpc"
 	"bellwether/cscf/report/cdr"
-	"bellwether/packaging/virtualtime"
 )
 
 // chargesBench is a process of which only the writer of call records runs.
@@ -53,7 +52,7 @@ func (p *Process) listed(t *testing.T) (ids []string) {
 }
 
 func TestCallRecordsAreWrittenBeforeTheStoreForgetsThem(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := chargesBench(t)
 		var mu sync.Mutex
 		var written []string
@@ -78,7 +77,7 @@ func TestCallRecordsAreWrittenBeforeTheStoreForgetsThem(t *testing.T) {
 }
 
 func TestCallRecordsWaitForADiskThatTakesNone(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := chargesBench(t)
 		blocker := filepath.Join(p.cfg.Node.DataDir, "cdr")
 		if err := os.WriteFile(blocker, nil, 0o600); err != nil { // no folder can be made
@@ -110,7 +109,7 @@ func TestCallRecordsWaitForADiskThatTakesNone(t *testing.T) {
 }
 
 func TestABusyNodeSyncsCallRecordsOnceASecond(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := chargesBench(t)
 		var mu sync.Mutex
 		synctest.Wait()

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 // history is a cluster state by log index, and the updates that lead from one
@@ -107,7 +106,7 @@ func TestCopyOfState(t *testing.T) {
 // What a copy lacks while it gets a snapshot, and just after that, is not missing at
 // its source.
 func TestASourceIsJudgedByNewsOnly(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := newHistory(t, 5)
 		whole := h.snapshot(t, 5)[0]
 		half := whole
@@ -130,7 +129,7 @@ func TestASourceIsJudgedByNewsOnly(t *testing.T) {
 }
 
 func TestAwaitedStates(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := newHistory(t, 5)
 		c := newCopy()
 		c.begin()

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/eventrouter"
-	"bellwether/packaging/virtualtime"
 )
 
 // allocations are objects, bytes and live bytes by the innermost function of ours that allocated them.
@@ -64,7 +64,7 @@ func (a allocations) calls(function string) (n int64) {
 func TestAllocationsParsesTransactionsAndRecords(t *testing.T) {
 	defer func(rate int) { runtime.MemProfileRate = rate }(runtime.MemProfileRate)
 	dir := t.TempDir()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newTwo(t, dir, state.MethodOne)
 		p := c.begin("n1")
 		sleep(2 * time.Second)

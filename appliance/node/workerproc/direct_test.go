@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/config"
@@ -14,14 +15,13 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 // apart runs a story in a bubble with one kind of worker on each node.
 func apart(t *testing.T, method string, story func(t *testing.T, c *two)) {
 	t.Helper()
 	dir := t.TempDir()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newTwo(t, dir, method)
 		c.beginWith("n1", config.Worker{ID: "p1", Kind: config.PCSCF})
 		c.beginWith("n2", config.Worker{ID: "i1", Kind: config.ICSCF})

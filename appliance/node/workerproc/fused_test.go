@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
-	"bellwether/packaging/virtualtime"
 )
 
 // twoPhones are alice and bob, registered at one P-CSCF.
@@ -127,7 +127,7 @@ func TestACallWaitsForTheStandbyAtTheExit(t *testing.T) {
 func TestACallWaitsForTheDiskOnlyWithSyncCalls(t *testing.T) {
 	for _, syncCalls := range []bool{false, true} {
 		dir := t.TempDir()
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := newTwo(t, dir, state.MethodOne)
 			c.syncCalls = syncCalls
 			store := c.begin("n1").store

@@ -21,7 +21,6 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
-	"bellwether/packaging/virtualtime"
 )
 
 const clusterID = "c1"
@@ -386,7 +385,7 @@ func (w *world) begin(cfg *config.Config) *process {
 func in(t *testing.T, story func(t *testing.T, w *world)) {
 	t.Helper()
 	dir := t.TempDir()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.dir = dir
 		story(t, w)

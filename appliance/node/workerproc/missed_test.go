@@ -7,16 +7,16 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/cdr/replica"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestANodeTakesOnlyMessagesThatItCanKeep(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, st := chargesBench(t), state.New()
 		p.replicator = p.newReplicator()
 		p.replicator.State = func() *state.State { return st }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	icholy "github.com/icholy/digest"
@@ -23,7 +24,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 // two is a cluster of two nodes with a worker of each kind, and a third one with
@@ -78,7 +78,7 @@ func pairOf(t *testing.T, story func(t *testing.T, c *two)) {
 func pairBy(t *testing.T, method string, story func(t *testing.T, c *two)) {
 	t.Helper()
 	dir := t.TempDir()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newTwo(t, dir, method)
 		c.begin("n1")
 		sleep(time.Second) // its groups come first, and so get the first users

@@ -12,11 +12,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"bellwether/controller/api"
 	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/mediaserver/voicemail"
-	"bellwether/packaging/virtualtime"
 )
 
 // sample is a small backup with two mailboxes, each with a greeting and a message, and a call record.
@@ -158,7 +158,7 @@ func (s sample) wantCut(at int) {
 func TestDamageCostsOnlyItsPart(t *testing.T) {
 	for name, ring := range map[string]bool{"a cluster's": false, "a ring's": true} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newSample(t, ring)
 				for _, p := range s.parts {
 					for _, at := range []int{p.start - tarBlock, p.start, p.start + 40, (p.start + p.end) / 2, p.end - 1} {
@@ -173,7 +173,7 @@ func TestDamageCostsOnlyItsPart(t *testing.T) {
 }
 
 func TestADamagedBackupIsRestoredOnANode(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, o := newSample(t, false), emptyOffice(t)
 		i := slices.IndexFunc(s.parts, func(p samplePart) bool { return p.lack == "messages of "+bob })
 		file := filepath.Join(s.dir, "cut")
@@ -211,7 +211,7 @@ func TestADamagedPieceOfCallRecordsCostsOnlyItsLines(t *testing.T) {
 }
 
 func TestAGzippedBackupReadsLikeAPlainOne(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSample(t, false)
 		var packed bytes.Buffer
 		z := gzip.NewWriter(&packed)

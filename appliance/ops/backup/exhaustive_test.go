@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"os"
 	"testing"
-
-	"bellwether/packaging/virtualtime"
+	"testing/synctest"
 )
 
 //test:soak
 func TestFlipsAndCutsAllOverABackup(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSample(t, false)
 		for _, p := range s.parts {
 			for at := p.start - tarBlock; at < p.end; at += 7 {
@@ -26,7 +25,7 @@ func TestFlipsAndCutsAllOverABackup(t *testing.T) {
 
 //test:long
 func TestFourteenNightsHoldTheAudioOnceAndEachRestores(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o := newOffice(t)
 		o.calls = bytes.Repeat(o.calls, 2*pieceSize/len(o.calls)+1)
 		byHand := o.backUp()

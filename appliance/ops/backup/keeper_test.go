@@ -26,7 +26,6 @@ import (
 	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/mediaserver/voicemail"
 	"bellwether/packaging/eventually"
-	"bellwether/packaging/virtualtime"
 )
 
 const (
@@ -186,7 +185,7 @@ func TestIncompleteBackupsSaySoAndKeepTheLastCompleteOne(t *testing.T) {
 		"1 of 5 recordings":              func(o *office) { kv.Discard(o.t.Context(), o.store, o.leave(bob, 9).Audio) },
 	} {
 		t.Run(lacks, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				o := newOffice(t)
 				stop := o.start()
 				pass(day)
@@ -263,7 +262,7 @@ func TestADiskThatFillsDuringABackupKeepsTheEarlierOnes(t *testing.T) {
 }
 
 func TestTheHookIsRetriedAcrossARestartAndGetsAWholeBackup(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o, dir := newOffice(t), t.TempDir()
 		o.Config.Backup.Hook = dir + "/hook"
 		must(t, os.WriteFile(dir+"/hook", []byte("#!/bin/sh\ncp \"$1\" "+dir+"/remote/ 2>/dev/null || { echo unreachable; exit 3; }\n"), 0o700))

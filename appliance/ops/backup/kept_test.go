@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
@@ -16,7 +17,6 @@ import (
 	"bellwether/media/mediaserver/attendant"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemail"
-	"bellwether/packaging/virtualtime"
 )
 
 // shutDown writes the records of the office's store to the journal of an identity, and takes them
@@ -104,7 +104,7 @@ func TestARestoreKeepsTheLaterVoicemailOfTheDisk(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				o := emptyOffice(t)
 				must(t, o.mailbox(alice).Apply(t.Context(), voicemail.Change{Owner: o.st.OwnerOf(alice)}))
 				o.leave(alice, 100)
@@ -130,7 +130,7 @@ func TestARestoreKeepsTheLaterVoicemailOfTheDisk(t *testing.T) {
 }
 
 func TestALaterBackupPrevailsOverTheRestoreOfAnEarlierOne(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		old, o := emptyOffice(t), emptyOffice(t)
 		var files []string
 		for _, seconds := range []int{8, 9} {

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
@@ -23,7 +24,6 @@ import (
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemail"
-	"bellwether/packaging/virtualtime"
 )
 
 func (o *office) target() Target {
@@ -73,7 +73,7 @@ func (o *office) dump() (lines []string) {
 }
 
 func TestARestoreBringsBackVoicemailAndCallRecords(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o, restored := newOffice(t), emptyOffice(t)
 		pass(20 * day)
 		o.leave(alice, 100)
@@ -104,7 +104,7 @@ func TestARestoreBringsBackVoicemailAndCallRecords(t *testing.T) {
 func TestAnInterruptedLoadContinuesAndRespectsLaterChanges(t *testing.T) {
 	for name, newHolder := range map[string]bool{"the users stay": false, "a number has a new holder": true} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				old, o := newOffice(t), emptyOffice(t)
 				old.leave(bob, 7)
 				must(t, o.restore(old.backUp()))
@@ -136,7 +136,7 @@ func TestAnInterruptedLoadContinuesAndRespectsLaterChanges(t *testing.T) {
 func TestALoadSkipsWhatIsDamagedAndSaysSo(t *testing.T) {
 	for name, gone := range map[string]bool{"a recording is damaged": false, "the file is gone": true} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				o := emptyOffice(t)
 				must(t, o.restore(newOffice(t).backUp()))
 				_, file := restoring(o.st)

@@ -4,16 +4,16 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"bellwether/controller/state"
 	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/options"
 	"bellwether/media/mediaserver/voicemail"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestARestoreBringsBackAnOfficesServices(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const team = "sip:60@x"
 		o, restored := emptyOffice(t), emptyOffice(t)
 		services := state.MMTel{IMPI: "alice@x", ForwardBusy: "60", Blocked: []string{"+49900*"}}

@@ -4,9 +4,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // setClockBack gives the backups so far the names that they would have from a clock that was ahead.
@@ -24,7 +23,7 @@ func TestBackupsArePrunedInTheOrderInWhichTheyWereMade(t *testing.T) {
 		"the clock is 40 days behind": 40 * day, "it repeats nights that have a backup": 7*day + time.Minute,
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				o := emptyOffice(t)
 				night := func() {
 					pass(day)

@@ -4,13 +4,13 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestARestoreBringsBackWaitingSMS(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o, restored := emptyOffice(t), emptyOffice(t)
 		m := state.SMS{ID: 1, Queue: "alice@x", Until: 1 << 40, TPDU: []byte("text"), Report: []byte("report")}
 		o.st = apply(o.st, state.Command{SMS: &state.SMSChange{Submit: []state.SMS{m}}})

@@ -10,13 +10,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/virtual"
 	"bellwether/controller/monitor/notify"
-	"bellwether/packaging/virtualtime"
 )
 
 // pager is a webhook.
@@ -77,7 +77,7 @@ type wan struct {
 // simulateWAN runs a ring whose last PN is an ordinary node.
 func simulateWAN(t *testing.T, size int, test func(*testing.T, *wan)) {
 	t.Parallel()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // for the last timeouts
 		w := &wan{net: virtual.NewNetwork(1)}
 		add := func(at netip.Addr) machine.Machine {

@@ -5,17 +5,17 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/virtual"
-	"bellwether/packaging/virtualtime"
 )
 
 // simulate runs a test in virtual time, beside others. Only a test that needs the relay or real sockets
 // runs without it.
 func simulate(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
-	virtualtime.Test(t, virtual.OnOneHost(test))
+	synctest.Test(t, virtual.OnOneHost(test))
 }
 
 // step stands for t.Run, which a test in virtual time cannot call.

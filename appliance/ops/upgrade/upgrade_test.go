@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 )
 
 // cluster has three nodes, of which n1 leads and is asked. One that is told to restart is
@@ -70,7 +70,7 @@ func TestNodesAreWalked(t *testing.T) {
 		{"no further than one that does not come back", "n3", "", "n2 n3", "stopped at node n3: it does not run 2"},
 		{"not beside another upgrade", "", "other", "", "somebody else"},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := &cluster{t: t, broken: tt.broken, holder: tt.holder, stopped: map[string]time.Time{}}
 			s, _ := c.Status(t.Context())
 			err := Run(t.Context(), c, Plan(s), time.Minute, t.Logf)
@@ -95,7 +95,7 @@ func (f failing) Status(ctx context.Context) (api.Status, error) {
 }
 
 func TestAVersionThatEndsAtOnceGoesNoFurther(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := failing{&cluster{t: t, stopped: map[string]time.Time{}}, 27 * time.Second}
 		s, _ := c.Status(t.Context())
 		if err := Run(t.Context(), c, Plan(s), time.Minute, t.Logf); err == nil || len(c.order) != 1 {
@@ -105,7 +105,7 @@ func TestAVersionThatEndsAtOnceGoesNoFurther(t *testing.T) {
 }
 
 func TestNoNodeRestartsWhileAnotherOneIsAway(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, stopped: map[string]time.Time{}}
 		s, _ := c.Status(t.Context())
 		err := Run(t.Context(), c, Plan(s), time.Minute, func(_ string, args ...any) {

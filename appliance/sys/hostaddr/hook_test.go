@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 var routed = netip.MustParseAddr("203.0.113.1")
@@ -17,7 +15,7 @@ var routed = netip.MustParseAddr("203.0.113.1")
 func TestHookRunsAreOrderedAndRetried(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv(LeasesVariable, dir)
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, exit := make(chan string, 100), make(chan error)
 		r := &hookRunner{ctx: t.Context(), dir: dir, jobs: map[netip.Addr]*hookJob{},
 			installed: func() bool { return true }, warn: func(error) { log <- "warn" },

@@ -7,9 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 var heldAddress = netip.MustParseAddrPort("192.0.2.11:5060")
@@ -75,7 +74,7 @@ func TestTheHelperActsOnlyForAnAddressThatItHolds(t *testing.T) {
 var hundredPeers = `{"Address":"192.0.2.11","Port":5060,"Peers":["192.0.2.1:1"` + strings.Repeat(`,"192.0.2.1:1"`, 99) + `]}`
 
 func TestTheHelperProbesAtABoundedRate(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, p := holding(t)
 		for began := time.Now(); time.Since(began) < time.Second && p.probes.Load() < 1e5; {
 			if err := s.handle(strings.NewReader(hundredPeers)); err != nil {

@@ -3,13 +3,12 @@ package profile
 import (
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestLocksAreWatchedUntilTheLastProfileEnds(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		rates := make(chan int)
 		for _, d := range []time.Duration{time.Second, time.Minute} {
 			go func() {

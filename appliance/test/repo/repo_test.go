@@ -189,15 +189,6 @@ func TestNothingOutsideImportsTheAppliance(t *testing.T) {
 	}
 }
 
-func TestBubblesStartThroughVirtualtime(t *testing.T) {
-	direct := regexp.MustCompile(`synctest\.Test\(`)
-	for _, s := range sources(t) {
-		if s.pkg != "packaging/virtualtime" && direct.Match(read(t, s.name)) {
-			t.Errorf("%s calls synctest.Test, which can crash the race detector; call virtualtime.Test", s.name)
-		}
-	}
-}
-
 func TestTheProgramUsesNoTemplates(t *testing.T) {
 	imported, called := regexp.MustCompile(`"(text|html)/template"`), regexp.MustCompile(`\.(Set\w+Template|MethodByName)\(`)
 	for _, s := range sources(t) {

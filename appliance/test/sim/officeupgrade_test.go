@@ -6,19 +6,19 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/machine/virtual"
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 // The third node has schema 4 until it is upgraded.
 //
 //test:long
 func TestHoursAndTargetsAreStoredDuringAnUpgrade(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{
 			setup: setup{1, 3, state.MethodOne}, voters: 3, t: t, story: &story{active: map[[2]string]string{}},
 			random: rand.New(rand.NewPCG(1, 0)), net: virtual.NewNetwork(1),

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/lab/crowd"
@@ -23,7 +24,6 @@ import (
 	"bellwether/controller/machine/virtual"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 // The third node keeps the cluster at an old schema: first by its version, then by being down.
@@ -33,7 +33,7 @@ func TestAClusterServesAtAnOldSchema(t *testing.T) {
 	for _, schema := range []int{2, 3} {
 		t.Run(fmt.Sprint("schema=", schema), func(t *testing.T) {
 			t.Parallel()
-			virtualtime.Test(t, func(t *testing.T) { serveAtSchema(t, schema) })
+			synctest.Test(t, func(t *testing.T) { serveAtSchema(t, schema) })
 		})
 	}
 }

@@ -15,12 +15,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/lab/crowd"
 	"bellwether/controller/state"
 	"bellwether/packaging/soak"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMain(m *testing.M) {
@@ -81,7 +81,7 @@ func inBubble(t *testing.T, run func(*testing.T, *story)) {
 	watching, stop := context.WithCancel(t.Context())
 	defer stop()
 	go watch(watching, t, story, &ticks)
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		t.Cleanup(cancel) // after the cluster's
 		go func() {

@@ -12,13 +12,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
-	"bellwether/packaging/virtualtime"
 )
 
 // renewer is a node n2 of the founder's cluster that can renew.
@@ -156,7 +156,7 @@ func TestSilentStrangersDoNotKeepOthersOut(t *testing.T) {
 func TestACertificateFromTheFutureIsRenewed(t *testing.T) {
 	data := t.TempDir()
 	dir, caDir := identity.Dir(data), identity.CADir(data)
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ca, err := pki.CreateCA("c1", "test")
 		if err != nil {
 			t.Fatal(err)
@@ -171,7 +171,7 @@ func TestACertificateFromTheFutureIsRenewed(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	virtualtime.Test(t, func(t *testing.T) { // begins with the same time again
+	synctest.Test(t, func(t *testing.T) { // begins with the same time again
 		RenewHere(dir, caDir, "n1", "example.test", netip.MustParseAddr("127.0.0.1"))
 		if c, err := pki.ReadNode(dir); err != nil || c.Early(time.Now()) {
 			t.Errorf("the certificate is %+v, %v", c, err)

@@ -4,18 +4,18 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestStatusFollowsTheCertificateFiles(t *testing.T) {
 	f := found(t)
 	r := &Renewer{Dir: identity.Dir(filepath.Dir(f.book.Dir)), CADir: f.book.Dir, Node: "n1"}
 	today := time.Now()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		<-time.After(time.Until(today))
 		for range 2 {
 			<-time.After(time.Second)

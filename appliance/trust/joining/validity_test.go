@@ -10,13 +10,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
-	"bellwether/packaging/virtualtime"
 )
 
 const year = 365 * 24 * time.Hour
@@ -76,14 +76,14 @@ func TestAVoterStartsWhateverItsClockSays(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			data := t.TempDir()
 			dir := identity.Dir(data)
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				ca := datedCA(t, identity.CADir(data), time.Now().Add(year))
 				time.Sleep(c.issued)
 				b, err := pki.IssueBundle(ca, "n1", nil)
 				must(t, err)
 				must(t, b.WriteDir(dir))
 			})
-			virtualtime.Test(t, func(t *testing.T) { // begins with the same time again
+			synctest.Test(t, func(t *testing.T) { // begins with the same time again
 				time.Sleep(c.started)
 				before, _ := pki.ReadNode(dir)
 				RenewHere(dir, identity.CADir(data), "n1", "example.test", netip.MustParseAddr("127.0.0.1"))

@@ -11,11 +11,11 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 func must[T any](v T, err error) T {
@@ -73,7 +73,7 @@ func TestFilesAreTakenUpWhenBothAreThere(t *testing.T) {
 		t.Errorf("with half of a new one the old one is not shown, or nothing is wrong: %v", err)
 	}
 	must(0, os.Rename(next.key, old.key))
-	virtualtime.Test(t, func(*testing.T) { k.look() }) // in the year 2000
+	synctest.Test(t, func(*testing.T) { k.look() }) // in the year 2000
 	if _, err := k.Status(); err == nil || !shakes(k, "127.0.0.1", old) {
 		t.Errorf("one that is not good yet is shown, or nothing is wrong: %v", err)
 	}

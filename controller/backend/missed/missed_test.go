@@ -10,13 +10,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/cdr/replica"
-	"bellwether/packaging/virtualtime"
 )
 
 // desk is a List of the real files of the nodes n1 and n2.
@@ -214,7 +214,7 @@ func TestAPollReadsOnlyWhatHasChanged(t *testing.T) {
 }
 
 func TestANodeThatHangsIsCountedAndHoldsUpNoStatus(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t)
 		d.append("n1", call(1, ""))
 		d.Open()

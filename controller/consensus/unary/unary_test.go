@@ -11,9 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 const handshake = time.Second
@@ -117,7 +116,7 @@ func TestPost(t *testing.T) {
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				f := &fixture{t: t}
 				f.Client = NewClient(t.Context(), limit, func(ctx context.Context) (net.Conn, error) {
 					f.dials.Add(1)

@@ -12,7 +12,6 @@ import (
 
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 func node(i int) state.Member {
@@ -196,7 +195,7 @@ func TestStepsEndAndKeepTheQuorumFromAnyView(t *testing.T) {
 }
 
 func TestEachFollowsTheMembers(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, events := NewWatcher(founded(2)), make(chan string, 10)
 		go w.Each(t.Context(), "n1", func(ctx context.Context, m mesh.Member) {
 			events <- "+" + m.Addr

@@ -12,7 +12,6 @@ import (
 
 	"bellwether/controller/front/esp/packet"
 	"bellwether/cscf/ipsec"
-	"bellwether/packaging/virtualtime"
 )
 
 var (
@@ -206,7 +205,7 @@ func TestABadSetIsRefused(t *testing.T) {
 }
 
 func TestThePortsOfADeletedSetAreFreeAfterTheQuarantine(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g, s := &Gateway{table: newTable(), lanes: map[tuple]*lane{}}, testSet(1)
 		aliased := func() bool {
 			must(t, g.Put(s, ipsec.Sequence{}))

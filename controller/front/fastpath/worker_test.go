@@ -18,7 +18,6 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/wire"
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 var entry, phone = netip.MustParseAddrPort("192.0.2.1:5060"), netip.MustParseAddrPort("192.0.2.9:5060")
@@ -103,7 +102,7 @@ func (n *node) sends(shard int) bool { return n.Send(shard, []byte("BYE x"), ent
 
 // granted runs a test from half-way between two renewals.
 func granted(t *testing.T, steered bool, test func(*testing.T, *node)) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n, began := &node{t: t, in: make(chan string)}, time.Now()
 		n.answer.Store(&Grant{{entry, true, steered}})
 		n.Worker = NewWorker(Config{

@@ -18,7 +18,6 @@ import (
 
 	"bellwether/controller/front/hep/heptest"
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 var (
@@ -114,7 +113,7 @@ func TestThePacketOnTheWire(t *testing.T) {
 }
 
 func TestMessagesArriveInOrderAndMasked(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		time.Sleep(1500 * time.Microsecond)
@@ -145,7 +144,7 @@ func TestMessagesArriveInOrderAndMasked(t *testing.T) {
 func TestTheLargestPacketIsSentAndALargerOneCounted(t *testing.T) {
 	const overhead = 119 // see TestThePacketOnTheWire
 	for transport, limit := range map[string]int{"udp": 65507, "tcp": 65535} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b, cfg := newBed(t), homer
 			cfg.Transport = transport
 			b.Configure(cfg)
@@ -161,7 +160,7 @@ func TestTheLargestPacketIsSentAndALargerOneCounted(t *testing.T) {
 }
 
 func TestEachDatagramHoldsOnePacket(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(Config{Collector: homer.Collector, Transport: "udp"})
 		for i := range 10 {
@@ -179,7 +178,7 @@ func TestEachDatagramHoldsOnePacket(t *testing.T) {
 }
 
 func TestASlowCollectorLosesWhatExceedsTheQueue(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		b.Capture(fromPhone("first"))
@@ -205,7 +204,7 @@ func TestASlowCollectorLosesWhatExceedsTheQueue(t *testing.T) {
 }
 
 func TestACollectorThatStopsReadingGetsANewConnection(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		b.Capture(fromPhone("first"))
@@ -229,7 +228,7 @@ func TestACollectorThatStopsReadingGetsANewConnection(t *testing.T) {
 }
 
 func TestACollectorThatRestartsWhileIdleLosesNothing(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		_ = (<-b.conns).Close()
@@ -252,7 +251,7 @@ func TestACollectorThatIsDownIsRetriedWithBackoff(t *testing.T) {
 		{"it never answers", func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, dialTimeout},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				b := newBed(t)
 				b.setRefuse(tt.refuse)
 				b.Configure(homer)
@@ -281,7 +280,7 @@ func TestACollectorThatIsDownIsRetriedWithBackoff(t *testing.T) {
 }
 
 func TestOnlyAConnectionThatLastedResetsTheBackoff(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(homer)
 		c := <-b.conns
@@ -300,7 +299,7 @@ func TestOnlyAConnectionThatLastedResetsTheBackoff(t *testing.T) {
 }
 
 func TestConfigureTurnsOnChangesAndTurnsOff(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t)
 		b.Configure(Config{Transport: "udp"})
 		b.Capture(fromPhone("off"))

@@ -5,10 +5,10 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"bellwether/controller/link"
 	"bellwether/cscf/role"
-	"bellwether/packaging/virtualtime"
 )
 
 // failingPeer answers a query with its text as the error, and closes the link upon an empty one.
@@ -24,7 +24,7 @@ func (failingPeer) Call(c *link.Conn, _ string, payload []byte) ([]byte, error) 
 
 // The texts are those of release 0.2.0.
 func TestAnErrorFromALinkSaysWhetherTheQueryMayHaveRun(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		c := link.New(near, failingPeer{}, link.Options{})
 		var wg sync.WaitGroup

@@ -2,9 +2,8 @@ package cadence
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestWhatBeginsApartIsWokenTogether(t *testing.T) {
@@ -12,7 +11,7 @@ func TestWhatBeginsApartIsWokenTogether(t *testing.T) {
 	for _, tt := range []struct{ begins, period, woken time.Duration }{
 		{0, 100 * ms, 100 * ms}, {1, 100 * ms, 100 * ms}, {63 * ms, 50 * ms, 100 * ms}, {100*ms - 1, 25 * ms, 100 * ms}, {100 * ms, 50 * ms, 150 * ms},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			midnight := time.Now()
 			time.Sleep(tt.begins)
 			if got := (<-After(tt.period)).Sub(midnight); got != tt.woken {

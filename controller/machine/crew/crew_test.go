@@ -4,13 +4,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // The bubble fails if a goroutine outlives the crew.
 func TestNothingWaitsForOthersAndFewGoroutinesStay(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		end := make(chan struct{})
 		c := New(end)
 		for round, stay := range []int32{maxIdle, maxIdle, 0} {

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/virtual"
 	"bellwether/controller/mesh"
 	"bellwether/controller/mesh/meshtest"
-	"bellwether/packaging/virtualtime"
 )
 
 // meshes are the cluster ports of the nodes n0, n1 and so on, without the rest of a node.
@@ -75,7 +75,7 @@ func (m *meshes) writesIn(d time.Duration) (counts []int) {
 }
 
 func TestOnlyPathsInUseArePingedAtTheFullRate(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := startMeshes(t, 6)
 		m.ports[0].InUse("n2")
 		time.Sleep(time.Second)
@@ -107,7 +107,7 @@ func TestACutPathIsRelayed(t *testing.T) {
 		{"when only the last candidate reaches the node", 8, true, []int{0, 2, 3, 4, 5, 6}, 8 * time.Second},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				m := startMeshes(t, tt.nodes)
 				if tt.inUse {
 					m.ports[0].InUse("n1")
@@ -131,7 +131,7 @@ func TestACutPathIsRelayed(t *testing.T) {
 }
 
 func TestADeadNodeIsProbedThroughThreeRelays(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := startMeshes(t, 9)
 		m.hosts[1].PowerOff()
 		relays := slices.DeleteFunc(m.writesIn(3 * time.Second)[2:], func(writes int) bool { return writes <= 3 })

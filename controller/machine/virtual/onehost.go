@@ -12,7 +12,7 @@ import (
 // processOfTest has a *Process for each test that OnOneHost runs.
 var processOfTest sync.Map
 
-// OnOneHost makes a test for virtualtime.Test whose servers and clients share one process, and
+// OnOneHost makes a test for synctest.Test whose servers and clients share one process, and
 // so its loopback addresses. Their fixtures get it from MachineOf.
 func OnOneHost(test func(*testing.T)) func(*testing.T) {
 	return func(t *testing.T) {

@@ -10,9 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 var port = netip.MustParseAddrPort("192.0.2.2:5060")
@@ -53,7 +52,7 @@ func TestWhatAConnectionDelivers(t *testing.T) {
 		}, keepAlive + latency, syscall.ECONNRESET},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				n, client, server := twoHosts()
 				l := must(server.Listen("tcp", port.String()))
 				near, far := must(client.Dial(t.Context(), "tcp", nil, port.String())), must(l.Accept())
@@ -72,7 +71,7 @@ func TestWhatAConnectionDelivers(t *testing.T) {
 }
 
 func TestDatagramsAreLostDuplicatedAndReordered(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const sent = 200
 		n, client, server := twoHosts()
 		n.Impair(Impairment{Jitter: time.Millisecond, Loss: 0.1, Duplicate: 0.1})
@@ -90,7 +89,7 @@ func TestDatagramsAreLostDuplicatedAndReordered(t *testing.T) {
 }
 
 func TestOnlyAPowerCutLosesUnsyncedWrites(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, _, p := twoHosts()
 		f := must(p.Create("/d/file"))
 		must(io.WriteString(f, "synced"))

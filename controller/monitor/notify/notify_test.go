@@ -19,7 +19,6 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/packaging/testport"
-	"bellwether/packaging/virtualtime"
 )
 
 // kept is a target that keeps what it gets, after as many failures as told.
@@ -78,7 +77,7 @@ func TestAnAlarmIsSentWhenItBeginsAndWhenItEndsByWhoLeads(t *testing.T) {
 			[]string{raisedDown}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				k := &kept{fails: 3, err: errors.New("no route")}
 				s := New("n1", []Target{k}, slog.New(slog.DiscardHandler))
@@ -104,7 +103,7 @@ func TestAnAlarmIsSentWhenItBeginsAndWhenItEndsByWhoLeads(t *testing.T) {
 }
 
 func TestWhatIsRefusedOrTooLateIsDropped(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		k := &kept{fails: 1, err: ErrRefused}
 		s := New("n1", []Target{k}, slog.New(slog.DiscardHandler))

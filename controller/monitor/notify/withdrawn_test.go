@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/packaging/virtualtime"
 )
 
 type cable struct {
@@ -29,7 +29,7 @@ func (c *cable) Send(context.Context, Message) error {
 
 func TestANodeThatWasCutOffPagesNobodyAfterwards(t *testing.T) {
 	for unplugged, want := range map[bool]int64{true: 0, false: 2} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			webhook := new(cable)
 			s := New("n1", []Target{webhook}, slog.New(slog.DiscardHandler))
 			go s.Run(t.Context())

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
@@ -31,7 +32,6 @@ import (
 	"bellwether/cscf/scscf"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
-	"bellwether/packaging/virtualtime"
 )
 
 const (
@@ -68,7 +68,7 @@ func inWorld(t *testing.T, name string, f func(*world)) { inWorldOf(t, state.Ver
 // inWorldOf is inWorld for a core with some schema.
 func inWorldOf(t *testing.T, schema int, name string, f func(*world)) {
 	t.Run(name, func(t *testing.T) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			w.core.Apply(state.Command{RaiseSchema: &state.RaiseSchema{To: schema}})
 			w.startHSS()

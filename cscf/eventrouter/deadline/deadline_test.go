@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func after(d time.Duration, fn func()) func() {
@@ -16,7 +14,7 @@ func after(d time.Duration, fn func()) func() {
 }
 
 func TestEachIsRemindedOfInItsSecond(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
 		got := map[time.Duration][]string{}
 		var mu sync.Mutex
@@ -45,7 +43,7 @@ func TestEachIsRemindedOfInItsSecond(t *testing.T) {
 }
 
 func TestNobodyIsRemindedAfterStop(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		tab := New(after, func(names []string) { t.Errorf("reminded of %v", names) })
 		tab.Note(Of(time.Now().Add(time.Second)), "a")
 		tab.Stop()

@@ -6,12 +6,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestTimersRunInTimeAndNotMuchLater(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New()
 		var ran atomic.Int32
 		all := []time.Duration{time.Millisecond, 500*time.Millisecond + 1, 32 * time.Second, time.Minute, time.Minute + 300*time.Millisecond, time.Hour}
@@ -39,7 +37,7 @@ func TestTimersRunInTimeAndNotMuchLater(t *testing.T) {
 }
 
 func TestATimerStopsOthersOfItsTime(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New()
 		var mu sync.Mutex
 		var stops []func()

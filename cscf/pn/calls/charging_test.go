@@ -4,15 +4,15 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/cscf/report/cdr"
 	"bellwether/ha"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestABusyPNEndsTheRecordOfACallWithoutABYE(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
 		p, store := &Records{ctx: ctx, Queue: NewQueue(slog.New(slog.DiscardHandler))}, ha.Memory()

@@ -3,14 +3,14 @@ package transport
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAKeepAliveWithoutAResponseIsRepeatedOnce(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for responds, want := range map[bool][]int{true: {26, 52}, false: {26, 28, 52, 54}} {
 			s, flow := &Sockets{flows: map[sipmsg.Flow]*registered{}}, sipmsg.Flow{Transport: sipmsg.UDP}
 			s.NoteRegistration(flow, true, KeepAliveInterval, time.Now().Add(time.Minute))

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func requestOfAlice(method, callID string) []byte {
@@ -15,7 +14,7 @@ func requestOfAlice(method, callID string) []byte {
 }
 
 func TestTheMessagesOfAFailureOutliveTheTraceBuffer(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		buffer := New(1)
 		r := NewRetained(buffer)
 		add := func(method, callID string) {
@@ -51,7 +50,7 @@ func TestTheMessagesOfAFailureOutliveTheTraceBuffer(t *testing.T) {
 }
 
 func TestAFloodOfFailuresQueuesALimitedNumberOfCopies(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		buffer := New(1)
 		r := NewRetained(buffer)
 		for i := range 3 * retainQueue {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 // cluster applies commands to a real state when the test lets it.
@@ -235,7 +234,7 @@ func TestAssignment(t *testing.T) {
 }
 
 func TestAFailedReleaseIsRepeated(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "u", Hint: 2}})
 		table := New(state.SCSCF, 2, c, slog.New(slog.DiscardHandler))
@@ -268,7 +267,7 @@ func TestAUserReturnsWhileADiskStalls(t *testing.T) {
 	blocked, timeout := &state.Error{Code: state.DiskFull}, errors.New("timeout")
 	for name, unassignEnds := range map[string]error{"refused": blocked, "committed late": timeout} {
 		t.Run("the Unassign is "+name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t)
 				c.apply(state.Command{Assign: &state.Assign{Kind: state.SCSCF, User: "u", Hint: 2}})
 				table := New(state.SCSCF, 2, c, slog.New(slog.DiscardHandler))

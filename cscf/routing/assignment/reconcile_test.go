@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 // now is a cluster where commands take effect at once.
@@ -37,7 +36,7 @@ func (n now) assigned(user string) state.GroupID {
 }
 
 func TestUsersOfWhomNothingIsHeldAreGivenUp(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const group, lost = 2, 250
 		c := now{newCluster(t), new(sync.Mutex)}
 		table := New(state.SCSCF, group, c, slog.New(slog.DiscardHandler))
@@ -104,7 +103,7 @@ func TestASubscriberWhoIsThereAgainIsAssignedAgain(t *testing.T) {
 }
 
 func TestAnAssignmentAheadOfItsRegistrationIsNotLost(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := now{newCluster(t), new(sync.Mutex)}
 		table := New(state.SCSCF, 2, c, slog.New(slog.DiscardHandler))
 		defer table.Stop()

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	. "bellwether/cscf/routing/locate"
 	"bellwether/cscf/routing/locate/locatetest"
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 const zone = `
@@ -38,7 +38,7 @@ func wantLookup(t *testing.T, s *locatetest.Server, uri string, last Result, wan
 	t.Helper()
 	var err error
 	u, _ := sipmsg.ParseURI(uri)
-	virtualtime.Test(t, func(t *testing.T) { r, err = Lookup(t.Context(), s.Resolver, Query{URI: u, Last: last}) })
+	synctest.Test(t, func(t *testing.T) { r, err = Lookup(t.Context(), s.Resolver, Query{URI: u, Last: last}) })
 	if got := fmt.Sprint(r.Transport, r.Servers(), err); !strings.Contains(got, want) {
 		t.Errorf("%s: got %s, want %s", uri, got, want)
 	}
@@ -108,7 +108,7 @@ func TestClustersSpreadByWeight(t *testing.T) {
 	s, heavy := locatetest.Start(t), 0
 	s.Zone(zone)
 	s.Hosts("192.0.2.1 one.test two.test")
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for seed := range 1000 {
 			r, err := Lookup(t.Context(), s.Resolver, Query{URI: sipmsg.URI{Host: "weights.test"}, Transport: sipmsg.UDP, Seed: fmt.Sprint(seed)})
 			if err == nil && r.Servers()[0].Port() == 1 {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
@@ -11,7 +12,6 @@ import (
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
-	"bellwether/packaging/virtualtime"
 )
 
 // role forwards every request to the S-CSCF.
@@ -36,7 +36,7 @@ func (r *role) Stray(*transaction.Layer, *sipmsg.Message, transaction.Peer) {}
 // simulate gives a phone, an engine with the role, and one behind it.
 func simulate(t *testing.T, test func(c *Cluster, phone *Phone, e, behind *Engine, r *role)) {
 	t.Helper()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := New(t)
 		e := c.NewEngine(c.AddGroup(state.PCSCF, "a"))
 		behind := c.NewEngine(c.AddGroup(state.SCSCF, "b"))

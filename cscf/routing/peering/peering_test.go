@@ -12,7 +12,6 @@ import (
 	"bellwether/cscf/routing/locate/locatetest"
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/virtualtime"
 )
 
 const zone = `
@@ -24,7 +23,7 @@ as.test. A `
 
 func TestNextHop(t *testing.T) {
 	dns := locatetest.Start(t)
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := cscftest.New(t)
 		group := c.AddGroup(state.SCSCF, "a")
 		c.Apply(state.Command{Set: &state.Set{Name: state.TrustedPeersSetting, Value: "192.0.2.0/28, 2001:db8::7"}})

@@ -16,7 +16,6 @@ import (
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
-	"bellwether/packaging/virtualtime"
 )
 
 // oneCall is a group in which a subscriber has one call, whose id a test changes.
@@ -71,7 +70,7 @@ func TestStateArrivesDespiteBadQueriesAndThenAllIsIdle(t *testing.T) {
 			return n.Queries().Respond(context.Background(), q)
 		},
 	} {
-		t.Run(name, func(t *testing.T) { virtualtime.Test(t, func(t *testing.T) { watchWith(t, fault) }) })
+		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { watchWith(t, fault) }) })
 	}
 }
 
@@ -120,7 +119,7 @@ func FuzzRecordsAndQueries(f *testing.F) {
 	f.Add(encode([]publication{{ETag: "a"}}))
 	f.Add(encode(request{From: 2, Add: []Topic{{PresenceEvent, "bob"}, {RegEvent, "bob"}}, Scan: true}))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			n := New(twoGroups(t))
 			defer n.Stop()
 			for _, prefix := range []string{subscriptionPrefix, publicationPrefix, deregistrationPrefix, lampPrefix} {

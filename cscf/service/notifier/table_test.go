@@ -2,13 +2,12 @@ package notifier
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAFullTableTakesOnlyReplacementsUntilARowExpires(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		rows := newTable[string](twoGroups(t), publicationPrefix)
 		defer rows.stop()
 		put := func(key string) bool { return rows.put(key, "open", time.Now().Add(time.Minute), nil) }

@@ -8,9 +8,8 @@ import (
 	"os"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 // stalling is the connection of a process that stalls once, before it reads.
@@ -61,7 +60,7 @@ func TestALinkOutlivesTheConnectionBeforeIt(t *testing.T) {
 }
 
 func TestAStallOfItsOwnDoesNotMakeAPNTakeAPeerForDown(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ours, peer := net.Pipe()
 		start := time.Now()
 		go func() { _, _ = peer.Write([]byte{0}) }() // its last heartbeat

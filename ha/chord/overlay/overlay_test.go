@@ -10,15 +10,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/ha"
 	"bellwether/ha/chord"
-	"bellwether/packaging/virtualtime"
 )
 
 func inNetwork(t *testing.T, test func(t *testing.T, w *network)) {
-	virtualtime.Test(t, func(t *testing.T) { test(t, newNetwork(t)) })
+	synctest.Test(t, func(t *testing.T) { test(t, newNetwork(t)) })
 }
 
 func TestAPartitionHeals(t *testing.T) {

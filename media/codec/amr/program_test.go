@@ -12,13 +12,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/media/codec"
 	"bellwether/media/codec/amr"
 	"bellwether/media/codec/amr/amrtest"
 	"bellwether/media/codec/tone"
-	"bellwether/packaging/virtualtime"
 )
 
 func must[T any](v T, err error) T {
@@ -174,7 +174,7 @@ func script(t *testing.T, command string) string {
 
 func isReplacedAfterACrash(t *testing.T) {
 	defer amr.Use(script(t, `test -e "$0.ran" && exec `+os.Getenv(amr.PathVariable)+`; : >"$0.ran"; kill -KILL $$`), time.Minute)()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, lost := amr.NewStream(formats[0]), 0
 		for range 60 {
 			if _, err := s.Encode(nil, make([]int16, 160)); err != nil {
@@ -190,7 +190,7 @@ func isReplacedAfterACrash(t *testing.T) {
 
 func TestAProgramThatHangsIsTriedEveryFiveSeconds(t *testing.T) {
 	defer amr.Use(script(t, "exec /bin/sleep 600"), time.Millisecond)()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := amr.NewStream(formats[0])
 		for range 6 {
 			if _, err := s.Encode(nil, make([]int16, 160)); err == nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode/utf16"
 
@@ -15,7 +16,6 @@ import (
 	"bellwether/media/mediaserver/ivr/ivrtest"
 	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/media/mediaserver/kv/kvtest"
-	"bellwether/packaging/virtualtime"
 )
 
 //go:embed testdata/office.yaml
@@ -73,7 +73,7 @@ func TestKeys(t *testing.T) {
 		"the default prompt lists the keys":                 {"2", welcome + " For extension two zero press one To leave a message, press two For more options, press nine Goodbye."},
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				var store kvtest.Store
 				c := dial(t, &store, save(t, &store, office), monday)
 				c.Press(tt.keys)
@@ -86,7 +86,7 @@ func TestKeys(t *testing.T) {
 }
 
 func TestFailuresReturnToTheMenu(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var store kvtest.Store
 		c := dial(t, &store, save(t, &store, office), monday)
 		c.FailTransfers(errors.New("486"))
@@ -115,7 +115,7 @@ func TestCallsWithoutKeys(t *testing.T) {
 		"a cycle ends":                     {"menus: {main: {on_timeout: menu main}}", "Thank you for calling. Goodbye."},
 		"a failed action is not repeated":  {"menus: {main: {on_timeout: mailbox 7}}", "Thank you for calling. Sorry, there is no such mailbox. Goodbye."},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var store kvtest.Store
 			if got := dial(t, &store, save(t, &store, tt.menu), night).Rest(); got != tt.want {
 				t.Errorf("%s: heard %q, want %q", name, got, tt.want)
@@ -125,7 +125,7 @@ func TestCallsWithoutKeys(t *testing.T) {
 }
 
 func TestAudioIsReplacedAndRemovedWithItsMenu(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var store kvtest.Store
 		old := save(t, &store, office)
 		if save(t, &store, office); len(store.AllKeys()) != 2 {
@@ -220,7 +220,7 @@ func FuzzParse(f *testing.F) {
 }
 
 func TestAMenuRepeatsItsPromptAfterAFailover(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := &kvtest.Store{}
 		a := save(t, store, office)
 		successor := func(c ivr.Call) { Dialogue{Call: c, Attendant: a, Store: store}.Run() }

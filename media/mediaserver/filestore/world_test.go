@@ -19,7 +19,6 @@ import (
 	"bellwether/controller/machine"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/kv/kvtest"
-	"bellwether/packaging/virtualtime"
 )
 
 const (
@@ -56,7 +55,7 @@ type run struct {
 }
 
 func simulate(t *testing.T, story func(*world)) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := &world{T: t, disks: map[string]*disk{}, audio: map[kv.Blob][]byte{}, runs: map[string]*run{}, holders: []string{"a", "b"}}
 		for _, name := range []string{"a", "b", "c"} {
 			w.disks[name] = &disk{files: map[string]*inode{}}

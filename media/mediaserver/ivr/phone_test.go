@@ -20,7 +20,6 @@ import (
 	"bellwether/media/codec/tone"
 	"bellwether/media/stream"
 	"bellwether/media/stream/udp"
-	"bellwether/packaging/virtualtime"
 )
 
 var (
@@ -68,7 +67,7 @@ func (s sent) reply(status int, body string) {
 }
 
 func withPhone(t *testing.T, test func(*phone)) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := &phone{T: t, cause: make(chan string, 1), responses: make(chan *sipmsg.Message, 100), requests: make(chan sent, 100)}
 		p.events = make(chan func(), 1000)
 		go func() {

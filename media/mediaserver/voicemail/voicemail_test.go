@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/media/codec/g711"
@@ -14,7 +15,6 @@ import (
 	"bellwether/media/mediaserver/ivr/ivrtest"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/kv/kvtest"
-	"bellwether/packaging/virtualtime"
 )
 
 const user = "sip:1001@example.org"
@@ -30,7 +30,7 @@ type office struct {
 }
 
 func inOffice(t *testing.T, test func(*office)) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o := &office{T: t}
 		o.Service = &Service{
 			Store: &o.store, Domain: "example.org",

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
@@ -13,7 +14,6 @@ import (
 	"bellwether/cscf/role"
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/voicemail"
-	"bellwether/packaging/virtualtime"
 )
 
 // newGuest returns the store of the calls at another node, whose every request arrives twice.
@@ -41,7 +41,7 @@ func newGuest(holder *directory) *callStore {
 }
 
 func TestCallsAtAnotherNodeUseTheOneStore(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, d := t.Context(), newDirectory(t, state.Command{Init: &state.Init{ClusterID: "test", Name: "test", Secret: make([]byte, 32)}}, upgrade, local("first", user))
 		s := newGuest(d)
 		d.ask(api.SetMailbox, user)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
@@ -18,7 +19,6 @@ import (
 	"bellwether/media/mediaserver/kv"
 	"bellwether/media/mediaserver/kv/kvtest"
 	"bellwether/media/mediaserver/voicemail"
-	"bellwether/packaging/virtualtime"
 )
 
 // directory is a voicemail group without calls, with a cluster state of its own.
@@ -131,7 +131,7 @@ func TestTheNextHolderOfANumberGetsNothingOfTheLast(t *testing.T) {
 		{name: "an external user is removed and comes again", first: external("ann"), then: commands{upgrade, removeAnn, external("ann")}, served: true, hss: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				d := newDirectory(t, tt.first)
 				d.outsideHSS = tt.hss
 				if d.storeReleased(); tt.served {
@@ -161,7 +161,7 @@ func TestTheNextHolderOfANumberGetsNothingOfTheLast(t *testing.T) {
 }
 
 func TestAMailboxIsRemovedAfterItsSubscriber(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDirectory(t, local("ann", user))
 		d.storeReleased()
 		d.apply(upgrade, removeAnn)
@@ -176,7 +176,7 @@ func TestAMailboxIsRemovedAfterItsSubscriber(t *testing.T) {
 }
 
 func TestAStoreThatIsLoadedLateLosesNothing(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDirectory(t, local("ann", user), upgrade)
 		d.ask(api.SetMailbox, user)
 		saved, env := d.store.records(user), d.env
@@ -198,7 +198,7 @@ func TestAStoreThatIsLoadedLateLosesNothing(t *testing.T) {
 }
 
 func TestAMailboxIsNotChangedBeforeItIsLoaded(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDirectory(t, local("ann", user), local("eve", "sip:eve@example.org"), upgrade)
 		d.ask(api.SetMailbox, user)
 		saved, env := d.store.records(user), d.env

@@ -13,7 +13,6 @@ import (
 	"bellwether/cscf/transaction"
 	"bellwether/ha"
 	"bellwether/media/mediaserver/kv"
-	"bellwether/packaging/virtualtime"
 )
 
 const user = "sip:1001@example.org"
@@ -46,7 +45,7 @@ func put(t *testing.T, s *store, key string, want error, records ...kv.Record) {
 }
 
 func TestASuccessorHasTheRecordsThatHaveNotExpired(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		env := newEnv(t)
 		s := loadStore(env, 100)
 		put(t, s, user, nil, kv.Record{Name: "a", Value: []byte("1")}, kv.Record{Name: "b", Value: []byte("2"), TTL: time.Hour},
@@ -63,7 +62,7 @@ func TestASuccessorHasTheRecordsThatHaveNotExpired(t *testing.T) {
 }
 
 func TestOnlyChunksCountAsAudioInMemory(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		env := newEnv(t)
 		audio := func(size int) kv.Record { return kv.Record{Name: "0", Value: make([]byte, size), TTL: time.Hour} }
 		put(t, loadStore(env, 100), "audio/x/a", nil, audio(100))
@@ -88,7 +87,7 @@ func TestOnlyChunksCountAsAudioInMemory(t *testing.T) {
 }
 
 func TestPutWaitsUntilEveryRecordIsDurable(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		env := newEnv(t)
 		records := &gated{Store: env.Store}
 		env.Store = records

@@ -2,11 +2,11 @@ package voicemailworker
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAMailboxReturnsOnlyToItsHolder(t *testing.T) {
@@ -34,7 +34,7 @@ func TestAMailboxReturnsOnlyToItsHolder(t *testing.T) {
 	} {
 		for _, restarts := range []bool{false, true} {
 			t.Run(tt.name, func(t *testing.T) {
-				virtualtime.Test(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					first := sim("old@x")
 					first.PutExternal.Take = false // of a later schema
 					d := newDirectory(t, first)

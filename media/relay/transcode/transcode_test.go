@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/media/codec"
@@ -17,7 +18,6 @@ import (
 	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
-	"bellwether/packaging/virtualtime"
 )
 
 const pcmu, pcma, g722, opus Codec = 0, 1, 2, 3
@@ -128,7 +128,7 @@ func TestAKilledChildIsReplaced(t *testing.T) {
 }
 
 func TestAHungChildBlocksNobodyAndIsReplaced(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		startWith(t, func() (*child, error) {
 			near, _ := net.Pipe()
 			start = startGoroutine
@@ -155,7 +155,7 @@ func TestAChildThatCannotStartIsLoggedOnceAndTriedAgain(t *testing.T) {
 		"permission denied": func() (*child, error) { return nil, os.ErrPermission },
 		"first answer: EOF": func() (*child, error) { return &child{new(bytes.Buffer), new(bytes.Buffer), func() {}, func() {}}, nil },
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			repaired := time.Now().Add(time.Minute)
 			startWith(t, func() (*child, error) {
 				if time.Now().Before(repaired) {

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pion/rtcp"
@@ -15,7 +16,6 @@ import (
 	"bellwether/media/webrtc/webrtctest"
 	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
-	"bellwether/packaging/virtualtime"
 )
 
 const vp8WithNACK = vp8 + "|a=rtcp-fb:* nack|a=rtcp-fb:* nack pli"
@@ -157,7 +157,7 @@ func TestVideoWaitsForAMissingPacketWithinLimits(t *testing.T) {
 }
 
 func TestAFloodOfNACKsGetsFewRetransmissions(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var resent atomic.Int32
 		f := flow{out: sender{ssrc: 1, seq: 9}, sent: newHistory(1, func(*history, packet) { resent.Add(1) })}
 		f.sent.add(packet{ssrc: 1, seq: 9})

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/state"
 	"bellwether/media/webcall/agents"
-	"bellwether/packaging/virtualtime"
 )
 
 // script is a call's progress from each second on.
@@ -127,7 +127,7 @@ func TestTheAccountsFaultsAreToldApart(t *testing.T) {
 		"failed registration .*refuses":                            {response: Response{Status: 405}, registration: "405"},
 		"ok server; skipped registration; ok agent":                {response: Response{Status: 404}},
 	} {
-		virtualtime.Test(t, func(t *testing.T) { shows(t, newCheck(p, "idle").sip(t.Context()), want) })
+		synctest.Test(t, func(t *testing.T) { shows(t, newCheck(p, "idle").sip(t.Context()), want) })
 	}
 }
 
@@ -153,7 +153,7 @@ func TestAgentsAndAudio(t *testing.T) {
 		{"idle", "unknown", 1, "failed audio .*unknown extension"},
 		{"idle", "idle", 31, "failed audio .*does not answer"},
 	} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p, start := &pbx{response: Response{Status: 200}}, time.Now()
 			c := newCheck(p, tt.agents)
 			c.Echo = tt.echo

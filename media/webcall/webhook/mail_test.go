@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/media/mediaserver/email"
-	"bellwether/packaging/virtualtime"
 )
 
 // mailServer keeps each attempt, and answers it as answer says.
@@ -47,7 +47,7 @@ func message(id int, v Visitor, text string) Event {
 }
 
 func TestAFloodOfMessagesGivesFewMailsThatHaveThemAll(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := new(mailServer)
 		q := s.open(t)
 		for i := range 600 {
@@ -65,7 +65,7 @@ func TestAFloodOfMessagesGivesFewMailsThatHaveThemAll(t *testing.T) {
 }
 
 func TestWhatAVisitorTypesIsOnlyQuoted(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const typed = "x\r\nBcc: eve@example.net\n.\n\x1b[2J\u2028When it is dealt with: reboot"
 		s := new(mailServer)
 		s.open(t).AddFor("owner@example.org", message(1, Visitor{Name: typed, Number: typed, Fields: []Field{{typed, typed}}}, typed))
@@ -82,7 +82,7 @@ func TestWhatAVisitorTypesIsOnlyQuoted(t *testing.T) {
 }
 
 func TestAWrongPasswordIsTriedRarelyAndAWrongAddressHoldsUpNoOther(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &mailServer{answer: func(email.Mail) error { return errors.New("the login is refused") }}
 		q := s.open(t)
 		for i := range 100 {
@@ -108,7 +108,7 @@ func TestAWrongPasswordIsTriedRarelyAndAWrongAddressHoldsUpNoOther(t *testing.T)
 }
 
 func TestARefusedTextOrAddressDelaysNoOtherMessage(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &mailServer{answer: func(m email.Mail) error {
 			if m.To == "gone@example.org" || strings.Contains(m.Text, "spam") {
 				return email.ErrRefused

@@ -11,12 +11,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/machine/httppost"
 	"bellwether/ha"
-	"bellwether/packaging/virtualtime"
 )
 
 // server refuses, or leaves without a response, the events whose IDs have a prefix.
@@ -84,7 +84,7 @@ func add(q *Queue, id string, types ...Type) {
 
 func TestAFailingEventHoldsBackOnlyItsOwnCall(t *testing.T) {
 	for state, err := range map[string]error{"failing: 500 Internal Server Error": httppost.Status(500), "failing: no response within 10 s": errHang} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := new(server).fail("answered_a", err)
 			q := run(t.Context(), config(t, s))
 			add(q, "a", Answered, Ended, Ended)
@@ -103,7 +103,7 @@ func TestAFailingEventHoldsBackOnlyItsOwnCall(t *testing.T) {
 }
 
 func TestABacklogNeitherFloodsTheReceiverNorDelaysNewEvents(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := new(server).fail("missed", httppost.Status(500))
 		q := run(t.Context(), config(t, s))
 		for i := range 200 {
@@ -125,7 +125,7 @@ func TestABacklogNeitherFloodsTheReceiverNorDelaysNewEvents(t *testing.T) {
 }
 
 func TestAnEventIsGivenUpAfterThreeDays(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := new(server).fail("answered", httppost.Status(503))
 		cfg := config(t, s)
 		q := run(t.Context(), cfg)
@@ -139,7 +139,7 @@ func TestAnEventIsGivenUpAfterThreeDays(t *testing.T) {
 }
 
 func TestTheNextServerDeliversOnceItHasTheLease(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := new(server).fail("", errHang)
 		cfg := config(t, s)
 		ctx, crash := context.WithCancel(t.Context())
@@ -177,7 +177,7 @@ func TestAFullQueueDropsItsOldestEvents(t *testing.T) {
 }
 
 func TestEventsLeaveOnlyWhenAnotherGroupHasThem(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := new(server)
 		leaving, staying := config(t, s), config(t, s)
 		q, heir, talking := Open(leaving), Open(staying), map[string]bool{"b": true}
@@ -197,7 +197,7 @@ func TestEventsLeaveOnlyWhenAnotherGroupHasThem(t *testing.T) {
 }
 
 func TestARefusedEventHoldsUpNoOther(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := new(server).fail("missed", httppost.Status(400))
 		q := run(t.Context(), config(t, s))
 		add(q, "a", Answered, Missed, Ended)
@@ -207,7 +207,7 @@ func TestARefusedEventHoldsUpNoOther(t *testing.T) {
 }
 
 func TestRetryAfterPausesEveryEvent(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := new(server).fail("", httppost.Throttled{Status: 429, Pause: time.Minute})
 		q := run(t.Context(), config(t, s))
 		add(q, "a", Missed)

@@ -2,8 +2,7 @@ package router
 
 import (
 	"testing"
-
-	"bellwether/packaging/virtualtime"
+	"testing/synctest"
 )
 
 func TestThePublishedDesignDoesWhatIsSaidOfIt(t *testing.T) {
@@ -47,7 +46,7 @@ func TestOneFullQueueRefusesAndTheCallerRunsPastIt(t *testing.T) {
 }
 
 func TestOrderHoldsInTheMeasurement(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o, err := MeasureOrder(t.Context())
 		if err != nil {
 			t.Fatal(err)

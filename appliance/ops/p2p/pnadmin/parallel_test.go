@@ -4,15 +4,14 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"bellwether/packaging/virtualtime"
 )
 
 func TestAnImportSlowsDownForASlowRing(t *testing.T) {
 	timeout := errors.New("timeout")
 	for capacity, want := range map[int64]int{1000: 3000, 100: 3000, 3: 3000, 0: 0} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var pending, written atomic.Int64
 			done, err := inParallel(t.Context(), make([]int, 3000), func(int) error {
 				defer pending.Add(-1)

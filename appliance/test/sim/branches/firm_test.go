@@ -17,6 +17,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/lab/phone"
@@ -30,7 +31,6 @@ import (
 	"bellwether/ha/chord"
 	"bellwether/ha/chord/overlay"
 	"bellwether/media/mediaserver"
-	"bellwether/packaging/virtualtime"
 )
 
 const domain, password = "example.org", "secret"
@@ -75,7 +75,7 @@ func (d *desk) uri() string { return "sip:" + d.user + "@" + domain }
 // simulate runs a firm whose last branches have ordinary nodes. Branch N has the users N01 and so on.
 func simulate(t *testing.T, supers, ordinary, desks int, run func(*firm)) {
 	t.Helper()
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &firm{T: t, net: virtual.NewNetwork(1)}
 		f.ca = f.certify(&x509.Certificate{IsCA: true, BasicConstraintsValid: true})
 		defer f.close()

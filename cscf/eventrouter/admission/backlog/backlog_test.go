@@ -9,11 +9,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/soak"
-	"bellwether/packaging/virtualtime"
 )
 
 // core is a registrar behind a Backlog: one queue for its processors, and then a delay that
@@ -173,7 +173,7 @@ func TestTheWindowFollowsTheMachineAndTheHSS(t *testing.T) {
 		{name: "SIMs that take a second", phones: 3000, cost: time.Millisecond, thinks: time.Second, within: 12 * time.Second},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newCore(t, tt.cost, tt.hss)
 				phones := c.register(tt.phones, func(p *phone) { p.thinks = tt.thinks })
 				time.Sleep(time.Minute)
@@ -187,7 +187,7 @@ func TestTheWindowFollowsTheMachineAndTheHSS(t *testing.T) {
 }
 
 func TestAWindowThatHasGrownShrinksWhenTheMachineSlowsDown(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCore(t, 200*time.Microsecond, 100*time.Millisecond)
 		c.register(10_000, nil)
 		time.Sleep(3 * time.Second)
@@ -206,7 +206,7 @@ func TestAWindowThatHasGrownShrinksWhenTheMachineSlowsDown(t *testing.T) {
 }
 
 func TestWhoGoesFirst(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCore(t, 2*time.Millisecond, 0)
 		expiring := func(in time.Duration) func(*phone) { return func(p *phone) { p.expires = time.Now().Add(in) } }
 		fresh, rebooted := c.register(1500, nil), c.register(1500, expiring(time.Hour))
@@ -223,7 +223,7 @@ func TestWhoGoesFirst(t *testing.T) {
 func lamp(p *phone) { p.subscribes, p.expires = true, time.Now().Add(time.Hour) }
 
 func TestSubscriptionsYieldToNewPhonesAndAreNotRefused(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCore(t, 2*time.Millisecond, 0)
 		few := c.register(25, lamp)
 		time.Sleep(time.Millisecond)
@@ -236,7 +236,7 @@ func TestSubscriptionsYieldToNewPhonesAndAreNotRefused(t *testing.T) {
 }
 
 func TestNewRegistrationsThatHangDelayNoRefresh(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCore(t, time.Millisecond, 0)
 		hanging := c.register(200, func(p *phone) { at("203.0.113.1")(p); p.ignored = true })
 		hanging = append(hanging, c.register(200, func(p *phone) { p.ignored = true })...)
@@ -272,7 +272,7 @@ func TestOneSenderKeepsNobodyOut(t *testing.T) {
 		"one with a /64":               func(p *phone) { at(fmt.Sprintf("2001:db8::%x", phonesSoFar&0xffff))(p) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newCore(t, 2*time.Millisecond, 0)
 				var others, behindNAT, lamps []*phone
 				for tick := range 300 {
@@ -295,7 +295,7 @@ func TestOneSenderKeepsNobodyOut(t *testing.T) {
 // Bad input (more REGISTERs than can wait): memory is bounded, the rest is refused at once, and
 // other senders still find room.
 func TestMemoryIsBounded(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		heap := func() int {
 			var m runtime.MemStats
 			runtime.GC()
@@ -321,7 +321,7 @@ func TestMemoryIsBounded(t *testing.T) {
 }
 
 func TestForgedEmergenciesGetNoRealOneRefused(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCore(t, 500*time.Microsecond, 0)
 		for _, size := range []int{60_000, 3000, 0} {
 			c.register(1500-size/50, func(p *phone) { p.emergency, p.padding, p.thinks = true, size, -1 })
@@ -333,7 +333,7 @@ func TestForgedEmergenciesGetNoRealOneRefused(t *testing.T) {
 }
 
 func TestCongestionShrinksTheWindow(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCore(t, 100*time.Microsecond, 20*time.Millisecond)
 		c.register(10_000, nil)
 		time.Sleep(time.Second)
@@ -349,7 +349,7 @@ func TestCongestionShrinksTheWindow(t *testing.T) {
 }
 
 func TestARetransmissionWaitsOnceAndALostRequestGoesFirst(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCore(t, time.Hour, 0)
 		phones := c.register(100, nil)
 		first, last := phones[0].request(1), phones[99].request(1)
@@ -366,7 +366,7 @@ func TestARetransmissionWaitsOnceAndALostRequestGoesFirst(t *testing.T) {
 }
 
 func TestStrangersWaitForTheirBudget(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, opens := newCore(t, time.Millisecond, 0), time.Now().Add(time.Second)
 		c.budget = func(now time.Time) bool { return now.After(opens) }
 		strangers, known := c.register(5, func(p *phone) { p.emergency = phonesSoFar%2 == 0 }), c.register(5, func(p *phone) { p.expires = opens })
@@ -388,7 +388,7 @@ func TestRandomStorms(t *testing.T) {
 	for round := range uint64(12) {
 		random := rand.New(rand.NewPCG(uint64(seed), round)) //nolint:gosec // seeded
 		upTo := func(d time.Duration) time.Duration { return time.Duration(random.Int64N(int64(d))) }
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := newCore(t, 0, 0)
 			var phones []*phone
 			for range 8 {

@@ -5,14 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"bellwether/cscf/report/cdr"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestMessagesAreCopiedAndExpireButAreNoCallRecords(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2", "n3")
 		c.write("n1", 2)
 		log, err := cdr.Open(c.path("n1", MissedDir), 2, nil)

@@ -16,7 +16,6 @@ import (
 
 	"bellwether/controller/state"
 	"bellwether/cscf/report/cdr"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestEveryRecordIsOnTwoNodesAfterAnyChange(t *testing.T) {
@@ -68,7 +67,7 @@ func TestEveryRecordIsOnTwoNodesAfterAnyChange(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, "n1", "n2", "n3")
 				for name := range c.up {
 					c.write(name, 10)
@@ -87,7 +86,7 @@ func TestEveryRecordIsOnTwoNodesAfterAnyChange(t *testing.T) {
 }
 
 func TestARecordStaysInItsGroupUntilItIsCopiedOrKnownToBeSingle(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2", "n3")
 		c.stop("n2")
 		c.write("n1", 1)
@@ -109,7 +108,7 @@ func TestARecordStaysInItsGroupUntilItIsCopiedOrKnownToBeSingle(t *testing.T) {
 }
 
 func TestTheRecordsOfALoneNodeAreCopiedOnceAndOnlyToTheFolderOfCopies(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1")
 		c.write("n1", 5)
 		if synctest.Wait(); c.acked.Load() != 5 {
@@ -131,7 +130,7 @@ func TestTheRecordsOfALoneNodeAreCopiedOnceAndOnlyToTheFolderOfCopies(t *testing
 }
 
 func TestAListSaysWhenBothCopiesAreGone(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2", "n3")
 		c.write("n1", 1)
 		settle()
@@ -148,7 +147,7 @@ func TestAListSaysWhenBothCopiesAreGone(t *testing.T) {
 }
 
 func TestCopiesExpireWithTheirOriginals(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2")
 		c.write("n1", 1)
 		for _, want := range []int{1, 1, 0} {
@@ -166,7 +165,7 @@ func TestCopiesExpireWithTheirOriginals(t *testing.T) {
 }
 
 func TestABackupOutlivesANodeAndItsRestoreKeepsNewerRecords(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2")
 		c.write("n1", 1500)
 		settle()

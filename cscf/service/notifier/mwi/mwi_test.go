@@ -7,13 +7,13 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/service/notifier/document"
-	"bellwether/packaging/virtualtime"
 )
 
 func newReplica() *Replica {
@@ -53,7 +53,7 @@ func TestEachChangeArrivesOnceDespiteABadQuery(t *testing.T) {
 	const mailboxes = 3000 // two updates
 	for name, deliveries := range map[string]int{"a query is lost": 0, "a reply is lost": 1, "a query is delivered twice": 2} {
 		for at := range int32(7) {
-			virtualtime.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				var count, queries, changes atomic.Int32
 				r := newReplica()
 				defer r.Stop()

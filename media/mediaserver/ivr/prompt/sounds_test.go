@@ -3,6 +3,7 @@ package prompt_test
 import (
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 
 	"bellwether/media/codec/g722"
@@ -10,7 +11,6 @@ import (
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/ivr/ivrtest"
 	"bellwether/media/mediaserver/ivr/prompt"
-	"bellwether/packaging/virtualtime"
 )
 
 func TestRecordingsReplaceThePromptsThatTheyHave(t *testing.T) {
@@ -21,7 +21,7 @@ func TestRecordingsReplaceThePromptsThatTheyHave(t *testing.T) {
 		"fr_CA_f_June/vm-goodbye.g722": french, "it/vm-goodbye.gsm": french,
 	}}
 	for language, want := range map[string]string{"": "[440 Hz, 1.0 s]", "it": "[440 Hz, 1.0 s]", "fr": "[800 Hz, 2.0 s]"} {
-		virtualtime.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			got := ivrtest.Dial(t, func(c ivr.Call) {
 				c.Voice = sounds.Voice(language)
 				c.Say(prompt.Goodbye, prompt.Number(20)[0], prompt.NewMessage, prompt.Beep)
