@@ -252,7 +252,7 @@ func FuzzMetadata(f *testing.F) {
 	f.Add(lossKey, `{"at":"2026-01-01T00:00:00Z","cause":"cut"}`)
 	f.Fuzz(func(t *testing.T, key, value string) {
 		var m metadata
-		m.load(&entry{kind: putEntry, Record: Record{Key: key, Value: []byte(value)}})
+		m.load(&entry{kind: putEntry, Key: key, Value: []byte(value)})
 		if got := m.freeze().records["1"]; key == "1" && value == storedTimeline && got.value != value {
 			t.Errorf("stored again as %s", got.value)
 		}

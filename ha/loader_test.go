@@ -10,7 +10,7 @@ func TestALoadOfSeveralBatchesKeepsTheOrderOfEachKey(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	l, want := loader{table: newTable()}, newTable()
 	for i := range 2*loadBatch + 100 {
-		e := entry{kind: putEntry, Record: Record{Group: 1, Key: strconv.Itoa(random.IntN(loadBatch)), Value: []byte(strconv.Itoa(i))}}
+		e := entry{kind: putEntry, Group: 1, Key: strconv.Itoa(random.IntN(loadBatch)), Value: []byte(strconv.Itoa(i))}
 		if random.IntN(4) == 0 {
 			e.kind = deleteEntry
 		}

@@ -28,7 +28,7 @@ func difference(group uint32, ours, theirs *table, tombstones map[string]uint64,
 		}
 		for key, own := range have {
 			if want[key] == nil && own.seq <= seq {
-				changes = append(changes, entry{kind: deleteEntry, Record: Record{Group: group, Key: key, Epoch: own.epoch}})
+				changes = append(changes, entry{kind: deleteEntry, Group: group, Key: key, Epoch: own.epoch})
 			}
 		}
 	}

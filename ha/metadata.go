@@ -126,7 +126,7 @@ func (j *Journal) freeze() view { return append(j.table.freezeAll(), j.meta.free
 // mu is held.
 func (j *Journal) addMeta(kind entryType, key string, value []byte) {
 	if !j.closed && j.err == nil {
-		j.add(entry{kind: kind, Record: Record{Group: metaGroup, Key: key, Value: value}}, false, nil)
+		j.add(entry{kind: kind, Group: metaGroup, Key: key, Value: value}, false, nil)
 	}
 }
 

@@ -10,7 +10,7 @@ func TestStoredMetadataLoadsWhole(t *testing.T) {
 		"1":    `{"head":{"epoch":2,"since":5,"count":7},"durable":{"epoch":2,"since":5,"count":6},"alone":true}`,
 	} {
 		var m metadata
-		m.load(&entry{kind: putEntry, Record: Record{Key: key, Value: []byte(stored)}})
+		m.load(&entry{kind: putEntry, Key: key, Value: []byte(stored)})
 		if got := m.freeze().records[key]; got == nil || got.value != stored {
 			t.Errorf("%s is stored again as %+v", stored, got)
 		}

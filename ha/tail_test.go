@@ -81,7 +81,7 @@ func TestATailNeedsNoDiskAndIsSyncedWithin100ms(t *testing.T) {
 
 func TestANewJournalIgnoresAnOldTail(t *testing.T) {
 	memory := make([]byte, 1000)
-	appendEntry(memory[:0], entry{kind: putEntry, Record: Record{Group: 1, Key: "old", Seq: 1}})
+	appendEntry(memory[:0], entry{kind: putEntry, Group: 1, Key: "old", Seq: 1})
 	wantContent(t, mustOpen(t, "d", Options{fs: newFakeDisk(), Tail: memory}), map[string]string{}, 1)
 }
 
@@ -89,7 +89,7 @@ func TestAnOldValueInTheTailIsNoEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, memory := newFakeDisk(), make([]byte, 4000)
 		j := mustOpen(t, "d", Options{fs: d, Tail: memory})
-		forged := appendEntry(nil, entry{kind: putEntry, Record: Record{Group: 1, Key: "forged", Seq: 4}})
+		forged := appendEntry(nil, entry{kind: putEntry, Group: 1, Key: "forged", Seq: 4})
 		must(t, put(j, 1, "k", string(forged), time.Time{}))
 		must(t, put(j, 1, "k", "", time.Time{}))
 		j.Put(1, "k", nil, time.Time{}, nil) // ends where the first value began
@@ -99,7 +99,7 @@ func TestAnOldValueInTheTailIsNoEntry(t *testing.T) {
 }
 
 func FuzzTail(f *testing.F) {
-	f.Add(append(appendEntry(nil, entry{kind: putEntry, Record: Record{Key: "k", Seq: 2}}), make([]byte, 100)...))
+	f.Add(append(appendEntry(nil, entry{kind: putEntry, Key: "k", Seq: 2}), make([]byte, 100)...))
 	f.Fuzz(func(t *testing.T, memory []byte) {
 		tail := newTail(memory)
 		for i, e := range tail.after(1) {

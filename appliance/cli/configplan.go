@@ -125,7 +125,7 @@ func (a *app) givePasswords(ctx context.Context, c *api.Client, p api.ConfigPlan
 			return false
 		}
 		account := provisioning.AccountOf(st, s.IMPI, s.Identities, provisioning.NewPassword(), s.Site)
-		update := api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: s.IMPI, Realm: s.Realm}}
+		update := api.SubscriberUpdate{IMPI: s.IMPI, Realm: s.Realm}
 		provisioning.AlgorithmsOf(s).SetPassword(&update.NewSubscriber, account.Password)
 		accounts, updates = append(accounts, namedAccount{s.Name, account}), append(updates, update)
 		return true

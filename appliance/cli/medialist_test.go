@@ -21,7 +21,7 @@ func TestMailboxesAreListedAndExported(t *testing.T) {
 	var audio kv.Blob
 	for _, id := range []string{"m1", "m2"} {
 		audio, _ = kv.Write(t.Context(), store, make([]byte, 16000))
-		entry, _ := json.Marshal(voicemail.Message{Caller: voicemail.Caller{From: "=1+1\x1b[2J"}, Received: at(0), Audio: audio})
+		entry, _ := json.Marshal(voicemail.Message{From: "=1+1\x1b[2J", Received: at(0), Audio: audio})
 		if err := store.Put(t.Context(), "sip:1001@example.test", kv.Record{Name: voicemail.Prefix + "message/" + id, Value: entry}); err != nil {
 			t.Fatal(err)
 		}

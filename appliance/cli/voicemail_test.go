@@ -55,7 +55,7 @@ func TestAMailboxIsSetShownAndRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entry, _ := json.Marshal(voicemail.Message{Caller: voicemail.Caller{From: "Eve\x1b[2J"}, Received: at(0), Audio: audio})
+	entry, _ := json.Marshal(voicemail.Message{From: "Eve\x1b[2J", Received: at(0), Audio: audio})
 	if err := store.Put(t.Context(), "sip:1001@example.test", kv.Record{Name: voicemail.Prefix + "message/m1", Value: entry}); err != nil {
 		t.Fatal(err)
 	}

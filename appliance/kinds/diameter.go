@@ -39,7 +39,7 @@ func newGateway(cfg *config.Config) *gateway.Gateway {
 func newRx(cfg *config.Config) *rx.Client {
 	d := cfg.Diameter
 	return rx.NewClient(cfg.Node.Name, diameter.Config{
-		Identity: diameter.Identity{Host: d.Host, Realm: d.Realm}, Peers: d.Peers, Watchdog: d.Watchdog,
+		Host: d.Host, Realm: d.Realm, Peers: d.Peers, Watchdog: d.Watchdog,
 		TLS: func() (*tls.Config, error) { return diameterTLS(d) },
 	})
 }

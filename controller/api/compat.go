@@ -20,7 +20,7 @@ func (c *Client) fitToNode(ctx context.Context, all []SubscriberUpdate) (_ []Sub
 		return all, nil
 	}
 	// Without an IMPI, every version refuses it at once.
-	if _, err := c.merge(ctx, []SubscriberUpdate{{NewSubscriber: NewSubscriber{Name: "a"}}}, true, nil); !lacksField(err) {
+	if _, err := c.merge(ctx, []SubscriberUpdate{{Name: "a"}}, true, nil); !lacksField(err) {
 		return all, nil
 	}
 	all = slices.Clone(all)

@@ -40,7 +40,7 @@ func (s *Backend) checkFilesAgentGroup(g api.AgentGroup) (api.AgentGroup, state.
 }
 
 func (s *Backend) fetchFilesUser(ctx context.Context, name string) (string, error) {
-	u := api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: api.QualifiedIMPI(name, s.cfg.Domain)}}
+	u := api.SubscriberUpdate{IMPI: api.QualifiedIMPI(name, s.cfg.Domain)}
 	err := s.nameOutsideUser(ctx, &u)
 	return u.IMPI, err
 }

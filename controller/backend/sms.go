@@ -6,7 +6,6 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/texts"
-	"bellwether/cscf/service/sms"
 )
 
 // SMS returns the SMS centre of the current state, for one request.
@@ -15,7 +14,7 @@ func (s *Backend) SMS() api.SMSSource {
 	all, _ := s.HSSPeers(context.Background()) // it asks nobody
 	outside := slices.ContainsFunc(all.Peers, func(p api.HSSPeer) bool { return p.Role == "hss" })
 	return texts.Admin{
-		Directory: sms.Directory{State: st, Domain: s.home().Domain, OutsideHSS: outside}, Commit: s.commitWithResult, Record: s.Record,
+		State: st, Domain: s.home().Domain, OutsideHSS: outside, Commit: s.commitWithResult, Record: s.Record,
 		Identity: func(name string) (string, error) {
 			aor, err := resolveIdentity(st, s.home(), name)
 			return publicFor(st, aor), err

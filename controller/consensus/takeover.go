@@ -75,7 +75,7 @@ func (c *Controller) appendAlone(batch []byte) error {
 	term, last := c.raft.CurrentTerm()+1, c.raft.LastIndex()
 	var reply raft.AppendEntriesResponse
 	err := c.trans.AppendEntries(self.ID, self.Address, &raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term,
+		ProtocolVersion: raft.ProtocolVersionMax, Term: term,
 		Entries: []*raft.Log{
 			{Index: last + 1, Term: term, Type: raft.LogCommand, Data: batch},
 			{Index: last + 2, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{self}})},

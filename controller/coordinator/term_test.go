@@ -50,7 +50,7 @@ func controllers(t *testing.T, grant func(renewRequest) renewReply) (all []*cons
 func TestAFollowerPassesOnNoGrantOfAnOlderTerm(t *testing.T) {
 	// Index stands for the number of elections while the grant is under way.
 	all := controllers(t, func(q renewRequest) renewReply {
-		return renewReply{RenewReply: rpc.RenewReply{Granted: q.ChecksTerm && q.Followed.Term > 1}, Term: q.Followed.Term - q.Msg.Index}
+		return renewReply{Granted: q.ChecksTerm && q.Followed.Term > 1, Term: q.Followed.Term - q.Msg.Index}
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), soak.HangTimeout)
 	defer cancel()
@@ -73,7 +73,7 @@ func TestAFollowerPassesOnNoGrantOfAnOlderTerm(t *testing.T) {
 func TestAFrontNotesOnlyTheLeaseThatItsOwnProcessTakesAtOnce(t *testing.T) {
 	const refused = 99
 	all := controllers(t, func(q renewRequest) renewReply {
-		return renewReply{RenewReply: rpc.RenewReply{Granted: q.Msg.Index != refused, ValidMS: 800, Index: 7}}
+		return renewReply{Granted: q.Msg.Index != refused, ValidMS: 800, Index: 7}
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), soak.HangTimeout)
 	defer cancel()

@@ -145,7 +145,7 @@ func (r *row) impi() string {
 	case c == colIMSI && (!isDigits(user) || len(user) > 15):
 		r.fault("the column %s is not an IMSI; write its 15 digits", r.heading(colIMSI))
 	case !complete && (!plainUser.MatchString(user) || len(user) == 32 && isHex(user)),
-		api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: impi}}.Check() != nil:
+		api.SubscriberUpdate{IMPI: impi}.Check() != nil:
 		what := "user name; write it"
 		if c == colIMPI {
 			what = "IMPI; write it as user@domain,"

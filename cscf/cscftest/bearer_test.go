@@ -50,7 +50,7 @@ func runBearers(t *testing.T, name string, test func(t *testing.T, c *bearerRig)
 		c.pcrf = rxtest.Start(t, c.listener, "first.ims.test", "next.ims.test")
 		for _, node := range []string{"first", "next"} {
 			client := rx.NewClient(node, diameter.Config{
-				Identity: diameter.Identity{Host: "ims.test", Realm: "ims.test"}, Dial: network.Dialer("10.9.0.2"), Watchdog: 20 * time.Second,
+				Host: "ims.test", Realm: "ims.test", Dial: network.Dialer("10.9.0.2"), Watchdog: 20 * time.Second,
 				Peers: []diameter.Peer{{Host: rxtest.Host, Role: rx.Role, Connect: []string{address}}},
 			})
 			c.clients[node] = client

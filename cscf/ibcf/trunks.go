@@ -64,7 +64,7 @@ func (b *IBCF) reconcile(lookups map[string]string) {
 }
 
 func initialStatus(t *state.Trunk) status {
-	return status{Trunk: trunkstatus.Trunk{Name: t.Name, State: trunkstatus.Starting, Since: time.Now()}}
+	return status{Name: t.Name, State: trunkstatus.Starting, Since: time.Now()}
 }
 
 func (b *IBCF) status(t *state.Trunk) status {

@@ -51,7 +51,7 @@ func (c *CSCF) hunt(r *transaction.Request, m *sipmsg.Message, half string, p re
 	if !ok {
 		return
 	}
-	proxy := &serviceCall{Call: service.Call{Request: r}, c: c, follow: follow, done: done}
+	proxy := &serviceCall{Request: r, c: c, follow: follow, done: done}
 	h := &reach.Hunt{Proxy: proxy, Request: r, Invite: m, Network: c.network(), Call: c.callOf(m), Plan: p, State: c.core.State}
 	if h.Start(); !r.Recovered() {
 		done(483)

@@ -160,7 +160,7 @@ func (l *dialogs) release(k hash, e *dialogSet, cause string, now time.Time, sto
 	for i := range e.Dialogs {
 		if d := &e.Dialogs[i]; d.Confirmed {
 			d.ByeDue = e.addressable(k, d)
-			l.endSession(e, d, &farewell{Ending: cdr.Ending{At: now, By: cdr.Network, Outcome: cdr.Answered, Reason: e.Cause}})
+			l.endSession(e, d, &farewell{At: now, By: cdr.Network, Outcome: cdr.Answered, Reason: e.Cause})
 		}
 	}
 	if e.released.IsZero() {
@@ -169,7 +169,7 @@ func (l *dialogs) release(k hash, e *dialogSet, cause string, now time.Time, sto
 		if e.Halves.Orig != "" {
 			l.reportEmergency(e, 487)
 		}
-		l.bill(e, 487, farewell{Ending: cdr.Ending{At: now, Outcome: cdr.Cancelled, Reason: e.Cause}})
+		l.bill(e, 487, farewell{At: now, Outcome: cdr.Cancelled, Reason: e.Cause})
 		l.clear(e)
 	}
 	l.settle(k, e, now, keeping{safe: stored})

@@ -67,7 +67,7 @@ func TestFFmpegDecodesOurOpus(t *testing.T) {
 	var file bytes.Buffer
 	ogg := must(oggwriter.NewWith(&file, 48000, 1))
 	for i, payload := range payloadsOf("opus", speech()) {
-		if err := ogg.WriteRTP(&rtp.Packet{Header: rtp.Header{Timestamp: uint32(960 * i)}, Payload: payload}); err != nil {
+		if err := ogg.WriteRTP(&rtp.Packet{Timestamp: uint32(960 * i), Payload: payload}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -44,7 +44,7 @@ type admission struct {
 // admit makes the checks that need no memory. A balancer makes them, and then the proxy.
 // ticket is nil if the page has none.
 func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *claims) (admission, *refusal) {
-	a := admission{Params: call.Params{ID: cdr.NewID(), From: m.From, Subject: m.Subject, Video: m.Video, Visitor: network(from.address)}}
+	a := admission{ID: cdr.NewID(), From: m.From, Subject: m.Subject, Video: m.Video, Visitor: network(from.address)}
 	a.Page, a.Fields, a.TextOnly, a.PageCall = m.Page, m.Fields, !m.Audio && !m.Video && m.SDP == "", m.Call
 	if a.Address = from.address; isBanned(st, a.Address) {
 		return a, refuse(403, "the visitor's address is banned")

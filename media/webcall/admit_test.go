@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"bellwether/media/webcall/call"
 	"bellwether/media/webcall/protocol"
 )
 
@@ -59,7 +58,7 @@ func TestLimits(t *testing.T) {
 	want := func(visitor string, code int) {
 		t.Helper()
 		got := 0
-		if r := l.take(cfg, now, admission{Params: call.Params{Visitor: visitor}}); r != nil {
+		if r := l.take(cfg, now, admission{Visitor: visitor}); r != nil {
 			got = r.code
 		}
 		if got != code {

@@ -48,7 +48,7 @@ func withCriterion(t *testing.T) *api.Client {
 
 func TestPictures(t *testing.T) {
 	node := withCriterion(t)
-	shared := api.NewIFC{Owner: api.IFCOwner{Kind: api.IFCOfSet, Name: "1"}, Methods: "MESSAGE", IFCAction: api.IFCAction{Server: "as.example.org"}}
+	shared := api.NewIFC{Owner: api.IFCOwner{Kind: api.IFCOfSet, Name: "1"}, Methods: "MESSAGE", Server: "as.example.org"}
 	if _, err := node.AddIFC(t.Context(), shared); err != nil {
 		t.Fatal(err)
 	}

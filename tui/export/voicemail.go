@@ -53,7 +53,7 @@ type media struct {
 // Mailboxes writes a user's mailbox, or with "" all, into a new folder: the recordings of each in a
 // folder of its own, and the tables mailboxes.csv and messages.csv.
 func Mailboxes(ctx context.Context, source api.MediaCatalog, user, folder string) (Result, error) {
-	e := &media{Result: Result{Folder: folder}, source: source}
+	e := &media{Folder: folder, source: source}
 	err := each(user, func(q api.MediaListQuery) (users []string, next string, err error) {
 		page, err := ask(ctx, source.Mailboxes, q)
 		for _, b := range page.Mailboxes {
@@ -106,7 +106,7 @@ func (e *media) mailbox(ctx context.Context, b api.Mailbox) (err error) {
 // Attendants writes the menu and the prompts of a number into a new folder, or with "" those of
 // each number into a folder below it.
 func Attendants(ctx context.Context, source api.MediaCatalog, number, folder string) (Result, error) {
-	e := &media{Result: Result{Folder: folder}, source: source}
+	e := &media{Folder: folder, source: source}
 	err := each(number, func(q api.MediaListQuery) (numbers []string, next string, err error) {
 		page, err := ask(ctx, source.Attendants, q)
 		for _, a := range page.Attendants {

@@ -23,7 +23,7 @@ const (
 func Changes(before, now api.Status, at time.Time) []view.Event {
 	var events []view.Event
 	add := func(style draw.Style, format string, args ...any) {
-		events = append(events, view.Event{At: at, Cell: draw.Cell{Text: fmt.Sprintf(format, args...), Style: style}})
+		events = append(events, view.Event{At: at, Text: fmt.Sprintf(format, args...), Style: style})
 	}
 	for _, n := range now.Nodes {
 		i := slices.IndexFunc(before.Nodes, func(old api.Node) bool { return old.Name == n.Name })
@@ -114,7 +114,7 @@ func (a audit) panel(c *view.Context, w, h int) []string {
 		events = append(events, view.Event{At: c.At, Cell: draw.Text("→ users: " + s.String())})
 	}
 	if b := c.Status.Backlog; b != nil {
-		events = append(events, view.Event{At: c.At, Cell: draw.Cell{Text: fmt.Sprintf("→ backlog: %d wait, up to %d s", b.Waiting, b.LongestMS/1000), Style: draw.Warn}})
+		events = append(events, view.Event{At: c.At, Text: fmt.Sprintf("→ backlog: %d wait, up to %d s", b.Waiting, b.LongestMS/1000), Style: draw.Warn})
 	}
 	var lines []string
 	for _, e := range events[max(0, len(events)-max(0, h-2)):] {

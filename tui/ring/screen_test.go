@@ -70,7 +70,7 @@ func TestTheBandIsReadableInASCII(t *testing.T) {
 	lines := newCircle(newModel(quarters), "", true, 40, 20).Lines()
 	for y, want := range map[int]string{4: "B A", 15: "B B"} {
 		got := ""
-		for _, side := range strings.Fields(draw.Plain(lines[y])) {
+		for side := range strings.FieldsSeq(draw.Plain(lines[y])) {
 			got += " " + side[:1]
 		}
 		if got != " "+want {

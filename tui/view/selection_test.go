@@ -65,7 +65,7 @@ func (x *selecting) loaded(want ...string) {
 
 func TestAHeldKeyLoadsOnlyTheRowWhereItStops(t *testing.T) {
 	inSelection(t, func(x *selecting) {
-		for _, key := range strings.Split("abcdefg", "") {
+		for key := range strings.SplitSeq("abcdefg", "") {
 			x.update(nil, key)
 			time.Sleep(30 * time.Millisecond)
 		}

@@ -29,7 +29,7 @@ func TestAStreamPhonesOutageEndsWhenItRings(t *testing.T) {
 func TestTransportsAddUp(t *testing.T) {
 	quick, slow := StreamPhone{Transport: sipmsg.TLS, Habit: phone.Linphone}, StreamPhone{Transport: sipmsg.TLS, Habit: phone.Baresip}
 	bad := Verdict{Streams: []StreamResult{
-		{StreamPhone: StreamPhone{Transport: sipmsg.WSS, Habit: phone.JsSIP}, Outage: time.Second, Calls: 2, Refusal: syscall.ECONNREFUSED},
+		{Transport: sipmsg.WSS, Habit: phone.JsSIP, Outage: time.Second, Calls: 2, Refusal: syscall.ECONNREFUSED},
 		{StreamPhone: slow, Outage: 15 * time.Second, Unreachable: true, Calls: 15, Missed: 15, ByeLost: true},
 		{StreamPhone: quick, Outage: 3 * time.Second, Calls: 4},
 	}}

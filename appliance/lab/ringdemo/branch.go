@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"bellwether/appliance/lab/localring"
 	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
 )
@@ -52,7 +51,7 @@ func (d *demo) startBranch(ctx context.Context, dir string, addr netip.Addr) (*p
 	}
 	ready, ended := make(chan struct{}), make(chan struct{})
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
-	p := &process{sip: s.SIP(), PN: localring.PN{Client: p2p.Client{Dir: dir}}, stop: func() { stop(); <-ended }}
+	p := &process{sip: s.SIP(), Dir: dir, stop: func() { stop(); <-ended }}
 	onReady := sync.OnceFunc(func() { close(ready) })
 	node := p2p.Node{Dir: dir, Name: filepath.Base(dir), Version: d.Version, Log: slog.New(slog.DiscardHandler), Ready: func(p2p.Settings) { onReady() }, Links: d.wan.carry}
 	go func() {

@@ -67,7 +67,7 @@ type collector struct {
 }
 
 func collect(ctx context.Context, w *archiveWriter, key Key, src Source) (err error) {
-	c := &collector{Source: src, contents: contents{key: key, entries: w.written}, archive: w, progress: src.Progress.begin(ctx, "written", 0)}
+	c := &collector{Source: src, key: key, entries: w.written, archive: w, progress: src.Progress.begin(ctx, "written", 0)}
 	var open openFiles
 	defer open.close()
 	earlier, _ := open.scan(ctx, src.Previous) // what cannot be read there is fetched

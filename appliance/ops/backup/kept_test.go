@@ -110,7 +110,7 @@ func TestARestoreKeepsTheLaterVoicemailOfTheDisk(t *testing.T) {
 				o.leave(alice, 100)
 				file := o.backUp()
 				o.leave(alice, 200)
-				must(t, o.mailbox(alice).Apply(t.Context(), voicemail.Change{Settings: voicemail.Settings{RingSeconds: 9}}))
+				must(t, o.mailbox(alice).Apply(t.Context(), voicemail.Change{RingSeconds: 9}))
 				if c.meanwhile != nil {
 					c.meanwhile(o)
 				}
@@ -134,7 +134,7 @@ func TestALaterBackupPrevailsOverTheRestoreOfAnEarlierOne(t *testing.T) {
 		old, o := emptyOffice(t), emptyOffice(t)
 		var files []string
 		for _, seconds := range []int{8, 9} {
-			must(t, old.mailbox(alice).Apply(t.Context(), voicemail.Change{Settings: voicemail.Settings{RingSeconds: seconds}}))
+			must(t, old.mailbox(alice).Apply(t.Context(), voicemail.Change{RingSeconds: seconds}))
 			files = append(files, old.backUp())
 			pass(time.Hour)
 		}

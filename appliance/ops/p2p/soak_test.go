@@ -34,7 +34,7 @@ func TestALeaveKeepsTheRecordingInProgress(t *testing.T) {
 	alice.acknowledge(ok)
 	answer, err := sdp.Parse(ok.Body())
 	must(t, err)
-	packet := rtp.Packet{Header: rtp.Header{Version: 2, SSRC: 7}, Payload: g711.PCMU.Encode(nil, ivrtest.Tone(800, 20*time.Millisecond))}
+	packet := rtp.Packet{Version: 2, SSRC: 7, Payload: g711.PCMU.Encode(nil, ivrtest.Tone(800, 20*time.Millisecond))}
 	for range 700 { // the greeting, and some seconds more
 		packet.SequenceNumber, packet.Timestamp = packet.SequenceNumber+1, packet.Timestamp+160
 		b, _ := packet.Marshal()

@@ -76,7 +76,7 @@ func newChainStage(t *testing.T) *chainStage {
 	internet := netns.NewLAN(t, [3]byte{198, 51, 100})
 	router := netns.NewNAT(t, internet, 1, [3]byte{10, 89, 0}, "")
 	o := newOfficeOn(t, router.Private, router.NewHost)
-	s := &chainStage{Operator: operator.Operator{Context: t.Context(), Admin: o.server().Admin}, t: t, users: map[string]user{}}
+	s := &chainStage{Context: t.Context(), Admin: o.server().Admin, t: t, users: map[string]user{}}
 	operate(t, o.server(), "worker add v2 --kind voicemail --yes --node n2", "worker add v3 --kind voicemail --yes --node n3")
 	for _, name := range chain.Users {
 		operate(t, o.server(), "subscriber add "+name+" --password-stdin")

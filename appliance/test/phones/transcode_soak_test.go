@@ -91,7 +91,7 @@ func everyCodecCallsEveryOther(t *testing.T, subscribe func(i int) (account, net
 // callsLinphone relies on linphonec's default, which has G.722 off.
 func (o *office) callsLinphone(t *testing.T, caller soloist) {
 	a, ns := o.subscribe(t, "udp", o.nats[0])
-	callee := soloist{listener: listener{phone: startLinphone(t, ns, a, "", "")}, hz: 820}
+	callee := soloist{phone: startLinphone(t, ns, a, "", ""), hz: 820}
 	callee.await(t, registered, "")
 	callee.driver.(*linphoneDriver).Send(t, "play", writeFile(t, t.TempDir(), "tone.wav", toneFile(callee.hz, 60*g711.Rate)))
 	call(t, caller.phone, callee.phone)

@@ -106,7 +106,7 @@ func (c *scriptedCall) play(hz float64) {
 	c.t.Cleanup(sender.Wait)
 	sender.Go(func() {
 		generator, pcm := tone.NewGenerator(hz, 8000), make([]int16, g711.Rate/50)
-		packet := rtp.Packet{Header: rtp.Header{Version: 2, SSRC: 1}}
+		packet := rtp.Packet{Version: 2, SSRC: 1}
 		for tick := time.Tick(20 * time.Millisecond); c.t.Context().Err() == nil; <-tick {
 			generator.Fill(pcm)
 			packet.SequenceNumber++

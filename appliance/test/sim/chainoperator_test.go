@@ -41,7 +41,7 @@ func (s *chainStage) operate(a chain.Action) error {
 }
 
 func (s *chainStage) rename(user, name string) error {
-	u := api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: impiOf(user), Name: name}}
+	u := api.SubscriberUpdate{IMPI: impiOf(user), Name: name}
 	_, err := provisioning.SetUser(s.t.Context(), s.admin, u, api.Subscriber{})
 	return err
 }

@@ -89,7 +89,7 @@ func (c *cluster) setUpSIM(imsi string) (has func(imsi string)) {
 	c.cxNode()
 	c.set("dial.country", "DE")
 	desk := c.deskBeside()
-	u := api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: imsi + "@" + domain, Name: "Gate"}}
+	u := api.SubscriberUpdate{IMPI: imsi + "@" + domain, Name: "Gate"}
 	u.Intent, u.Details = api.SetUser, api.UserDetails{
 		Mailbox:  &api.MailboxChange{PIN: "7391", Greeting: wav.Encode(ivrtest.Tone(600, 100*ms))},
 		Caller:   &api.CallerChange{MaxCalls: "3"},
@@ -178,7 +178,7 @@ func TestAUserOfAnOutsideHSSLasts(t *testing.T) {
 		has(oldSIM)
 
 		c.cxNode()
-		u := api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: "+" + simNumber + "@" + domain, Name: "Gate"}}
+		u := api.SubscriberUpdate{IMPI: "+" + simNumber + "@" + domain, Name: "Gate"}
 		u.Intent = api.SetUser
 		_, err = n.admin.MergeUser(ctx, u, false)
 		c.must(errors.Join(err, n.admin.RemoveSubscriber(ctx, oldSIM+"@"+domain)))

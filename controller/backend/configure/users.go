@@ -327,7 +327,7 @@ func (t *trial) trySite(name string, u *api.ConfigUser) error {
 	} else if !slices.Contains(t.siteNames(), site) {
 		return &unknownWord{api.Errorf(api.NotFound, "no PN is at a site %.64q", u.Site).Advise("see 'bellwether pn list'"), u.Site, t.siteNames()}
 	}
-	update := api.SubscriberUpdate{NewSubscriber: api.NewSubscriber{IMPI: t.impi(u)}, UpdateOptions: api.UpdateOptions{Intent: api.SetUser}}
+	update := api.SubscriberUpdate{IMPI: t.impi(u), Intent: api.SetUser}
 	if was := t.plan.Ring.Sites.SiteOf(t.sites[update.IMPI]); was == site {
 		return nil
 	}

@@ -49,7 +49,7 @@ type (
 )
 
 func row(impi string, line int, give func(*update)) update {
-	u := update{NewSubscriber: subscriber{IMPI: impi, Line: line}}
+	u := update{IMPI: impi, Line: line}
 	give(&u)
 	return u
 }

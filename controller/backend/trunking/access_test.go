@@ -54,7 +54,7 @@ func (in *installation) admin() *Admin {
 		return a
 	}
 	a.Ring = &Ring{
-		Network: dialplan.Network{Domain: domain, Sites: in.sites, Decide: decideInRing},
+		Domain: domain, Sites: in.sites, Decide: decideInRing,
 		Members: func(context.Context) map[string]bool { return map[string]bool{in.pns[0]: true, in.pns[1]: true} },
 		Check:   func(context.Context, string) error { return nil },
 		Store: func(ctx context.Context, cmds []state.Command, sites dialplan.Sites) (err error) {

@@ -41,7 +41,7 @@ func TestFaultsBecomeIncidentsAfterwards(t *testing.T) {
 				{PutNode: &state.Node{Name: "n2", Service: netip.MustParseAddr("192.0.2.2")}},
 			})
 			v := View{
-				Past: Past{Faults: tt.faults}, Now: at(45), State: st, Nodes: map[string]Node{"n1": {Up: true}, "n2": {Up: true}},
+				Faults: tt.faults, Now: at(45), State: st, Nodes: map[string]Node{"n1": {Up: true}, "n2": {Up: true}},
 				Lead: &Lead{Previous: "n2", Vacant: at(tt.vacant), Elected: at(20)},
 			}
 			var tracker Tracker
@@ -110,7 +110,7 @@ func TestTheLeasesThatASlowElectionCostsBelongToTheLeadersFailure(t *testing.T) 
 	})
 	held := Spans{{1, "n2", "n2", at(0), at(3)}, {2, "n3", "n3", at(1), at(3)}, {3, "n1", "n2", at(6), at(10)}, {4, "n1", "n3", at(7), at(10)}}
 	got := new(Tracker).Step(View{
-		Past: Past{Held: held}, Now: at(10), State: st, Lead: &Lead{Previous: "n3", Vacant: at(3), Elected: at(5)},
+		Held: held, Now: at(10), State: st, Lead: &Lead{Previous: "n3", Vacant: at(3), Elected: at(5)},
 		Nodes: map[string]Node{"n1": {Up: true}, "n2": {Up: true}, "n3": {Up: true, Started: at(7)}},
 	})
 	if len(got) != 1 || describe(got[0]).Title() != "n3 went down" || len(got[0].Outages) != 2 {
@@ -127,7 +127,7 @@ func TestALeaseThatEndsBeforeTheLeaderIsSeenDownBelongsToItsFailure(t *testing.T
 	})
 	held := Spans{{1, "n1", "n1", at(0), at(3)}, {2, "n1", "n1", at(4), at(10)}}
 	got := new(Tracker).Step(View{
-		Past: Past{Held: held}, Now: at(10), State: st, Lead: &Lead{Previous: "n2", Vacant: at(3), Elected: at(4)},
+		Held: held, Now: at(10), State: st, Lead: &Lead{Previous: "n2", Vacant: at(3), Elected: at(4)},
 		Nodes: map[string]Node{"n1": {Up: true}, "n2": {Seen: at(5)}},
 	})
 	if len(got) != 1 || describe(got[0]).Title() != "n2 went down" || len(got[0].Outages) != 1 {
@@ -144,7 +144,7 @@ func TestARestartedLeaderTakesNoUnknownHolderForAnOutage(t *testing.T) {
 	})
 	held := Spans{{1, "n3", "n2", at(0), at(3)}, {2, "n3", "n2", at(7), at(20)}, {3, "n3", "n2", at(30), at(35)}}
 	got := new(Tracker).Step(View{
-		Past: Past{Held: held}, Now: at(35), State: st, Lead: &Lead{Vacant: at(19), Elected: at(30)},
+		Held: held, Now: at(35), State: st, Lead: &Lead{Vacant: at(19), Elected: at(30)},
 		Nodes: map[string]Node{"n2": {Up: true, Started: at(29)}, "n3": {Up: true, Started: at(0)}},
 	})
 	if len(got) != 1 || describe(got[0]).Title() != "quorum was lost" {

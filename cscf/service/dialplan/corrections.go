@@ -24,7 +24,7 @@ const (
 type correction struct{ kind, number string }
 
 func parseCorrections(text string) (all []correction) {
-	for _, pair := range strings.Fields(strings.ReplaceAll(text, ",", " ")) {
+	for pair := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
 		kind, number, _ := strings.Cut(strings.ToLower(pair), "=")
 		all = append(all, correction{kind, number})
 	}

@@ -15,7 +15,7 @@ import (
 func TestEveryRegionReadsEachFormatFromEachTrunk(t *testing.T) {
 	for region := range phonenumbers.GetSupportedRegions() {
 		c, empty := countryByRegion(region), cluster(t, region)
-		for kind := phonenumbers.FIXED_LINE; kind < phonenumbers.UNKNOWN; kind++ {
+		for kind := range phonenumbers.UNKNOWN {
 			n := phonenumbers.GetExampleNumberForTypeInRegion(region, kind)
 			if n == nil {
 				continue

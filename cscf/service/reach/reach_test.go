@@ -14,7 +14,7 @@ import (
 // office has the users 1 to 9.
 func office(t testing.TB, more ...state.Command) *state.State {
 	var users []state.Subscriber
-	for _, user := range strings.Split("123456789", "") {
+	for user := range strings.SplitSeq("123456789", "") {
 		users = append(users, state.Subscriber{IMPI: user, Identities: []state.Identity{{URI: uriOf(user, "x")}}})
 	}
 	st, results := state.New().Apply(1, append([]state.Command{{RaiseSchema: &state.RaiseSchema{To: state.Version}}, {PutSubscribers: &state.PutSubscribers{Subscribers: users}}}, more...))

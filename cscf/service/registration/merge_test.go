@@ -17,12 +17,12 @@ func TestWhichContactsASIMReplaces(t *testing.T) {
 		{"another handset", plain, Wish{Contact: handset, SIM: true}, true},
 		{"no SIM", plain, Wish{Contact: handset, Password: true}, false},
 		{"an emergency contact", Contact{URI: plain.URI + ";sos"}, Wish{Contact: handset, SIM: true}, false},
-		{"by an emergency contact", plain, Wish{Contact: Contact{URI: handset.URI + ";sos"}, SIM: true}, false},
+		{"by an emergency contact", plain, Wish{URI: handset.URI + ";sos", SIM: true}, false},
 		{"a desk phone of the same user", plain, Wish{Contact: handset, SIM: true, Password: true}, false},
 		{"that user's last handset", Contact{URI: plain.URI, Params: imei}, Wish{Contact: handset, SIM: true, Password: true}, true},
 		{
 			"another flow of the handset", Contact{URI: plain.URI, Params: imei + ";reg-id=1", Outbound: true},
-			Wish{Contact: Contact{URI: handset.URI, Params: imei + ";reg-id=2", Outbound: true}, SIM: true}, false,
+			Wish{URI: handset.URI, Params: imei + ";reg-id=2", Outbound: true, SIM: true}, false,
 		},
 	} {
 		now := time.Now()

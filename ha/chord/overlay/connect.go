@@ -55,7 +55,7 @@ type handshake struct {
 // openLink opens a link of a session, in a tunnel unless that is nil. o.mu is held, also
 // when done hears the outcome.
 func (o *Overlay) openLink(s *session, t *tunnel, done func(error)) {
-	own := hello{identity: identity{Session: s.id}, To: s.peer, Resumes: s.remote.Session}
+	own := hello{Session: s.id, To: s.peer, Resumes: s.remote.Session}
 	o.wg.Go(func() {
 		var c connection
 		var err error

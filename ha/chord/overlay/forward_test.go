@@ -407,7 +407,7 @@ func FuzzSession(f *testing.F) {
 			h, bystander, from := traffic.ring(1)[0], w.hosts[1], w.hosts[2]
 			w.start(bystander, string(h.name), ordinary, traffic.watch)
 			sender := &Overlay{cfg: w.config(from, ""), ctx: canceled(), links: newLinks()}
-			c, err := sender.dial(t.Context(), string(h.name), hello{identity: identity{Session: 1}, To: h.name})
+			c, err := sender.dial(t.Context(), string(h.name), hello{Session: 1, To: h.name})
 			must(t, err)
 			_, _ = c.Write(bytes.ReplaceAll(frames, []byte(other), []byte(bystander.name))) // it may be closed for them
 			time.Sleep(2 * time.Second)

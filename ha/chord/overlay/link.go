@@ -161,7 +161,7 @@ func (f *frame) used() bool { return f.Reach == nil && !f.Idle }
 func (o *Overlay) receive(s *session, l *link) (err error) {
 	var batch []*frame
 	for r := bufio.NewReader(&l.meter); err == nil; {
-		f := &frame{Message: chord.Message{From: s.peer, To: o.cfg.Self}}
+		f := &frame{From: s.peer, To: o.cfg.Self}
 		if err = readFrame(r, f); err == nil {
 			if batch = append(batch, f); r.Buffered() > 0 && len(batch) < maxBatch && len(f.Records) == 0 && f.Segment == nil {
 				continue

@@ -37,7 +37,7 @@ var ErrNoRing = errors.New("no bootstrap peer answers")
 
 // parseBootstrap splits a bootstrap setting into its host:port values and the others.
 func parseBootstrap(setting string) (addresses, malformed []string) {
-	for _, word := range strings.Fields(setting) {
+	for word := range strings.FieldsSeq(setting) {
 		host, port, err := net.SplitHostPort(word)
 		if n, errPort := strconv.ParseUint(port, 10, 16); err != nil || errPort != nil || n == 0 || host == "" {
 			malformed = append(malformed, word)

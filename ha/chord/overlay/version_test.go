@@ -69,7 +69,7 @@ func TestAnEarlierPeerGetsNoLinkWhileItCannotReadTheRecords(t *testing.T) {
 		raw, err := w.dial(t.Context(), old, h)
 		must(t, err)
 		conn := tls.Client(raw, (&Overlay{cfg: w.config(old, "")}).tlsConfig())
-		must(t, writeFrame(conn, hello{Self: old.name, Joined: true, identity: identity{Instance: 1}}))
+		must(t, writeFrame(conn, hello{Self: old.name, Joined: true, Instance: 1}))
 		if readFrame(conn, new(hello)) == nil || h.log.count("it runs version 0.2.0") != 1 {
 			t.Errorf("its hello is answered, or the log lacks the cause:\n%s", &h.log.b)
 		}

@@ -17,7 +17,7 @@ import (
 
 func TestAHandsetReachesTheServerOnceThePackageIsInstalled(t *testing.T) {
 	const supported = "Supported: 100rel, precondition"
-	h := handset{Codec: offer.Codec{PT: 102, Name: offer.AMR, Rate: 8000}, formats: amrtest.Offer, event: 100}
+	h := handset{PT: 102, Name: offer.AMR, Rate: 8000, formats: amrtest.Offer, event: 100}
 	path := amrtest.Uninstall(t)
 	withPhone(t, func(p *phone) {
 		p.has(p.invite(wait, h.sdp(), supported), "488 AMR Needs Package bellwether-amr", `Warning: 305 bellwether "no common codec: AMR needs the package bellwether-amr`)
@@ -39,7 +39,7 @@ func TestAHandsetReachesTheServerOnceThePackageIsInstalled(t *testing.T) {
 	})
 	withPhone(t, func(p *phone) {
 		say := func(c Call) { c.Say(Audio(toneIn(g711.PCMU, 5*time.Second))) }
-		h := handset{Codec: offer.Codec{PT: 104, Name: offer.AMRWB, Rate: 16000}, formats: "104 96 105\r\na=rtpmap:104 amr-wb/16000\r\na=fmtp:104 mode-set=0,7\r\na=rtpmap:105 telephone-event/16000"}
+		h := handset{PT: 104, Name: offer.AMRWB, Rate: 16000, formats: "104 96 105\r\na=rtpmap:104 amr-wb/16000\r\na=fmtp:104 mode-set=0,7\r\na=rtpmap:105 telephone-event/16000"}
 		p.has(p.invite(say, h.sdp()), "RTP/AVP 104 105\r\n", "a=fmtp:104 mode-set=0,7;")
 		p.ack("")
 		p.failOver(say)

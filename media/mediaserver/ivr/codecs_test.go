@@ -32,7 +32,7 @@ type handset struct {
 var (
 	onlyPCMU = handset{Codec: ownCodecs[0], formats: "0 96", event: 96}
 	onlyG722 = handset{Codec: ownCodecs[2], formats: "9 96", event: 96}
-	onlyOpus = handset{Codec: offer.Codec{PT: 101, Name: offer.Opus, Rate: 48000}, formats: "101 96 97", event: 97}
+	onlyOpus = handset{PT: 101, Name: offer.Opus, Rate: 48000, formats: "101 96 97", event: 97}
 )
 
 func (h *handset) sdp() string { return description(h.formats, opusMaps) }
@@ -46,7 +46,7 @@ func (h *handset) packets(pcm []int16) (packets []rtp.Packet) {
 		h.frames++
 		payload, _ := h.encoder.Encode(nil, frame)
 		n := h.frames - 20
-		packets = append(packets, rtp.Packet{Header: rtp.Header{PayloadType: h.PT, SequenceNumber: uint16(n), Timestamp: n * (h.Rate / 50)}, Payload: payload})
+		packets = append(packets, rtp.Packet{PayloadType: h.PT, SequenceNumber: uint16(n), Timestamp: n * (h.Rate / 50), Payload: payload})
 	}
 	return packets
 }

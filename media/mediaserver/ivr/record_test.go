@@ -48,7 +48,7 @@ func (p *phone) speak(second int, srtp *secure.Session) {
 	n := 50 * second
 	for frame := range slices.Chunk(toneIn(g711.PCMU, time.Second), frameSamples) {
 		time.Sleep(frameTime)
-		packet, _ := (&rtp.Packet{Header: rtp.Header{Version: 2, SequenceNumber: uint16(n), Timestamp: uint32(n * frameSamples)}, Payload: frame}).Marshal()
+		packet, _ := (&rtp.Packet{Version: 2, SequenceNumber: uint16(n), Timestamp: uint32(n * frameSamples), Payload: frame}).Marshal()
 		p.deliver(srtp.Encrypt(packet, time.Now()), phoneAddr)
 		n++
 	}

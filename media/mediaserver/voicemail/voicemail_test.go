@@ -145,7 +145,7 @@ func TestSimultaneousCallersBothLeaveTheirMessage(t *testing.T) {
 
 func TestAFullMailboxTellsTheCaller(t *testing.T) {
 	inOffice(t, func(o *office) {
-		o.must(o.mailbox().Apply(o.Context(), Change{Settings: Settings{MaxMessages: 1}}))
+		o.must(o.mailbox().Apply(o.Context(), Change{MaxMessages: 1}))
 		o.leave(440, time.Second)
 		o.equal(o.call(false).Rest(), "The person you have called is not available. Sorry, the mailbox is full. Goodbye.")
 		o.logged("the mailbox is full")

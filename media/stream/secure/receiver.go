@@ -44,7 +44,7 @@ func (r *Receiver) Decrypt(packet []byte) []byte {
 		return packet
 	}
 	r.introduce()
-	unknown := source{Source: Source{SSRC: ssrc, Index: -1}, floor: -1}
+	unknown := source{SSRC: ssrc, Index: -1, floor: -1}
 	if len(r.sources) > 0 {
 		unknown.Rollover = r.sources[0].rollover()
 	}

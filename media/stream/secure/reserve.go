@@ -80,7 +80,7 @@ func (s *Sender) replaceSSRC(src *source) {
 		_, _ = rand.Read(b[:]) // never fails
 		ssrc = binary.BigEndian.Uint32(b[:])
 	}
-	*src = source{Source: Source{SSRC: ssrc, Mask: ssrc ^ src.original(), Index: -1}, floor: -1, highest: src.highest}
+	*src = source{SSRC: ssrc, Mask: ssrc ^ src.original(), Index: -1, floor: -1, highest: src.highest}
 	s.forgotten = true
 	s.introduce()
 	s.changed()

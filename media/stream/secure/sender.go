@@ -132,7 +132,7 @@ func (s *Sender) add(ssrc uint32) *source {
 		s.changed()
 		return src
 	}
-	src, used := &source{Source: Source{SSRC: ssrc, Index: -1}, floor: -1}, s.forgotten || s.sends(ssrc)
+	src, used := &source{SSRC: ssrc, Index: -1, floor: -1}, s.forgotten || s.sends(ssrc)
 	if s.sources = append(s.sources, src); used {
 		s.replaceSSRC(src)
 	}

@@ -133,7 +133,7 @@ type Call struct {
 
 // Start begins a call with the page's WebCall.
 func Start(env Env, media Media, account dialog.Account, p Params, m protocol.Message) *Call {
-	c := &Call{env: env, media: media, account: account, record: record{Params: p, State: Calling, Since: env.Now()}}
+	c := &Call{env: env, media: media, account: account, Params: p, State: Calling, Since: env.Now()}
 	if _, err := media.SetPage(pageOf(m)); err != nil {
 		c.refuse(488, err.Error())
 		return c

@@ -101,10 +101,10 @@ func (s *Server) configure(t testing.TB, c Config) {
 		"sounds/pbx-transfer.wav": sound(PromptHz, tone.Rate/5),
 		"sounds/beep.wav":         sound(PromptHz, tone.Rate/5),
 	}
-	for _, folder := range strings.Fields("etc varlib data db key cache spool run log") {
+	for folder := range strings.FieldsSeq("etc varlib data db key cache spool run log") {
 		files["asterisk.conf"] += fmt.Sprintf("ast%sdir=%s\n", folder, dir)
 	}
-	for _, file := range strings.Fields("cdr cel features manager udptl ccss indications queues queuerules") {
+	for file := range strings.FieldsSeq("cdr cel features manager udptl ccss indications queues queuerules") {
 		files[file+".conf"] = "[general]\n"
 	}
 	maps.Copy(files, c.Files)

@@ -32,7 +32,7 @@ func (b *branch) addAt(user, site string) error {
 		return err
 	}
 	return failure(b.admin().MergeDetails(b.Context(), []api.SubscriberUpdate{{
-		NewSubscriber: api.NewSubscriber{IMPI: user + "@" + domain}, UpdateOptions: api.UpdateOptions{Intent: api.SetUser, Details: api.UserDetails{Site: site}},
+		IMPI: user + "@" + domain, Intent: api.SetUser, Details: api.UserDetails{Site: site},
 	}}, false))
 }
 
@@ -385,7 +385,7 @@ func TestRoutesAndGreetingsConflictAlsoBeforeACutIsNoticed(t *testing.T) {
 func TestAnImportToAnUnknownSiteStoresNobody(t *testing.T) {
 	simulate(t, 1, 0, 0, func(f *firm) {
 		hq := f.branches[0]
-		rows := []api.SubscriberUpdate{{NewSubscriber: newSubscriber("700", "", password), UpdateOptions: api.UpdateOptions{Details: api.UserDetails{Site: "munik"}}}}
+		rows := []api.SubscriberUpdate{{NewSubscriber: newSubscriber("700", "", password), Details: api.UserDetails{Site: "munik"}}}
 		_, err := hq.admin().MergeSubscribers(f.Context(), rows, false, func(api.MergeProgress) {})
 		if users, _ := hq.Directory.Subscribers(f.Context()); err == nil || !strings.Contains(err.Error(), `no PN is at a site "munik"`) || len(users) > 0 {
 			f.Errorf("the import gives %v, and the users %q", err, users)

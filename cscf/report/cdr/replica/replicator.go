@@ -82,7 +82,7 @@ func New(cfg Config) *Replicator {
 	_, err := os.Stat(cfg.Store.copies)
 	return &Replicator{
 		Config: cfg, wake: make(chan struct{}, 1), emptied: errors.Is(err, fs.ErrNotExist), logged: map[string]bool{},
-		placement: placement{files: map[string]File{}, changed: map[string]bool{}, peers: map[string]*peer{}},
+		files: map[string]File{}, changed: map[string]bool{}, peers: map[string]*peer{},
 	}
 }
 
