@@ -90,10 +90,10 @@ func plain(s string) bool {
 }
 
 // controls reports whether a character does something else than to be seen, or has
-// another width in each terminal.
+// another width in each terminal, as those do that only a later Unicode assigns.
 func controls(r rune) bool {
 	return unicode.IsControl(r) || r == unicode.ReplacementChar ||
-		unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Co, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point, unicode.Regional_Indicator, disputed)
+		unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Co, unicode.Cn, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point, unicode.Regional_Indicator, disputed)
 }
 
 // disputed are the vowels and ends of Korean syllables, which many take for marks, and
