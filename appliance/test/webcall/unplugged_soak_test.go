@@ -55,9 +55,11 @@ func TestFirefoxCallsAfterAnUnplug(t *testing.T) {
 				w.inSync(t)
 				w.hangUp(t, visitor, w.alice)
 				visitor.close()
-				eventually.Holds(t, soak.HangTimeout, "n3, too, has its link to the node again", func() error {
-					return exec.CommandContext(t.Context(), w.Spec.Binary, "node", "giveback", fmt.Sprint("n", host), "--dry-run", "--socket", w.Node("n3").AdminSocket()).Run()
-				})
+				for _, name := range []string{"n1", "n2", "n3"} { // n3 shows the plan, and the leader makes it again
+					eventually.Holds(t, soak.HangTimeout, name+" has its link to the node again", func() error {
+						return exec.CommandContext(t.Context(), w.Spec.Binary, "node", "giveback", fmt.Sprint("n", host), "--dry-run", "--socket", w.Node(name).AdminSocket()).Run()
+					})
+				}
 				w.run(t, fmt.Sprintf("node giveback n%d --yes", host))
 				w.status(t, "the proxies are at home", func(s api.WebCallStatus) bool {
 					return len(s.Proxies) == 2 && s.Proxies[0].Serving == "w1" && s.Proxies[1].Serving == "w2"
