@@ -221,8 +221,12 @@ func (s *Session) acknowledge(d *dialog.Dialog) {
 	s.cfg.Transport.Send(ack, nil)
 }
 
+// newACK returns the ACK for a 2xx, and notes it for a successor.
 func (s *Session) newACK(d *dialog.Dialog, invite *sipmsg.Message) *sipmsg.Message {
 	cseq, _ := invite.CSeq()
+	if d == &s.state.Dialog {
+		s.state.ACKs = []uint32{cseq}
+	}
 	ack := s.cfg.Account.ACK(d, cseq)
 	digest.AnswersOf(invite).AddTo(ack)
 	return ack

@@ -82,6 +82,9 @@ func (s *Session) modify(m *sipmsg.Message) {
 			s.cfg.Transport.Send(ack, nil)
 			return
 		}
+		if s.restored { // a proxy that failed over too has lost those of Restore
+			s.repeatACKs()
+		}
 		if r.Status() < 300 {
 			if d.Refresh(r.Message); invite {
 				ack = s.newACK(d, sent)

@@ -56,14 +56,14 @@ func (s *Session) Restore(st State) {
 		s.bye(&s.state.Dialog)
 		return
 	case st.Phase == Answered && st.Caller:
-		s.state.Phase = Established
-		s.cfg.Transport.Send(s.cfg.Account.ACK(&st.Dialog, st.Dialog.CSeq), nil)
+		s.state.Phase, s.state.ACKs = Established, []uint32{st.Dialog.CSeq}
 	case st.Phase == Answered, st.Success != nil:
 		s.restoreSuccess()
 	}
-	if st.Inviting != 0 { // without it a peer that has answered refuses further offers, and hangs up
-		s.cfg.Transport.Send(s.cfg.Account.ACK(&st.Dialog, st.Inviting), nil)
+	if st.Inviting != 0 {
+		s.state.ACKs, s.state.Inviting = append(slices.Clip(s.state.ACKs), st.Inviting), 0
 	}
+	s.repeatACKs()
 	if st.Referring {
 		s.awaitReferral()
 	}
@@ -71,6 +71,14 @@ func (s *Session) Restore(st State) {
 		s.cfg.Transport.After(0, s.repeatNotify) // which saves, and the owner is not restored yet
 	}
 	s.restartTimer()
+}
+
+// repeatACKs stands in for the retransmissions of a predecessor, to whose address the peer may repeat
+// its 2xx. Without the ACK a peer refuses further offers, or hangs up after 64 × T1.
+func (s *Session) repeatACKs() {
+	for _, cseq := range s.state.ACKs {
+		s.cfg.Transport.Send(s.cfg.Account.ACK(&s.state.Dialog, cseq), nil)
+	}
 }
 
 // Matches reports whether a request belongs to the session. So does its first INVITE, which

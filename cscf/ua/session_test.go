@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fxamacker/cbor/v2"
+
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua"
 )
@@ -254,6 +256,58 @@ func TestASuccessorContinuesTheSession(t *testing.T) {
 			w.want("REFER", "INVITE", "200", "referred: the target answered 486")
 		},
 	})
+}
+
+// The peer's repeated 2xx need not reach a successor, and the first messages of one may be lost while
+// a proxy fails over too. Whatever the peer makes of the re-INVITE, it gets the ACK that it waits for.
+func TestASuccessorRepeatsALostACK(t *testing.T) {
+	// Each leaves the peer waiting for the ACK of the last INVITE.
+	moments := map[string]func(*world){
+		"before the ACK is saved": func(w *world) {
+			w.dial()
+			w.respond("INVITE", 183, "phone", reliably, "RSeq: 1")
+			w.respond("INVITE", 200, "")
+			st := w.State()
+			st.Phase, st.ACKs, st.Dialog.CSeq = ua.Answered, nil, 1
+			w.stored, _ = cbor.Marshal(st)
+		},
+		"after the answer": func(w *world) {
+			w.dial()
+			w.respond("INVITE", 200, "phone")
+			w.Send("INFO", func(*sipmsg.Message) {}, nil)
+		},
+		"during a re-INVITE": func(w *world) {
+			w.accept()
+			w.Reinvite()
+		},
+		"after a re-INVITE": func(w *world) {
+			w.accept()
+			w.Reinvite()
+			w.respond("INVITE", 200, "phone")
+		},
+	}
+	for moment, reach := range moments {
+		for _, status := range []int{200, 491, 500} {
+			for failovers := 1; failovers <= 2; failovers++ {
+				t.Run(fmt.Sprintf("%s, %d failovers, %d", moment, failovers, status), func(t *testing.T) {
+					w := newWorld(t)
+					reach(w)
+					cseq, _ := w.last("INVITE").CSeq()
+					for range failovers {
+						w.failOver()
+					}
+					lost := len(w.sent)
+					w.respond("INVITE", status, "phone")
+					if !slices.ContainsFunc(w.sent[lost:], func(m *sipmsg.Message) bool {
+						n, method := m.CSeq()
+						return n == cseq && method == "ACK"
+					}) {
+						t.Errorf("no ACK with the CSeq %d follows the response: %q", cseq, w.seen)
+					}
+				})
+			}
+		}
+	}
 }
 
 // Whatever a peer sends in whatever order, a session sends valid messages, and closes after Hangup.

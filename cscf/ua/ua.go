@@ -134,6 +134,7 @@ type State struct {
 	Party     Party         `cbor:"9,keyasint,omitzero"`
 	NotifyDue Outcome       `cbor:"10,keyasint,omitzero"`  // the last NOTIFY for the peer's REFER, until its response
 	Inviting  uint32        `cbor:"11,keyasint,omitempty"` // the CSeq of our re-INVITE, until its final response
+	ACKs      []uint32      `cbor:"12,keyasint,omitempty"` // the CSeqs of our INVITEs whose ACK the peer may lack
 
 	// Of a callee.
 	Branch    string `cbor:"6,keyasint,omitempty"` // of the first INVITE

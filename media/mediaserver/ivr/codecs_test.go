@@ -82,7 +82,7 @@ func TestAPromptFollowsTheCodecThroughReinvitesAndFailovers(t *testing.T) {
 	withPhone(t, func(p *phone) {
 		say := func(c Call) { c.Say(Audio(toneIn(g711.PCMU, 5*time.Second))) }
 		p.connect(say)
-		for _, step := range []struct {
+		for i, step := range []struct {
 			handset
 			answer, offer string
 		}{{onlyOpus, "101 97", "101 0 8 97 102"}, {onlyG722, "9 96", "9 0 8 96"}} {
@@ -90,10 +90,15 @@ func TestAPromptFollowsTheCodecThroughReinvitesAndFailovers(t *testing.T) {
 			p.ack("")
 			p.hearsTone(step.handset)
 			p.failOver(say)
+			for range i { // for the predecessor's re-INVITE
+				p.has((<-p.requests).Message, "ACK ")
+			}
 			reinvite := <-p.requests
 			p.has(reinvite.Message, "RTP/AVP "+step.offer+"\r\n")
 			reinvite.reply(200, step.sdp())
-			p.has((<-p.requests).Message, "ACK ")
+			for range i + 1 {
+				p.has((<-p.requests).Message, "ACK ")
+			}
 			p.hearsTone(step.handset)
 		}
 	})

@@ -323,7 +323,10 @@ func TestFailover(t *testing.T) {
 		before.send(protocol.Message{Type: protocol.Text, Text: "hi"})
 		before.respond("MESSAGE", alice, 200, "")
 		w := before.failOver()
-		w.want("INVITE alice")
+		w.want("ACK alice", "INVITE alice")
+		if cseq, _ := w.last("ACK", alice).CSeq(); cseq != 1 {
+			t.Errorf("the ACK has the CSeq %d, want that of the INVITE", cseq)
+		}
 		invite, message := w.last("INVITE", alice), before.last("MESSAGE", alice)
 		cseq, _ := invite.CSeq()
 		last, _ := message.CSeq()
@@ -335,7 +338,7 @@ func TestFailover(t *testing.T) {
 		w.respond("INVITE", alice, 200, "alice")
 		w.call.Resume(resume)
 		w.wait(time.Hour)
-		w.want("ACK alice", "page OK")
+		w.want("ACK alice", "ACK alice", "page OK")
 	})
 	t.Run("an answer that was not acknowledged is", func(t *testing.T) {
 		before := ringing(t)
@@ -362,7 +365,7 @@ func TestFailover(t *testing.T) {
 		w := newWorld(t)
 		noPorts := func([]byte) (Media, error) { return nil, bridge.ErrNoPorts }
 		w.call, _ = Restore(w, noPorts, accountAt("192.0.2.2:7060"), established(t).record)
-		w.want("BYE alice")
+		w.want("ACK alice", "BYE alice")
 		w.respond("BYE", alice, 200, "")
 		w.wantEnd(cdr.Answered, cdr.Network, 200)
 	})
@@ -374,27 +377,27 @@ func TestFailover(t *testing.T) {
 	t.Run("a re-INVITE that keeps failing ends the call", func(t *testing.T) {
 		w := established(t).failOver()
 		w.call.Resume(resume)
-		w.want("INVITE alice", "page OK")
+		w.want("ACK alice", "INVITE alice", "page OK")
 		for range 5 {
 			w.respond("INVITE", alice, 503, "")
 			w.wait(4 * time.Second)
-			w.want("INVITE alice")
+			w.want("ACK alice", "INVITE alice")
 		}
 		w.respond("INVITE", alice, 503, "")
-		w.want("page EndCall 502", "BYE alice")
+		w.want("ACK alice", "page EndCall 502", "BYE alice")
 	})
 	t.Run("the successor fails during its re-INVITE", func(t *testing.T) {
-		established(t).failOver().failOver().want("ACK alice", "INVITE alice")
+		established(t).failOver().failOver().want("ACK alice", "ACK alice", "INVITE alice")
 	})
 	t.Run("both sides re-INVITE at the same moment", func(t *testing.T) {
 		w := established(t).failOver()
 		w.request("INVITE", "hold")
 		w.respond("INVITE", alice, 491, "")
 		w.wait(500 * time.Millisecond)
-		w.want("INVITE alice", "491", "INVITE alice")
+		w.want("ACK alice", "INVITE alice", "491", "ACK alice", "INVITE alice")
 		w.respond("INVITE", alice, 200, "alice")
 		w.request("INVITE", "hold")
-		w.want("ACK alice", "200")
+		w.want("ACK alice", "ACK alice", "200")
 	})
 }
 

@@ -45,22 +45,22 @@ func TestAFailoverWhileTheTargetOfATransferRings(t *testing.T) {
 	}
 	t.Run("the transferor keeps the call, and is told until it answers", func(t *testing.T) {
 		w := transferring(t).failOver()
-		w.want("CANCEL bob", "INVITE alice")
+		w.want("CANCEL bob", "ACK alice", "INVITE alice")
 		w.respond("INVITE", alice, 200, "alice")
 		w.call.Resume(resume)
-		w.want("ACK alice", "NOTIFY alice", "page OK")
+		w.want("ACK alice", "ACK alice", "NOTIFY alice", "page OK")
 		m := w.last("NOTIFY", alice)
 		if event, _ := m.Value(sipmsg.Event); event != "refer;id=1" || !strings.HasPrefix(string(m.Body()), "SIP/2.0 503") {
 			t.Errorf("the NOTIFY is\n%s", m.Bytes())
 		}
 		w = w.failOver()
 		w.wait(0)
-		w.want("INVITE alice", "NOTIFY alice")
+		w.want("ACK alice", "INVITE alice", "NOTIFY alice")
 		w.respond("NOTIFY", alice, 200, "")
 		w = w.failOver()
 		w.wait(0)
 		w.respond("INVITE", alice, 200, "alice")
-		w.want("ACK alice", "INVITE alice", "ACK alice")
+		w.want("ACK alice", "ACK alice", "INVITE alice", "ACK alice", "ACK alice", "ACK alice")
 	})
 	t.Run("the transferor has left", func(t *testing.T) {
 		before := transferring(t)
@@ -104,7 +104,7 @@ func TestTheAgentOfAChatIsToldWhatArrivedBeforeAProxyWasLost(t *testing.T) {
 	w = w.failOver() // back, as planned
 	w.call.ProxyLost(w.now)
 	w.respond("INVITE", alice, 200, "alice")
-	w.want("INVITE alice", "ACK alice")
+	w.want("ACK alice", "INVITE alice", "ACK alice", "ACK alice")
 
 	w.request("UPDATE", "", assertsBob, "CSeq: 9 UPDATE")
 	lose(w)

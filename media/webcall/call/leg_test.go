@@ -26,7 +26,7 @@ func TestACallWhoseAgentIsGoneExpiresAtTheStandby(t *testing.T) {
 	w = w.failOver()
 	w.respond("INVITE", alice, 200, "alice")
 	w.call.Resume(resume)
-	w.want("ACK alice", "INVITE alice", "ACK alice", "page OK")
+	w.want("ACK alice", "INVITE alice", "ACK alice", "ACK alice", "page OK")
 	w.wait(time.Minute)
 	w.want("UPDATE alice", "page EndCall 408", "BYE alice")
 }

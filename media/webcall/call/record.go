@@ -66,6 +66,7 @@ type leg struct {
 
 	NotifyDue ua.Outcome `cbor:"17,keyasint,omitzero"`  // set by save
 	Inviting  uint32     `cbor:"18,keyasint,omitempty"` // likewise
+	ACKs      []uint32   `cbor:"19,keyasint,omitempty"` // likewise
 
 	session       *ua.Session
 	referral      *ua.Referral // nil unless an agent asked for this leg
@@ -148,7 +149,7 @@ func (c *Call) save(saved func()) {
 	for _, l := range c.legs {
 		if l == c.Leg {
 			st := l.session.State()
-			l.Dialog, l.Timer, l.NotifyDue, l.Inviting = st.Dialog, st.Timer, st.NotifyDue, st.Inviting
+			l.Dialog, l.Timer, l.NotifyDue, l.Inviting, l.ACKs = st.Dialog, st.Timer, st.NotifyDue, st.Inviting, st.ACKs
 		} else if l.awaitsKey() {
 			r.Cancels = append(r.Cancels, c.bye(l))
 		} else if invite := l.session.Invite(); invite != nil {
@@ -186,7 +187,7 @@ func Restore(env Env, open func(state []byte) (Media, error), account dialog.Acc
 		c.addLeg(c.Leg)
 		c.Leg.session.Restore(ua.State{
 			Dialog: c.Leg.Dialog, Phase: phase, Caller: !c.Leg.Incoming, Timer: c.Leg.Timer, Party: c.Leg.Party,
-			NotifyDue: c.Leg.NotifyDue, Inviting: c.Leg.Inviting,
+			NotifyDue: c.Leg.NotifyDue, Inviting: c.Leg.Inviting, ACKs: c.Leg.ACKs,
 		})
 		c.Leg.Since = cmp.Or(c.Leg.Since, c.Answer) // an old record has none
 		if c.Leg.restored = true; c.Leg.Incoming {
