@@ -140,6 +140,12 @@ func (l *dialogs) use(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 	return !until.Equal(d.Until)
 }
 
+// endsReferral reports whether a response says that a REFER has no subscription.
+func endsReferral(m *sipmsg.Message) bool {
+	_, method := m.CSeq()
+	return method == "REFER" && m.Status() >= 300 || method == "NOTIFY" && m.Status() == 481
+}
+
 // endReferral takes back the subscription that use has expected of a REFER in a call (RFC 3515 §2.4.4).
 func (l *dialogs) endReferral(k hash, now time.Time) {
 	l.mu.Lock()

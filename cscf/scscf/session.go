@@ -522,7 +522,7 @@ func (c *CSCF) within(k hash, timer refresh, watch responseFunc) func(*transacti
 				r.Pass(r.Message.Response(200, "", ""))
 				return transaction.Hold
 			}
-		case method == "REFER" && m.Status() >= 300, method == "NOTIFY" && m.Status() == 481:
+		case endsReferral(m):
 			shard.endReferral(k, time.Now())
 		case (method == "INVITE" || method == "UPDATE") && m.Status()/100 == 2:
 			interval := timer.agreed(m)

@@ -1,6 +1,7 @@
 package scscf_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -79,4 +80,38 @@ func TestFlowFailedWithoutTransactionBecomes480(t *testing.T) {
 			t.Errorf("the caller gets %q, want 480", res.Bytes())
 		}
 	})
+}
+
+// A REFER keeps its dialog beyond the BYE, unless a response says that there is no subscription (RFC 3515 §2.4.4).
+func TestAResponseEndsAReferralWithOrWithoutItsTransaction(t *testing.T) {
+	for _, c := range []struct {
+		method       string
+		status, then int
+	}{{"REFER", 202, 0}, {"REFER", 603, 481}, {"NOTIFY", 200, 0}, {"NOTIFY", 481, 481}} {
+		for _, takeover := range []bool{false, true} {
+			run(t, fmt.Sprint(c.status, " to a ", c.method, ", takeover ", takeover), func(t *testing.T, b *bench) {
+				const active, target = "Subscription-State: active", "Refer-To: <" + bob + ">"
+				sent, got := initial(b, "INVITE")
+				b.p.Send(b.e, got.Response(200, "", "b"))
+				b.i.Next()
+				from, to, header := caller, callee, target
+				if c.method == "NOTIFY" {
+					expect(t, "the REFER", inside(b, "REFER", sent, from, to, target), 0)
+					from, to, header = to, from, active
+				}
+				m := b.request(b.p, token.Dialog, c.method, "sip:y@192.0.2.9", "From: "+from, "To: "+to, "Call-ID: "+sent.CallID(), header)
+				m.Add(sipmsg.Route, b.path(9))
+				b.p.Send(b.e, m)
+				request := b.p.Next()
+				if takeover {
+					b.start()
+				}
+				b.p.Send(b.e, request.Response(c.status, "", ""))
+				expect(t, "the response", b.p.Next().Status(), c.status)
+				expect(t, "the BYE", inside(b, "BYE", sent, caller, callee), 0)
+				b.Sleep(time.Minute)
+				expect(t, "a NOTIFY a minute later", inside(b, "NOTIFY", sent, callee, caller, active), c.then)
+			})
+		}
+	}
 }

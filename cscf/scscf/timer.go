@@ -143,10 +143,12 @@ func (l *dialogs) decided(m *sipmsg.Message) bool {
 	})
 }
 
-// stray takes a 2xx to an INVITE or UPDATE whose transaction a predecessor had:
-// it says the same of the interval as it would have there.
+// stray takes a response whose transaction a predecessor had: it says the same of
+// the session interval, and of a REFER's subscription, as it would have there.
 func (l *dialogs) stray(m *sipmsg.Message, leg uint64, now time.Time) {
-	if _, method := m.CSeq(); m.Status()/100 != 2 || method != "INVITE" && method != "UPDATE" {
+	_, method := m.CSeq()
+	refreshes := m.Status()/100 == 2 && (method == "INVITE" || method == "UPDATE")
+	if !refreshes && !endsReferral(m) {
 		return
 	}
 	l.mu.Lock()
@@ -156,8 +158,12 @@ func (l *dialogs) stray(m *sipmsg.Message, leg uint64, now time.Time) {
 		asked = e.Asked
 	}
 	l.mu.Unlock()
-	if e != nil {
+	switch {
+	case e == nil:
+	case refreshes:
 		l.refreshed(k, asked.agreed(m), now, nil)
+	default:
+		l.endReferral(k, now)
 	}
 }
 
