@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
+	"github.com/hashicorp/raft"
 
 	"bellwether/controller/fitness"
 	"bellwether/controller/machine/cadence"
@@ -218,6 +219,7 @@ func (c *Controller) judgeDisk(before, s Space) {
 	aside := !s.Needed && (s.Blocked || s.Fault == isSlow || s.Fault == fails)
 	// When all disks recover, this one may be the last by a moment.
 	aside = aside && (c.mute.Load() || time.Since(c.spaces.neededAt) >= recoveryLag)
+	aside = aside || s.Fault != "" && c.leadsStaleTerm()
 	if s.Needed {
 		c.spaces.neededAt = time.Now()
 	}
@@ -230,6 +232,13 @@ func (c *Controller) judgeDisk(before, s Space) {
 	case s.Fault == "" && before.Fault != "":
 		c.log.Info("controller disk has recovered")
 	}
+}
+
+// leadsStaleTerm reports whether Raft has yet to step down for a newer term, which it does not while
+// it waits for the disk. Its heartbeats would keep the others from voting for that term's candidate.
+func (c *Controller) leadsStaleTerm() bool {
+	r := c.leader.raft.Load()
+	return r != nil && r.State() == raft.Leader && r.CurrentTerm() == c.staleTerm.Load()
 }
 
 // quorumIsBetterOff tells the others of this member's fault, and counts the voters that have none.

@@ -31,6 +31,8 @@ type patient struct {
 	ctx  context.Context // ends with the controller
 	cut  func(to string) bool
 	mute *atomic.Bool // nothing leaves: see Controller.judgeDisk
+	// staleTerm is told a term of this leader that a member has left.
+	staleTerm func(term uint64)
 	// beats is told of each heartbeat that is taken, here or by another member.
 	beats *beats
 	// heard is told the sender of each heartbeat that arrives.
@@ -53,7 +55,7 @@ type patient struct {
 
 func newPatient(c *Controller, t *raft.NetworkTransport) *patient {
 	return &patient{
-		postpones: c.postpones, requests: make(chan raft.RPC),
+		postpones: c.postpones, staleTerm: c.staleTerm.Store, requests: make(chan raft.RPC),
 		NetworkTransport: t, ctx: c.ctx, cut: c.cfg.cut, mute: &c.mute, beats: c.beats, ballots: c.ballots, quiet: &c.disk.quiet, suspend: c.suspend,
 		heard: c.cfg.Mesh.Heartbeat, campaign: func() { offer(c.campaigns, struct{}{}) }, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time),
 	}
@@ -80,6 +82,9 @@ func (p *patient) AppendEntries(id raft.ServerID, target raft.ServerAddress, arg
 	}
 	if err == nil && resp.Success && heartbeat(args) {
 		p.beats.took(id, args.Term, sent)
+	}
+	if err == nil && resp.Term > args.Term {
+		p.staleTerm(args.Term)
 	}
 	p.note(id, err == nil)
 	return err
