@@ -276,7 +276,11 @@ func (e planner) Remove(ctx context.Context, controller string) error {
 // tells whether the takeover took effect: what was proposed before it and is
 // not there by then never will be.
 func (e planner) Switch(ctx context.Context, s plan.Switch, now func(api.Outcome)) (done plan.Switched, err error) {
-	if g, ok := e.p.cfg.Controller.State().Group(s.Group); !ok || g.Epoch != s.Epoch || g.Serving != s.From {
+	g, ok := e.p.cfg.Controller.State().Group(s.Group)
+	if ok && g.Epoch == s.Epoch+1 && g.Serving == s.To { // a giveback or a failover came first
+		return done, nil
+	}
+	if !ok || g.Epoch != s.Epoch || g.Serving != s.From {
 		return done, errors.New("the active worker of the group changed while the plan ran")
 	}
 	if s.Forced {
@@ -290,7 +294,7 @@ func (e planner) Switch(ctx context.Context, s plan.Switch, now func(api.Outcome
 	if e.p.audit(ctx, e.who, "switch", s.To, err.Error(), "failed") != nil {
 		return done, fmt.Errorf("%w: %w", plan.ErrUnknown, err)
 	}
-	g, _ := e.p.cfg.Controller.State().Group(s.Group)
+	g, _ = e.p.cfg.Controller.State().Group(s.Group)
 	switch {
 	case g.Epoch == s.Epoch && g.Serving == s.From,
 		g.Epoch == s.Epoch+1 && g.Serving == s.From: // it let go, and goes on in an epoch of its own

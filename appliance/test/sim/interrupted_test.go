@@ -68,3 +68,25 @@ func interruptDrain(t *testing.T, name string, fault func(successor *node)) {
 		}
 	})
 }
+
+// A failover or a giveback can make a switch of the plan before its turn.
+//
+//test:long
+func TestADrainGoesOnWhenItsGroupsFailOver(t *testing.T) {
+	simulate(t, "worker killed", setup{1, 3, methods[0]}, func(c *cluster) {
+		leader := c.leader()
+		drained := c.others(leader)[0]
+		released := c.story.expect("group released")
+		c.running.Go(func() {
+			<-released
+			drained.kill(worker)
+		})
+		p, err := leader.admin.Plan(c.t.Context(), api.PlanRequest{Kind: api.NodeDrain, Target: drained.name})
+		c.must(err)
+		r, err := leader.admin.RunPlan(c.t.Context(), api.PlanRun{Request: p.Request, Basis: p.Basis}, nil)
+		c.must(err)
+		if r.Result != api.Done && r.Result != api.Unknown { // as of a switch that the kill interrupts
+			c.t.Errorf("the drain is %s: %s", r.Result, r.Error)
+		}
+	})
+}
