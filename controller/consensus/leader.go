@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -247,25 +248,29 @@ func (c *Controller) TransferLeadership(ctx context.Context, to string) error {
 	default:
 		err = c.askTransfer(ctx, leader, to)
 	}
-	if err != nil && (leader == "" || !c.Members()[to] || !c.becomesLeader(ctx, to)) {
+	if leader != "" && c.Members()[to] {
+		err = c.awaitElection(ctx, to, err)
+	}
+	if err != nil {
 		return fmt.Errorf("transfer leadership: %w", c.reason(err))
 	}
 	return nil
 }
 
-// becomesLeader waits for a distant member, whose election outlasts Raft's timeout of a transfer.
-func (c *Controller) becomesLeader(ctx context.Context, name string) bool {
+// awaitElection returns the outcome of a transfer to a voter. Raft's own result tells only whether
+// the leader stepped down in time: the voter may still lose the election, or win it later.
+func (c *Controller) awaitElection(ctx context.Context, name string, result error) error {
 	ctx, cancel := context.WithTimeout(ctx, handOver)
 	defer cancel()
 	for {
 		leader, changed := c.leader.leader()
 		if leader == name {
-			return true
+			return nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return false
+			return cmp.Or(result, fmt.Errorf("node %s was not elected", name))
 		}
 	}
 }

@@ -181,7 +181,7 @@ func (p *patient) RequestVote(id raft.ServerID, target raft.ServerAddress, args 
 	case p.ballots <- args.Term:
 	default:
 	}
-	return p.NetworkTransport.RequestVote(id, target, args, resp)
+	return redial(func() error { return p.NetworkTransport.RequestVote(id, target, args, resp) })
 }
 
 // RequestPreVote implements raft.WithPreVote.
@@ -190,7 +190,18 @@ func (p *patient) RequestPreVote(id raft.ServerID, target raft.ServerAddress, ar
 	if err := p.reach(id); err != nil {
 		return err
 	}
-	return p.NetworkTransport.RequestPreVote(id, target, args, resp)
+	return redial(func() error { return p.NetworkTransport.RequestPreVote(id, target, args, resp) })
+}
+
+// redial repeats a request that fails before its timeout. Raft asks only once in an election, on a
+// pooled connection that has ended unnoticed if the member has restarted since its last use.
+func redial(request func() error) error {
+	sent := time.Now()
+	err := request()
+	if err != nil && time.Since(sent) < rpcTimeout {
+		return request()
+	}
+	return err
 }
 
 // heartbeat knows a heartbeat as raft does.
