@@ -293,7 +293,7 @@ func (a *ALG) fail(g *leg, m *sipmsg.Message) {
 	case i >= 0 && len(g.Branches) > 1:
 		g.Branches = slices.Delete(g.Branches, i, i+1)
 		a.save(nil, g)
-	case i < 0 && len(g.Branches) > 0 && g.Retried != 0: // it has passed before Retry began the session for another
+	case i < 0 && len(g.Branches) > 0: // it is repeated, or its INVITE has passed before the session began
 	default:
 		a.end(g)
 	}

@@ -79,6 +79,16 @@ func TestTheEndOfASession(t *testing.T) {
 			w.installed(1 - i)
 		}
 	})
+	run(t, "nor does that 487 if it comes again", func(w *world) {
+		w.invite("call", near(audio))
+		w.branch = "2"
+		w.invite("call", near(audio))
+		w.branch = "1"
+		for range 2 {
+			w.alg.Pass(nil, w.message(core, 487, "1 INVITE", ""), core, w.edge)
+			w.installed(1)
+		}
+	})
 	run(t, "only the core gets the quality, and only ours", func(w *world) {
 		quality := session.Quality{Packets: 500, Lost: 3, Jitter: 2 * time.Millisecond, MOS: 4.25}
 		w.locked(func() { w.report = session.Report{Access: quality, Core: session.Quality{Silent: true}} })

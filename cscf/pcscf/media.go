@@ -62,10 +62,10 @@ func (c *CSCF) passMedia(r *transaction.Request, m *sipmsg.Message, from alg.Dir
 	return false
 }
 
-// releaseMedia ends the session of an initial INVITE if the P-CSCF itself has answered it.
-func (c *CSCF) releaseMedia(r *transaction.Request, b *binding) {
+// releaseMedia ends the branch of an initial INVITE in its session, if the P-CSCF itself has answered it.
+func (c *CSCF) releaseMedia(r *transaction.Request, from alg.Direction, b *binding) {
 	if m := r.Message; r.Finished() && m.Method() == "INVITE" && m.ToTag() == "" {
-		c.alg.Release(m.CallID(), b.edge(sipmsg.Flow{}))
+		c.alg.Abandon(m, from, b.edge(sipmsg.Flow{}))
 		if c.bearers != nil {
 			c.bearers.Fail(m)
 		}

@@ -60,4 +60,18 @@ func TestMediaSessions(t *testing.T) {
 		b.Sleep(3 * time.Second)
 		b.checkSessions(0)
 	})
+	run(t, "its refusal of a second branch leaves the session of the first", func(_ *testing.T, b *bench) {
+		p := b.phone()
+		first := withPrivateSDP(b.toPhone("INVITE", b.path(p)))
+		second := first.Clone()
+		via, _ := first.Value(sipmsg.ViaHeader)
+		second.Set(sipmsg.ViaHeader, strings.Replace(via, "z9hG4bK", "z9hG4bK2", 1))
+		second.Set(sipmsg.MaxForwards, "0")
+		b.s.Send(b.e, first)
+		invite := p.Expect(0, "INVITE")
+		b.s.Send(b.e, second)
+		b.checkSessions(1)
+		p.Answer(invite, 486)
+		b.checkSessions(0)
+	})
 }

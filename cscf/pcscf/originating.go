@@ -376,7 +376,7 @@ func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *bi
 	if !c.passMedia(r, m, alg.FromAccess, b, r.From.Flow) {
 		return
 	}
-	defer c.releaseMedia(r, b)
+	defer c.releaseMedia(r, alg.FromAccess, b)
 	r.ReplyBeforeTimeout()
 	nexthop.Send(r, nexthop.Hop{
 		Message: m,
@@ -395,7 +395,7 @@ func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *bi
 			c.log.Warn("route a request", "flow", r.From.Flow, "err", err)
 			if r.Message.ToTag() == "" {
 				restore(r, path)
-				c.releaseMedia(r, b)
+				c.releaseMedia(r, alg.FromAccess, b)
 			} else {
 				r.Reply(504, "", nil)
 			}

@@ -52,7 +52,7 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 		c.sealWay(m, b.Flow)
 		c.noteReferral(r, b)
 		c.ring(r, m, b, c.table.reach(c.addressee(b, m)))
-		c.releaseMedia(r, b)
+		c.releaseMedia(r, alg.FromCore, b)
 	}
 	return true
 }
@@ -85,7 +85,7 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 		Patience: func(at transaction.Peer) time.Duration { return c.patience(m, noQueue, b, at.Flow) },
 		Lost:     func(at transaction.Peer) { c.lookFor(m, c.table.latest(b), looked.failed(at.Flow, time.Now())) },
 		Failed: func(_ *transaction.Request, _ *transaction.Target, status int) {
-			defer c.releaseMedia(r, b)
+			defer c.releaseMedia(r, alg.FromCore, b)
 			switch status {
 			case 503:
 			case 430:
