@@ -175,6 +175,28 @@ func TestTheMailboxAnswersThoughTheServicesChangeDuringAFailover(t *testing.T) {
 	}
 }
 
+func TestAHuntEndsWithAnAnswerThoughItsRecordOutlastsThat(t *testing.T) {
+	withMediaServer(t, "and no mailbox answers", func(_ *testing.T, c *ims, alice, _, server *Phone) {
+		carol := c.carol()
+		registered(carol)
+		c.Apply(state.MMTel{IMPI: "bob", ForwardAlways: "carol"}.Put())
+		invite := alice.Call("INVITE", bobsNumber)
+		got := carol.Expect(0, "INVITE")
+		carol.Answer(got, 180)
+		alice.Expect(180, "INVITE")
+		restore := c.at(6).SavePending()
+		carol.Answer(got, 200)
+		ok := alice.Expect(200, "INVITE")
+		alice.Send(alice.InDialog("ACK", invite, ok))
+		carol.Expect(0, "ACK")
+		restore()
+		c.failOver(6)
+		c.Sleep(5 * time.Minute)
+		server.Silent()
+		alice.Silent()
+	})
+}
+
 func TestAnOperatorEndsAForwardedCallThatRings(t *testing.T) {
 	runTrunks(t, "and no mailbox answers", func(t *testing.T, c *ims) {
 		alice, provider, server := c.alice(), c.trunk(1, state.Trunk{}), c.mediaServer(t)

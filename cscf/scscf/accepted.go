@@ -35,12 +35,15 @@ func (c *CSCF) transitResponse(r *transaction.Request, _ *transaction.Target, m 
 	return transaction.Pass
 }
 
-// absorbed reports whether r is the retransmission of an INVITE that a predecessor has
-// accepted, and then ends r.
+// absorbed reports whether a predecessor has accepted an INVITE, and then ends r. That is a
+// retransmission, or its record has outlasted the 2xx: then only its branches are left to cancel.
 func (c *CSCF) absorbed(r *transaction.Request) bool {
-	if len(c.marks) == 0 || r.Message.Method() != "INVITE" || r.Recovered() || !c.marks[acceptedKey(r.Message)] {
+	if len(c.marks) == 0 || r.Message.Method() != "INVITE" || !c.marks[acceptedKey(r.Message)] {
 		return false
 	}
 	r.Answered()
+	if r.Recovered() {
+		r.Forward(transaction.Forward{Response: passResponse})
+	}
 	return true
 }

@@ -151,14 +151,3 @@ func (c *CSCF) pickedUp(r *transaction.Request, resp *sipmsg.Message, phones res
 	}
 	return c.transitResponse(r, nil, resp)
 }
-
-// resumePickedUp reports whether a predecessor has passed a picker's 2xx for a request, and then
-// only cancels the phones: the callee's half has ended, and must not begin again.
-func (c *CSCF) resumePickedUp(r *transaction.Request) bool {
-	if !r.Recovered() || !c.marks[acceptedKey(r.Message)] {
-		return false
-	}
-	r.Answered()
-	r.Forward(transaction.Forward{Response: passResponse})
-	return true
-}

@@ -229,8 +229,6 @@ func (c *CSCF) terminating(r *transaction.Request) {
 // a user. s is zero if the user is not registered; call is nil if no service follows the phones.
 func (c *CSCF) deliver(r *transaction.Request, m *sipmsg.Message, s served, call *serviceCall) {
 	switch {
-	case c.resumePickedUp(r):
-		return
 	case r.Recovered():
 	case addressedToNetwork(m):
 		sender, _ := asserted(m)
