@@ -211,6 +211,17 @@ func (v *venue) dial(room, identity, codecName string) *guest {
 }
 
 func (v *venue) dialFrom(addr netip.AddrPort, room, identity, codecName string) *guest {
+	g := v.invite(addr, room, identity, codecName, nil)
+	if g.status == 200 {
+		g.acknowledge()
+	}
+	return g
+}
+
+func (g *guest) acknowledge() { g.venue.deliver(desk.ACK(&g.dialog, g.dialog.CSeq)) }
+
+// invite sends no ACK. replaced may be nil.
+func (v *venue) invite(addr netip.AddrPort, room, identity, codecName string, replaced *guest) *guest {
 	v.dialled++
 	g := &guest{
 		venue: v, addr: addr, responses: make(chan *sipmsg.Message, 100), direction: offer.SendRecv,
@@ -224,10 +235,12 @@ func (v *venue) dialFrom(addr netip.AddrPort, room, identity, codecName string) 
 	v.guests.Store(g.dialog.CallID, g)
 	invite := desk.Request(&g.dialog, "INVITE")
 	invite.Add(sipmsg.PAssertedIdentity, "<"+identity+">")
+	if replaced != nil {
+		invite.AddNamed("Replaces", replaced.dialog.CallID+";from-tag="+replaced.dialog.LocalTag+";to-tag="+replaced.dialog.RemoteTag)
+	}
 	response := g.ask(g.describe(invite))
 	if g.status = response.Status(); g.status == 200 {
 		g.dialog = g.dialog.Confirm(response)
-		v.deliver(desk.ACK(&g.dialog, g.dialog.CSeq))
 	}
 	return g
 }

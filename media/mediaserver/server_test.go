@@ -221,6 +221,21 @@ func TestResponsesInACluster(t *testing.T) {
 	p.expectStatus(486, loginURI)
 }
 
+func TestTheSuccessorEndsAReplacedCall(t *testing.T) {
+	withVenue(t, func(v *venue) {
+		first := v.dial(openRoom, colleague, "PCMA")
+		second := v.invite(netip.AddrPortFrom(desk.Addr.Addr(), 6000), openRoom, colleague, "PCMA", first)
+		v.failOver()
+		time.Sleep(time.Second)
+		second.acknowledge()
+		time.Sleep(time.Second)
+		_, firstEnded := first.take()
+		if _, secondEnded := second.take(); !firstEnded || secondEnded {
+			t.Errorf("the replaced call has ended: %t; the new one: %t", firstEnded, secondEnded)
+		}
+	})
+}
+
 func TestACallIsReplaced(t *testing.T) {
 	p := startProxy(t, Config{})
 	_, d := p.call(depositURI + target)

@@ -142,6 +142,9 @@ func (s *Server) invite(r *transaction.Request, invite dialog.Request) {
 				return
 			}
 			session := s.endpoint.NewSession(asked)
+			if replaced != nil {
+				session.Replace(replaced)
+			}
 			session.Answer(shard, invite)
 			if !r.Finished() { // it waits for the caller's bearer
 				r.OnFinal(func(a transaction.Answer) {
@@ -151,12 +154,7 @@ func (s *Server) invite(r *transaction.Request, invite dialog.Request) {
 				})
 			}
 			s.calls.add(session)
-			go s.run(session, func(c ivr.Call) {
-				if replaced != nil {
-					replaced.Hangup("the call was replaced")
-				}
-				dialogue(c)
-			})
+			go s.run(session, dialogue)
 		})
 	}()
 }

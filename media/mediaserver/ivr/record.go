@@ -46,6 +46,8 @@ type record struct {
 	Referral *referral    `cbor:"9,keyasint,omitempty"`
 	// ReferredIn is the key of the session whose REFER this one follows.
 	ReferredIn string `cbor:"10,keyasint,omitempty"`
+	// Replaces is the key of the session that ends once this one is connected.
+	Replaces string `cbor:"11,keyasint,omitempty"`
 }
 
 // Headers need not be UTF-8.
@@ -72,6 +74,7 @@ func (e *Endpoint) Inherit() []*Session {
 	}
 	for _, s := range sessions {
 		s.inheritTransfer(sessions[s.record.ReferredIn])
+		s.replaced = sessions[s.record.Replaces]
 	}
 	return slices.Collect(maps.Values(sessions))
 }

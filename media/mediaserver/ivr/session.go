@@ -84,8 +84,9 @@ type Session struct {
 	remoteTag atomic.Pointer[string] // once the INVITE of Dial is answered
 
 	// Of the dialogue's goroutine.
-	inherited []byte // audio
-	referring bool   // a predecessor has sent the REFER of the next Transfer
+	inherited []byte   // audio
+	replaced  *Session // until this one is connected
+	referring bool     // a predecessor has sent the REFER of the next Transfer
 
 	// Of the shard.
 	sip      *ua.Session
@@ -116,6 +117,9 @@ func (e *Endpoint) newSession(key string, r record) *Session {
 	s.call, s.end = context.WithCancelCause(e.Context)
 	return s
 }
+
+// Replace has another session end once this one is connected (RFC 3891). It comes before Answer.
+func (s *Session) Replace(other *Session) { s.replaced, s.record.Replaces = other, other.key }
 
 // Answer answers the INVITE, or refuses it and ends the call.
 func (s *Session) Answer(shard Shard, invite dialog.Request) {
@@ -301,6 +305,10 @@ func (s *Session) Run(dialogue func(Call)) string {
 	wg.Go(s.supervise)
 	select {
 	case <-s.connected:
+		if s.replaced != nil {
+			s.replaced.Hangup("the call was replaced")
+			s.replaced = nil
+		}
 		wg.Go(func() { s.run(s.Done(), s.endpoint.Serving) })
 		dialogue(Call{Line: s})
 	case <-s.Done():

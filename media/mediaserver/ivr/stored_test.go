@@ -22,7 +22,7 @@ func TestAStoredCallLoadsWhole(t *testing.T) {
 	}
 	want := record{
 		Service{"uri", "asserted", "from", "20"}, 1000, ua.State{Phase: ua.Established}, descriptions{[]byte("local"), []byte("remote"), "source"},
-		true, "deposit", []byte("{}"), 9, nil, "",
+		true, "deposit", []byte("{}"), 9, nil, "", "",
 	}
 	if s := e.Inherit()[0]; !reflect.DeepEqual(s.record, want) || string(s.Inherited()) != "ab\xffd" || len(e.Records.Load("")) != 3 {
 		t.Errorf("got %+v with %q", s.record, s.Inherited())
