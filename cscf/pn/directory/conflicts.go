@@ -248,7 +248,7 @@ func (dir *Directory) writer() uint32 { return peers.GroupOf(dir.self) }
 const bulkRoutes = 8
 
 // editsWith returns the edits to store with some changes of a key. editing is held.
-func (dir *Directory) editsWith(key string, changes []chord.Record) []chord.Record {
+func (dir *Directory) editsWith(key string, changes []chord.Record, shown listing) []chord.Record {
 	if !dir.mergesFields() {
 		return nil
 	}
@@ -259,7 +259,7 @@ func (dir *Directory) editsWith(key string, changes []chord.Record) []chord.Reco
 		h := holdersOf(stored)
 		changes = slices.DeleteFunc(slices.Clone(changes), func(r chord.Record) bool { return r.Value == nil && h.isLeftover(r.Name) })
 	}
-	records := editsFor(key, stored, changes, dir.listed(key), dir.writer(), time.Now(), func(kind *recordKind) bool {
+	records := editsFor(key, stored, changes, cmp.Or(shown, dir.listed(key)), dir.writer(), time.Now(), func(kind *recordKind) bool {
 		return succession || kind == routeKind && len(changes) > bulkRoutes && dir.ReachesAll()
 	})
 	if len(records) > 0 {

@@ -148,7 +148,7 @@ func (dir *Directory) merge(ctx context.Context, q peers.Query) error {
 		}
 		q.Records = append(q.Records, serviceRecord(name, merged))
 	}
-	return dir.put(ctx, q.Key, q.Records)
+	return dir.put(ctx, q.Key, q.Records, listing{})
 }
 
 // serviceCommands returns what follows the listingCommands of an identity, which may drop its

@@ -102,7 +102,9 @@ func (dir *Directory) Answer(ctx context.Context, q peers.Query) (r peers.Reply,
 		r.Records, err = dir.Owned(q.Key)
 		r.Incomplete = !dir.peers.Ring.Complete()
 	case peers.PutOp, peers.SharedOp:
-		err = dir.put(ctx, q.Key, q.Records)
+		var shown listing
+		_ = peers.Decoding.Unmarshal(q.Body, &shown) // most have none
+		err = dir.put(ctx, q.Key, q.Records, shown)
 	case peers.MergeOp:
 		err = dir.merge(ctx, q)
 	case peers.SuccessionOp:

@@ -106,7 +106,7 @@ func (dir *Directory) auditServices() {
 			if hasOtherOwner(voicemail.OwnerOf(records), records) {
 				_ = voicemail.Read(dir, r.Key, records).SetAside(dir.ctx)
 			} else if changes := serviceChanges(records); len(changes) > 0 {
-				_ = dir.put(dir.ctx, r.Key, changes)
+				_ = dir.put(dir.ctx, r.Key, changes, listing{})
 			}
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fxamacker/cbor/v2"
+
 	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
@@ -24,7 +26,11 @@ func (dir *Directory) Get(ctx context.Context, key string) ([]kv.Record, error) 
 
 // Put is that of kv.Store.
 func (dir *Directory) Put(ctx context.Context, key string, records ...kv.Record) error {
-	_, _, err := dir.peers.AskOwner(ctx, peers.Query{Op: peers.PutOp, Key: key, Records: records})
+	q := peers.Query{Op: peers.PutOp, Key: key, Records: records}
+	if slices.ContainsFunc(records, func(r kv.Record) bool { return isNamed(r.Name, displayNameName) || isNamed(r.Name, siteName) }) {
+		q.Body, _ = cbor.Marshal(dir.listed(key)) // its types always encode
+	}
+	_, _, err := dir.peers.AskOwner(ctx, q)
 	return err
 }
 
@@ -58,19 +64,25 @@ func (dir *Directory) CopyOf(key string) (records []kv.Record, kept bool) {
 // Write changes records of a key that this PN owns, or serves alone; see overlay.Overlay.Put.
 // It modifies records.
 func (dir *Directory) Write(key string, records []chord.Record, done func(error)) {
-	if isUserKey(key) {
-		records = heldBy(holdersOf(dir.peers.Ring.Copy(key).Records).present, records)
-	}
-	dir.writeStored(key, records, done)
+	dir.writeStored(key, dir.ofPresentHolder(key, records), listing{}, done)
 }
 
-// writeStored is write for the names as they are on disk.
-func (dir *Directory) writeStored(key string, records []chord.Record, done func(error)) {
+// ofPresentHolder gives records the names that they have on disk.
+func (dir *Directory) ofPresentHolder(key string, records []chord.Record) []chord.Record {
+	if !isUserKey(key) {
+		return records
+	}
+	return heldBy(holdersOf(dir.peers.Ring.Copy(key).Records).present, records)
+}
+
+// writeStored is write for the names as they are on disk. shown is the listing at the PN where an
+// operator has made the change; the zero value stands for this PN's.
+func (dir *Directory) writeStored(key string, records []chord.Record, shown listing, done func(error)) {
 	if slices.ContainsFunc(records, func(r chord.Record) bool { return kindOf(key, r.Name) != nil }) {
 		dir.editing.Lock()
 		defer dir.editing.Unlock()
 		defer dir.conflicts.Store(nil)
-		records = append(records, dir.editsWith(key, records)...)
+		records = append(records, dir.editsWith(key, records, shown)...)
 	}
 	dir.peers.Ring.Put(key, records, func(err error) {
 		switch {
@@ -92,19 +104,24 @@ func plain(stored []chord.Record) []kv.Record {
 	return records
 }
 
-// put changes records of a key that this PN owns, or serves alone.
-func (dir *Directory) put(ctx context.Context, key string, records []kv.Record) error {
-	return dir.commit(ctx, key, dir.withServices(key, records), dir.Write)
-}
-
-// commit waits for a write, and tells those who follow the records.
-func (dir *Directory) commit(ctx context.Context, key string, records []kv.Record, write func(string, []chord.Record, func(error))) error {
+func ringRecords(records []kv.Record) []chord.Record {
 	changes := make([]chord.Record, len(records))
 	for i, r := range records {
 		changes[i] = chord.Record{Name: r.Name, Value: r.Value, TTL: r.TTL}
 	}
+	return changes
+}
+
+// put changes records of a key that this PN owns, or serves alone. shown is that of writeStored.
+func (dir *Directory) put(ctx context.Context, key string, records []kv.Record, shown listing) error {
+	records = dir.withServices(key, records)
+	return dir.commit(ctx, key, records, dir.ofPresentHolder(key, ringRecords(records)), shown)
+}
+
+// commit waits until the changes that store some records are written, and tells those who follow the records.
+func (dir *Directory) commit(ctx context.Context, key string, records []kv.Record, changes []chord.Record, shown listing) error {
 	stored := make(chan error, 1)
-	write(key, changes, func(err error) { stored <- err })
+	dir.writeStored(key, changes, shown, func(err error) { stored <- err })
 	select {
 	case err := <-stored:
 		dir.cfg.Written(key, records)

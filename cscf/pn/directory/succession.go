@@ -80,7 +80,7 @@ func (dir *Directory) answerSuccession(ctx context.Context, q peers.Query) error
 		err = dir.checkVacant(q.Key)
 	}
 	if err == nil {
-		err = dir.put(ctx, q.Key, append(s.changes(q.Key, stored, time.Now()), q.Records...))
+		err = dir.put(ctx, q.Key, append(s.changes(q.Key, stored, time.Now()), q.Records...), listing{})
 	}
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (dir *Directory) dropLeftovers(ctx context.Context, key string) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	return dir.commit(ctx, key, changes, dir.writeStored)
+	return dir.commit(ctx, key, changes, ringRecords(changes), listing{})
 }
 
 // checkVacant fails for an identity that the directory lists, and whose owner lacks its records in an incomplete ring.

@@ -27,7 +27,7 @@ const (
 	LeaveOp  // with Force
 	PromoteOp
 	GetOp        // Key, at its owner
-	PutOp        // Records of Key, at its owner
+	PutOp        // Records of Key, at its owner; with a name or a site, Body is the sender's listing of the user
 	_            // version 0.2.0 sends it, and ignores the reply
 	TotalOp      // of the checksums of the cluster's users
 	ChecksumsOp  // of a page of the users with a record Name, after Key

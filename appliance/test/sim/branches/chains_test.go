@@ -14,6 +14,11 @@ import (
 //test:long
 func TestFixedChainsOfTenBranches(t *testing.T) { playChains(t, 1, 2) }
 
+// In this chain a PN shows a name of which the user's new owner has not heard, and changes it.
+//
+//test:long
+func TestAnEditReplacesWhatItsOperatorWasShown(t *testing.T) { playChains(t, 824150216, 1) }
+
 const chainSteps = 8
 
 func playChains(t *testing.T, first, n uint64) {
