@@ -141,12 +141,12 @@ func (r *Request) succeeded(b *branch, m *sipmsg.Message) {
 	r.decided = true
 	refusals, callID := len(r.finals), r.Message.CallID()
 	r.waiting, r.finals = nil, nil
-	if r.answered = r.answered || b.invite; b.invite && len(r.live) > 0 {
-		r.note()
-	}
-	verdict := r.show(b.forward, b.target, m) // first, so that a successor finds the role's record or ours
+	r.answered = r.answered || b.invite
+	verdict := r.show(b.forward, b.target, m) // first, so that a successor finds the role's record, or ours as it was
 	switch {
-	case !b.invite || len(r.live) > 0:
+	case !b.invite:
+	case len(r.live) > 0:
+		r.note()
 	case refusals > 0:
 		r.layer.afterSent(callID, r.tx.drop)
 	default:

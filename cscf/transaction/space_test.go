@@ -172,3 +172,32 @@ func TestTheRecordOfAnInviteStaysUntilTheRoleHasSeenItsAnswer(t *testing.T) {
 		t.Errorf("%d records when the role saw the 200, and %d after it; want 1 and 0", records, len(env.there))
 	}
 }
+
+// A successor that finds a forked INVITE answered does not show the role the 2xx again.
+func TestARecordShowsAnAnswerOnlyAfterTheRoleHasSeenIt(t *testing.T) {
+	env := &storing{there: map[string][]byte{}}
+	answered := func() bool {
+		for _, raw := range env.there {
+			if rec, err := decodeRecord(raw); err == nil && rec.Answered {
+				return true
+			}
+		}
+		return false
+	}
+	early := false
+	l := New(testConfig, env, role{request: func(r *Request) {
+		targets := []Target{{To: bob, Message: r.Message.Clone()}, {To: bob, Message: r.Message.Clone()}}
+		r.Forward(Forward{Groups: [][]Target{targets}, Response: func(*Request, *Target, *sipmsg.Message) Verdict {
+			early = answered()
+			return Pass
+		}})
+	}})
+	receive(t, l, call{}.String(), alice)
+	sent, err := sipmsg.Parse(env.sent[1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if l.Receive(sent.Response(200, "", "t"), bob); early || !answered() {
+		t.Errorf("the record shows the answer before the role has seen it: %t; after it: %t", early, answered())
+	}
+}
