@@ -230,7 +230,8 @@ func (l *line) reinvited(m *sipmsg.Message, withOffer bool) {
 		}
 		l.acknowledge(&l.dialog, m, answer)
 	case l.state == ended:
-	case status == 491 && l.disturbed(): // RFC 3261 §14.1
+	case status == 491: // RFC 3261 §14.1
+		l.expectGlare()
 		wait := rand.N(2 * time.Second)
 		if l.outgoing {
 			wait += 2100 * time.Millisecond
@@ -247,8 +248,15 @@ func (l *line) reinvited(m *sipmsg.Message, withOffer bool) {
 	}
 }
 
-// disturbed reports whether an INVITE of the peer may have crossed one of the line's.
-func (l *line) disturbed() bool { return time.Since(l.lastInvited) < timeout }
+// expectGlare counts a 491 as a refusal, unless an INVITE of the peer has crossed the line's. The 491 may overtake that.
+func (l *line) expectGlare() {
+	refused := time.Now()
+	l.after(t1, func() {
+		if refused.Sub(l.lastInvited) >= timeout {
+			l.refusals = append(l.refusals, refusal{refused, 491})
+		}
+	})
+}
 
 func (l *line) retarget(m *sipmsg.Message) {
 	if contact := uriOf(header(m, "Contact")); contact != "" {
