@@ -13,7 +13,7 @@ import (
 const maxRefusals = 4096 // that are remembered
 
 // refusals thins out the repeats of an INVITE's failure response. sipgo acknowledges each only after T2,
-// and locks the transaction meanwhile, so further repeats and Timer D would queue behind it.
+// and locks the transaction meanwhile, so other responses and Timer D would queue behind it.
 type refusals map[uint64]refusal // by the hash of the branch
 
 var branchSeed = maphash.MakeSeed()
@@ -23,7 +23,7 @@ type refusal struct{ first, repeated time.Time }
 // pass reports whether sipgo gets a datagram.
 func (all refusals) pass(datagram []byte, now time.Time) bool {
 	status, isResponse := bytes.CutPrefix(datagram, []byte("SIP/2.0 "))
-	if !isResponse || len(status) == 0 || status[0] < '3' {
+	if !isResponse || len(status) == 0 || status[0] == '2' {
 		return true
 	}
 	m, err := sipmsg.Parse(bytes.Clone(datagram))
@@ -36,11 +36,15 @@ func (all refusals) pass(datagram []byte, now time.Time) bool {
 	branch := maphash.String(branchSeed, branchOf(m))
 	r, seen := all[branch]
 	switch {
+	case m.Status() < 200:
+		return !seen
 	case !seen:
 		if len(all) == maxRefusals {
 			clear(all)
 		}
 		r.first = now
+	case now.Sub(r.first) < sip.T1/2: // a duplicate, for which the first ACK is under way
+		return false
 	case now.Sub(r.repeated) <= sip.T2, now.Sub(r.first) >= transactionTimeout-sip.T2:
 		return false
 	default:
