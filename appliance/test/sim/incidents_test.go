@@ -14,6 +14,7 @@ import (
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/machine/virtual"
+	"bellwether/ha/lease"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/filestore"
 )
@@ -104,8 +105,10 @@ func TestEachKilledFrontIsAnIncident(t *testing.T) {
 			c.giveBack()
 		}
 		time.Sleep(recordedAfter)
-		for _, in := range c.incidents(slices.Repeat([]string{"front process of " + n.name + " crashed"}, 4)...) {
-			c.cost(in, 200*ms, leaseEnd, "nothing")
+		all := c.incidents(slices.Repeat([]string{"front process of " + n.name + " crashed"}, 4)...)
+		slices.Reverse(all)
+		for i, in := range all { // the address is back after the pause, or moves when the lease has ended
+			c.cost(in, min(firstPause<<i, lease.Length-2*lease.RenewEvery), leaseEnd, "nothing")
 		}
 	})
 }
