@@ -60,6 +60,6 @@ func (b *bed) leave(s *sites.Site) step {
 func TestSippIsServedWhilePNsComeAndGo(t *testing.T) {
 	b := newBed(t)
 	owner := b.Owner(t, slices.Min(slices.Collect(maps.Keys(b.contacts()))))
-	b.run(b.kill(owner), b.restart(), b.join(), b.leave(b.Sites[1]))
+	b.run(b.kill(owner), b.restart(), b.join(), b.leave(b.Sites[0]))
 	b.run(b.unplug(b.Sites[0], b.Sites[4]))
 }

@@ -97,14 +97,29 @@ func (r *Ring) newSite(t testing.TB) *Site {
 	return s
 }
 
-// Leave has a PN leave the ring, and waits for the end of its process.
+// Leave has a PN leave the ring, and waits for the end of its process. The first site holds the
+// CA's key, and so first gives that to the next one.
 func (r *Ring) Leave(t testing.TB, s *Site) {
 	t.Helper()
-	if out, err := exec.Command(s.Binary, "pn", "--dir", s.Dir, "leave", "--yes").CombinedOutput(); err != nil {
-		t.Fatalf("%v cannot leave: %v: %s", s, err, out)
+	if s == r.Sites[0] {
+		next := r.Sites[1]
+		s.command(t, "ca", "add-holder", next.String())
+		eventually.NoError(t, soak.HangTimeout, func() error {
+			_, err := next.Token(t.Context())
+			return err
+		})
 	}
+	s.command(t, "leave", "--yes")
 	must(t, s.Wait())
 	r.Sites = r.Without(s)
+}
+
+// command runs a subcommand of bellwether pn.
+func (s *Site) command(t testing.TB, args ...string) {
+	t.Helper()
+	if out, err := exec.Command(s.Binary, append([]string{"pn", "--dir", s.Dir}, args...)...).CombinedOutput(); err != nil {
+		t.Fatalf("%v: pn %s: %v: %s", s, strings.Join(args, " "), err, out)
+	}
 }
 
 // Without returns the other sites.
