@@ -10,19 +10,33 @@ import (
 // Limits of the messages that are retained of failed requests.
 const (
 	retainedMB     = 2
-	retainQueue    = 32                     // calls that wait to be copied; further ones are skipped
-	retainInterval = 250 * time.Millisecond // between two copies: each searches the whole trace
-	retainMessages = 200                    // of one call
+	retainQueue    = 32  // calls that wait to be copied; further ones are skipped
+	retainMessages = 200 // of one call
 	retainBytes    = 256 << 10
 )
+
+// Each copy searches the whole trace. The pause before the next one grows with the time that took,
+// or calls that fail in an overload would make it worse.
+const (
+	retainInterval    = 250 * time.Millisecond
+	maxRetainInterval = 5 * time.Second
+	pausePerSearch    = 20
+)
+
+type finder interface {
+	Find(Query) (found []Message, more bool)
+}
 
 // Retained copies the messages of failed requests out of the trace, where successful calls
 // soon overwrite them. It is safe for concurrent use.
 type Retained struct {
-	from, log *Log
+	from finder
+	log  *Log
 
 	mu    sync.Mutex
-	queue []string // Call-IDs; a timer runs while there are any
+	queue []string      // Call-IDs
+	busy  bool          // a timer or a copy runs
+	took  time.Duration // the last copy
 }
 
 // NewRetained returns what retains messages of a log.
@@ -35,18 +49,33 @@ func (r *Retained) Add(callID string) {
 	if callID == "" || len(r.queue) >= retainQueue || slices.Contains(r.queue, callID) {
 		return
 	}
-	if r.queue = append(r.queue, strings.Clone(callID)); len(r.queue) == 1 {
-		time.AfterFunc(retainInterval, r.copyNext)
+	r.queue = append(r.queue, strings.Clone(callID))
+	r.schedule()
+}
+
+// schedule starts the timer for the next copy, if one is due. mu is held.
+func (r *Retained) schedule() {
+	if !r.busy && len(r.queue) > 0 {
+		r.busy = true
+		time.AfterFunc(min(max(pausePerSearch*r.took, retainInterval), maxRetainInterval), r.copyNext)
 	}
 }
 
 func (r *Retained) copyNext() {
 	r.mu.Lock()
-	q := Query{CallID: r.queue[0], Limit: retainMessages, Bytes: retainBytes}
-	if r.queue = slices.Delete(r.queue, 0, 1); len(r.queue) > 0 {
-		time.AfterFunc(retainInterval, r.copyNext)
-	}
+	callID := r.queue[0]
+	r.queue = slices.Delete(r.queue, 0, 1)
 	r.mu.Unlock()
+	began := time.Now()
+	r.copyCall(callID)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.busy, r.took = false, time.Since(began)
+	r.schedule()
+}
+
+func (r *Retained) copyCall(callID string) {
+	q := Query{CallID: callID, Limit: retainMessages, Bytes: retainBytes}
 	var copied time.Time // of an earlier failure with this Call-ID
 	if have, _ := r.log.Find(q); len(have) > 0 {
 		copied = slices.MaxFunc(have, byTime).At

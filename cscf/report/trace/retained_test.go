@@ -3,6 +3,8 @@ package trace
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,4 +66,43 @@ func TestAFloodOfFailuresQueuesALimitedNumberOfCopies(t *testing.T) {
 			t.Errorf("%d calls were copied, want %d", len(copied), retainQueue)
 		}
 	})
+}
+
+// slowLog is a trace that is large, or on a busy machine.
+type slowLog struct {
+	*Log
+	takes    time.Duration
+	searches atomic.Int64
+}
+
+func (l *slowLog) Find(q Query) ([]Message, bool) {
+	l.searches.Add(1)
+	time.Sleep(l.takes)
+	return l.Log.Find(q)
+}
+
+func TestSlowSearchesLeaveTheProcessorToTheCalls(t *testing.T) {
+	for _, c := range []struct {
+		takes, between time.Duration // a search; two failures
+		least, most    int64         // searches in a minute
+	}{
+		{5 * time.Millisecond, 10 * time.Millisecond, 230, 240},
+		{100 * time.Millisecond, 10 * time.Millisecond, 25, 30},
+		{100 * time.Millisecond, time.Second, 25, 30},
+		{time.Second, 10 * time.Millisecond, 9, 12},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			slow := &slowLog{Log: New(1), takes: c.takes}
+			r := NewRetained(slow.Log)
+			r.from = slow
+			for i := range time.Minute / c.between {
+				r.Add(strconv.Itoa(int(i)))
+				time.Sleep(c.between)
+			}
+			if n := slow.searches.Load(); n < c.least || n > c.most {
+				t.Errorf("a failure every %v: %d searches of %v in a minute, want %d to %d", c.between, n, c.takes, c.least, c.most)
+			}
+			time.Sleep(time.Hour) // for the rest of the queue
+		})
+	}
 }
