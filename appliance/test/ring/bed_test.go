@@ -53,9 +53,13 @@ type bed struct {
 	batches [][]*sippRun  // the registered phones of the last steps
 }
 
-func newBed(t *testing.T) *bed {
+func newBed(t *testing.T, binary string) *bed {
 	public := netns.NewLAN(t, [3]byte{10, 90, 0})
-	b := &bed{Ring: sites.Start(t, public, domain, 5), t: t, phones: public.NewHost(t, 200), address: public.Addr(200), ports: 10000}
+	b := &bed{Ring: sites.Start(t, public, domain, 0), t: t, phones: public.NewHost(t, 200), address: public.Addr(200), ports: 10000}
+	b.Binary = binary
+	for range 5 {
+		b.Join(t)
+	}
 	sites.AwaitRing(t, b.Sites...)
 	b.batches = append(b.batches, nil)
 	for _, at := range b.Sites {

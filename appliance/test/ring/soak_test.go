@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/sites"
 	"bellwether/packaging/soak"
 )
@@ -101,7 +102,7 @@ func (b *bed) stall(s *sites.Site) step {
 }
 
 func TestEveryFault(t *testing.T) {
-	b := newBed(t)
+	b := newBed(t, e2e.Binary(t))
 	s := b.Sites
 	for _, from := range s {
 		b.call(t, []*sites.Site{from}, b.contacts())
@@ -112,7 +113,7 @@ func TestEveryFault(t *testing.T) {
 
 func TestRandomFaults(t *testing.T) {
 	random := rand.New(rand.NewPCG(soak.Seed(t), 0))
-	b := newBed(t)
+	b := newBed(t, e2e.Binary(t))
 	for range 10 {
 		s := slices.Clone(b.Sites)
 		random.Shuffle(len(s), func(i, j int) { s[i], s[j] = s[j], s[i] })
@@ -129,7 +130,9 @@ func TestRandomFaults(t *testing.T) {
 // The outage lasts until the last call is answered. The phones on TCP are at the other PNs.
 func TestEverybodyIsCalledSoonAfterTwoPNsFail(t *testing.T) {
 	const goal = 1500 * time.Millisecond
-	b := newBed(t)
+	binary, err := e2e.Build() // with the race detector, the calls alone take most of a second
+	must(t, err)
+	b := newBed(t, binary)
 	s := b.Sites
 	for i := range s {
 		two := []*sites.Site{s[i], s[(i+1)%len(s)]}
@@ -159,7 +162,7 @@ func TestEverybodyIsCalledSoonAfterTwoPNsFail(t *testing.T) {
 // TestAFullDisk fills the disk of one PN's journal. Registrations get 200 or 500, calls go
 // on, and with room again the PN stores what it gets.
 func TestAFullDisk(t *testing.T) {
-	b := newBed(t)
+	b := newBed(t, e2e.Binary(t))
 	full := b.Sites[0]
 	journal := filepath.Join(full.Dir, "journal")
 	must(t, full.Stop())

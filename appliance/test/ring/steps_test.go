@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"bellwether/appliance/test/e2e"
 	"bellwether/appliance/test/e2e/sites"
 )
 
@@ -58,7 +59,7 @@ func (b *bed) leave(s *sites.Site) step {
 //
 //test:soak
 func TestSippIsServedWhilePNsComeAndGo(t *testing.T) {
-	b := newBed(t)
+	b := newBed(t, e2e.Binary(t))
 	owner := b.Owner(t, slices.Min(slices.Collect(maps.Keys(b.contacts()))))
 	b.run(b.kill(owner), b.restart(), b.join(), b.leave(b.Sites[0]))
 	b.run(b.unplug(b.Sites[0], b.Sites[4]))

@@ -40,6 +40,7 @@ type Site struct {
 type Ring struct {
 	Sites       []*Site // that have not left
 	Certificate string  // PEM file with the self-signed certificate of the domain, for phones
+	Binary      string  // of the PNs that join
 	key         string
 	t           testing.TB
 	lan         netns.LAN
@@ -51,7 +52,7 @@ type Ring struct {
 func Start(t testing.TB, public netns.LAN, domain string, size int) *Ring {
 	t.Helper()
 	e2e.Progress("%s", t.Name())
-	r := &Ring{t: t, lan: public, domain: domain}
+	r := &Ring{Binary: e2e.Binary(t), t: t, lan: public, domain: domain}
 	r.Certificate, r.key = writeCertificate(t, domain)
 	for range size {
 		r.Join(t)
@@ -80,7 +81,7 @@ func (r *Ring) newSite(t testing.TB) *Site {
 	r.added++
 	s := &Site{Public: r.lan.Addr(r.added), nat: netns.NewNAT(r.t, r.lan, 100+r.added, [3]byte{172, 16, byte(r.added)}, "")}
 	s.machine = s.nat.NewHost(r.t, 1)
-	s.PN = &localring.PN{Binary: e2e.Binary(t), Prefix: s.machine.Prefix(), Flags: []string{
+	s.PN = &localring.PN{Binary: r.Binary, Prefix: s.machine.Prefix(), Flags: []string{
 		"--address", s.nat.Private.Addr(1).String(), "--tls-certificate", r.Certificate, "--tls-key", r.key,
 	}}
 	s.Dir = e2e.Dir(t)
