@@ -10,27 +10,29 @@ import (
 // records adopts its position, and counts along. A server with a fork sends no stream until it
 // knows the standby's position, and has merged what it lacks.
 
-// durableEvery is how often a standby stores how far the server has synced.
+// durableEvery is how often timeline.Durable is stored.
 const durableEvery = time.Second
 
 // positions is the part of a member that keeps track of positions.
 type positions struct {
 	durable pair.Position // up to here the server's disk has synced
+	stored  time.Time     // when timeline.Durable was
 
 	// Of a server.
 	syncing    pair.Position // is durable once the journal
 	syncingSeq uint64        // has synced this seq
+	sent       pair.Position // is acknowledged once the standby
+	sentNumber uint64        // has this item
 	comparing  bool          // the standby's copy may have more than this one
 	waitFrom   time.Time     // Ready waits for that comparison until standbyTimeout later
 	uncounted  bool          // the standby needs a checkpoint
 	fetch      *fetch
 
 	// Of a standby.
-	counted  uint64    // the stream whose changes it counts; 0: none
-	stored   time.Time // when durable was
-	asking   bool      // the server has no stream, and may be waiting for a checkpoint
-	examined bool      // whether its copy has to be set aside
-	saving   bool      // that is under way
+	counted  uint64 // the stream whose changes it counts; 0: none
+	asking   bool   // the server has no stream, and may be waiting for a checkpoint
+	examined bool   // whether its copy has to be set aside
+	saving   bool   // that is under way
 }
 
 // current reports whether this process knows that its copy has all acknowledged writes.
@@ -71,7 +73,12 @@ func (r *Replicated) beginTimeline(now time.Time, m, before *member) {
 }
 
 // appendServed adds the checkpoint of a server.
-func (r *Replicated) appendServed(b []byte, m *member) []byte {
+func (r *Replicated) appendServed(now time.Time, b []byte, m *member) []byte {
+	if now.Sub(m.stored) >= durableEvery { // by now the standby has synced what it acknowledged
+		r.storeAcknowledged(m)
+		r.noteSent(m)
+		m.stored = now
+	}
 	t, seq := r.j.timeline(m.Group)
 	switch {
 	case seq <= r.durable:
@@ -81,6 +88,19 @@ func (r *Replicated) appendServed(b []byte, m *member) []byte {
 	}
 	d := m.send.Probe(m.Group)
 	return pair.AppendCheckpoint(b, pair.Checkpoint{Group: m.Group, Epoch: m.Epoch, Stream: d.Stream, Number: d.Last, Head: t.Head, Durable: m.durable})
+}
+
+func (r *Replicated) noteSent(m *member) {
+	t, _ := r.j.timeline(m.Group)
+	m.sent = t.Head
+	m.sentNumber, _ = m.send.Position()
+}
+
+// storeAcknowledged stores what noteSent has noted, unless that is still on its way to the standby.
+func (r *Replicated) storeAcknowledged(m *member) {
+	if t, _ := r.j.timeline(m.Group); t.Durable.Before(m.sent) && m.send.Acknowledged(m.sentNumber) {
+		r.j.updateTimeline(m.Group, func(t *timeline) { t.Durable = m.sent })
+	}
 }
 
 // appendHeld adds the checkpoint of a copy that is not served.
@@ -128,9 +148,13 @@ func (r *Replicated) adopt(now time.Time, m *member, c pair.Checkpoint) {
 	})
 }
 
-// storeDurable stores what adopt has put off.
+// storeDurable stores what adopt and appendServed have put off.
 func (r *Replicated) storeDurable() {
 	for _, m := range r.members {
+		if m.send != nil {
+			r.noteSent(m)
+			r.storeAcknowledged(m)
+		}
 		if t, _ := r.j.timeline(m.Group); m.counted != 0 && t.Durable != m.durable {
 			r.j.updateTimeline(m.Group, func(t *timeline) { t.Durable = m.durable })
 		}

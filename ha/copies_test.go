@@ -204,6 +204,43 @@ func TestAPowerCutIsNoLoss(t *testing.T) {
 	})
 }
 
+// Both processes end, and the takeover is committed before the standby's end is known.
+func TestAStandbyLosesOnlyWhatItHadAcknowledged(t *testing.T) {
+	for _, rolledBack := range []bool{false, true} {
+		for _, end := range []string{"crash", "power cut", "shutdown"} {
+			t.Run(fmt.Sprintf("%s, older disk %v", end, rolledBack), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					w, older, want := stoppedPair(t, 0)
+					w.wantAfterStart(t, want)
+					a, b := w.serve(), w.nodes["b"]
+					write(t, a, "acknowledged", "changed")
+					time.Sleep(3 * time.Second)
+					w.change(func() { w.cut[[2]string{"a", "b"}] = true })
+					a.Put(1, "changed", []byte("under way"), time.Time{}, func(error) {})
+					time.Sleep(20 * time.Millisecond)
+					want = content(a, 1)
+					for _, name := range []string{"a", "b"} {
+						if end == "shutdown" {
+							w.stop(name)
+						} else {
+							w.kill(name, end == "power cut")
+						}
+					}
+					if rolledBack {
+						b.disk = older["b"]
+					}
+					w.change(func() { clear(w.cut) })
+					w.takeover(1, true)
+					w.wantAfterStart(t, want)
+					if loss := b.r.Loss(); loss.At.IsZero() == rolledBack || (aside(b.disk) == "") == rolledBack {
+						t.Errorf("reported %+v, and set aside %d bytes", loss, len(aside(b.disk)))
+					}
+				})
+			})
+		}
+	}
+}
+
 func TestEveryCutOfALoneJournalIsNoticed(t *testing.T) {
 	d := newFakeDisk()
 	o := Options{Watermark: "d/watermark", Salvage: true}

@@ -18,7 +18,7 @@ const offerTimeout = 3 * time.Second
 type fetch struct {
 	from    string
 	fork    fork
-	lost    bool // the missing changes had been synced, so no power cut explains them
+	lost    bool // the missing changes had been synced here, so no crash or power cut explains them
 	recv    *pair.Receiver
 	copy    scratch
 	heard   time.Time

@@ -16,12 +16,14 @@ const (
 
 // timeline says how much of a group's history a copy holds.
 type timeline struct {
-	Head    pair.Position `json:"head"`
-	Durable pair.Position `json:"durable"` // as the server said last
+	Head pair.Position `json:"head"`
+	// Durable is how far the other copy is damaged if it lacks a change: for a standby, how
+	// far the server has synced, and for a server, how far its writes are acknowledged.
+	Durable pair.Position `json:"durable"`
 	// Counting says that each entry of the group advances Head, so a change needs no entry
 	// for its position. It is false during a resync.
 	Counting bool   `json:"counting,omitempty"`
-	Active   bool   `json:"active,omitempty"` // Head was reached as the server
+	Active   bool   `json:"active,omitempty"` // set by a server of 0.2.0: Durable is Head
 	Forks    []fork `json:"forks,omitempty"`  // oldest first
 	// Alone says that writes were acknowledged without a standby that counts as in sync.
 	Alone bool `json:"alone,omitempty"`
@@ -70,7 +72,7 @@ func (t *timeline) addFork(f fork) {
 // serve begins the changes of this process in an epoch.
 func (t *timeline) serve(epoch uint64, now time.Time) {
 	t.Head = pair.Position{Epoch: epoch, Since: max(now.UnixNano(), t.Head.Since+1)}
-	t.Counting, t.Active = true, true
+	t.Counting, t.Active = true, false
 	t.dropForks(func(f fork) bool { return f.Replicated && now.Sub(time.Unix(0, f.At)) > forkLifetime })
 }
 
@@ -82,8 +84,8 @@ func (t *timeline) resync() {
 	t.Counting, t.Active = false, false
 }
 
-// complete returns up to where the copy has every change, and how much of that the server
-// had synced.
+// complete returns up to where the copy has every change, and how much of that the other
+// copy must have.
 func (t *timeline) complete() (head, durable pair.Position) {
 	head, durable = t.Head, t.Durable
 	if i := slices.IndexFunc(t.Forks, func(f fork) bool { return !f.Replicated }); i >= 0 {

@@ -25,7 +25,7 @@ type Checkpoint struct {
 	Stream  uint64 // of a server: Head is the position after
 	Number  uint64 // this item of this stream
 	Head    Position
-	Durable Position // up to here the server's disk had synced
+	Durable Position // a copy that ends before it has lost writes
 }
 
 // AppendCheckpoint adds a checkpoint.

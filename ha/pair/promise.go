@@ -74,6 +74,9 @@ func (s *Sender) Flush(now time.Time, done func(error)) bool {
 // covered reports whether the standby has everything up to a number.
 func (s *Sender) covered(number uint64) bool { return s.verified && number <= s.base }
 
+// Acknowledged reports whether the items up to number wait for no standby.
+func (s *Sender) Acknowledged(number uint64) bool { return !s.required() || s.covered(number) }
+
 // Release returns who may be told that his change is safe, given the seq up
 // to which the disk has all, and that up to which all was written: this outlives
 // the process, though no power cut.
