@@ -372,7 +372,7 @@ func (c *Call) Snapshot() Snapshot {
 		}
 	}
 	if c.seeking() {
-		s.Caller = &agents.Caller{ID: c.ID, Group: c.Group, Agent: c.Agent, Since: c.Since, Queued: c.resumable}
+		s.Caller = &agents.Caller{ID: c.ID, Group: c.Group, Agent: c.Agent, Since: c.Since, Queued: c.resumable || c.State == Queued}
 		s.Caller.Tried, s.Caller.Busy = slices.Concat(c.tried, c.busy), c.busy
 	}
 	return s

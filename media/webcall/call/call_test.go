@@ -281,6 +281,7 @@ func TestAQueuedCallerIsToldItsPlaceAndGivenUpInTheEnd(t *testing.T) {
 	w := start(t)
 	for _, position := range []int{2, 2, 1} {
 		w.call.Assign(agents.Assignment{Position: position, ETA: time.Minute})
+		w.flush()
 	}
 	w.want("page Wait 182", "page Queue", "page Queue")
 	w.send(protocol.Message{Type: protocol.ACK})
@@ -289,6 +290,18 @@ func TestAQueuedCallerIsToldItsPlaceAndGivenUpInTheEnd(t *testing.T) {
 	w.wait(10 * time.Minute)
 	w.want("page Error 400", "page Error 400", "page Error 400", "page Reject 480")
 	w.wantEnd(cdr.Refused, "", 480)
+}
+
+func TestAPageGetsItsTokenOnceTheStandbyHasTheCall(t *testing.T) {
+	w := start(t)
+	w.call.Assign(agents.Assignment{Position: 1})
+	w.call.Assign(agents.Assignment{Position: 1})
+	w.want()
+	if !w.call.Snapshot().Caller.Queued {
+		t.Error("a full queue may refuse the caller who has a place in it")
+	}
+	w.flush()
+	w.want("page Wait 182", "page Queue")
 }
 
 func TestALostPage(t *testing.T) {

@@ -57,10 +57,15 @@ func (c *Call) Assign(a agents.Assignment) {
 	}
 }
 
+// enqueue gives a page no token before the standby has the call that it resumes.
 func (c *Call) enqueue(a agents.Assignment) {
 	if c.State != Queued {
 		c.State = Queued
-		c.save(nil)
+		c.save(func() {
+			if c.State == Queued && !c.resumable {
+				c.sendPosition(a)
+			}
+		})
 	}
 	if !c.retry.Running() {
 		c.retry.Start(c.env, retryAgents, func() {
@@ -69,6 +74,12 @@ func (c *Call) enqueue(a agents.Assignment) {
 			}
 		})
 	}
+	if c.resumable {
+		c.sendPosition(a)
+	}
+}
+
+func (c *Call) sendPosition(a agents.Assignment) {
 	c.sendWait(182)
 	if a.Position != c.queue.Position || (a.ETA-c.queue.ETA).Abs() > 10*time.Second {
 		c.queue = a
