@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/state"
 	. "bellwether/cscf/cscftest"
 	"bellwether/cscf/sipmsg"
 )
@@ -348,4 +349,41 @@ func TestBadApplicationServers(t *testing.T) {
 		alice.AckRefusal(invite, alice.Expect(482, "INVITE"))
 		c.wantCount(t, "as_loop", 1)
 	})
+}
+
+// Each pass of the S-CSCF has a record, and the standby may have missed the deletion of any.
+func TestAnAnswerPassesAChainWhicheverRecordsOutlastIt(t *testing.T) {
+	const passes = 3
+	for user, side := range map[string]struct {
+		group       state.GroupID
+		sessionCase string
+	}{"alice": {3, origCase}, "bob": {6, termCase}} {
+		for outlasting := range 1 << passes {
+			run(t, fmt.Sprintf("the servers of %s, records %03b", user, outlasting), func(t *testing.T, c *ims) {
+				alice, bob := c.alice(), c.bob()
+				registered(alice, bob)
+				first, second := c.appServer(1).proxy(nil), c.appServer(2).proxy(nil)
+				c.setCriteria(user, criterion(1, first.uri(), required, side.sessionCase), criterion(2, second.uri(), required, side.sessionCase))
+				alice.Call("INVITE", bobsNumber)
+				got := bob.Expect(0, "INVITE")
+				bob.Answer(got, 180)
+				alice.Expect(180, "INVITE")
+				records := c.at(side.group).Ringing()
+				if len(records) != passes {
+					t.Fatalf("%d records, want %d", len(records), passes)
+				}
+				ok := bob.Answer(got, 200)
+				alice.Expect(200, "INVITE") // as if it were lost: she sends no ACK
+				for i, r := range records {
+					if outlasting>>i&1 != 0 {
+						c.at(side.group).Restore(r)
+					}
+				}
+				c.failOver(side.group)
+				c.Sleep(time.Second)
+				bob.Send(ok)
+				alice.Expect(200, "INVITE")
+			})
+		}
+	}
 }

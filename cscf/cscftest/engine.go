@@ -189,22 +189,23 @@ func (e *Engine) ForgetPending() {
 	e.c.Settle()
 }
 
-// SavePending returns what stores the present records of the group's calls that ring again, as if
-// their deletions had not been replicated.
-func (e *Engine) SavePending() (restore func()) {
-	var records []ha.Record
+// Ringing returns the records of the group's calls that ring.
+func (e *Engine) Ringing() (records []ha.Record) {
 	e.c.Store.Range(e.Group, func(r ha.Record) bool {
 		if strings.HasPrefix(r.Key, pending) {
 			records = append(records, r)
 		}
 		return true
 	})
-	return func() {
-		for _, r := range records {
-			e.c.Store.Put(e.Group, r.Key, r.Value, r.Expires, nil)
-		}
-		e.c.Settle()
+	return records
+}
+
+// Restore stores records again, as if their deletions had not been replicated.
+func (e *Engine) Restore(records ...ha.Record) {
+	for _, r := range records {
+		e.c.Store.Put(e.Group, r.Key, r.Value, r.Expires, nil)
 	}
+	e.c.Settle()
 }
 
 // Die ends the engine as if its process were killed: nothing leaves it any

@@ -43,7 +43,22 @@ func (c *CSCF) absorbed(r *transaction.Request) bool {
 	}
 	r.Answered()
 	if r.Recovered() {
+		c.admitRepeat(r)
 		r.Forward(transaction.Forward{Response: passResponse})
 	}
 	return true
+}
+
+// admitRepeat opens the identifier of a recovered request once more. A stateless server returns
+// the retransmission, and a refusal of that would end the branch on which the 2xx is repeated.
+func (c *CSCF) admitRepeat(r *transaction.Request) {
+	sent := r.RecoveredBranch().Message
+	if sent == nil {
+		return
+	}
+	if at, ok := c.openODI(sent); ok {
+		caller, _ := asserted(sent)
+		c.odis.open(at, caller) // fails only in a loop
+		c.closeODI(r, at, 1)
+	}
 }

@@ -134,6 +134,13 @@ func (c *CSCF) useODI(r *transaction.Request, at odi, wait time.Duration, then f
 	r.Layer().Env().After(reopenPause, func() { c.useODI(r, at, wait-reopenPause, then) })
 }
 
+// closeODI closes an identifier, but for some returns in the next 64*T1.
+func (c *CSCF) closeODI(r *transaction.Request, at odi, returns int) {
+	if c.odis.restrict(at, returns) {
+		r.Layer().Env().After(lingerLife, func() { c.odis.restrict(at, 0) })
+	}
+}
+
 // resumeCriteria goes on behind the position of a returned request. A new Request-URI ends
 // the terminating criteria: the served user has diverted the call (TS 24.229 §5.4.3.3 step 3).
 func (c *CSCF) resumeCriteria(r *transaction.Request, at odi) {

@@ -216,16 +216,14 @@ func (s *serverCall) response(r *transaction.Request, t *transaction.Target, m *
 	return s.follow(r, t, m)
 }
 
-// end closes the identifier, but for some returns in the next 64*T1.
+// end closes the identifier, but for some returns.
 func (s *serverCall) end(returns int) {
 	if !s.ended && s.m.Method() == "INVITE" {
 		s.c.store.Delete(s.c.cfg.Group, s.at.progressKey(), nil)
 	}
 	s.ended, s.m = true, nil
 	s.stop()
-	if odis, at := &s.c.odis, s.at; odis.restrict(at, returns) {
-		s.r.Layer().Env().After(lingerLife, func() { odis.restrict(at, 0) })
-	}
+	s.c.closeODI(s.r, s.at, returns)
 }
 
 // failed applies the default handling for a server that has sent no final response.
