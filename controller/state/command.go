@@ -21,7 +21,8 @@ import (
 //   - 3: the cluster's schema, hashes for the short digest user name, profiles, Cx, membership, and the dial plan.
 //   - 4: a trunk's client certificate and mandatory SRTP, incidents, a caller's limits, users' services, and short messages.
 //   - 5: who may set a night switch, which targets are internal and whose they are, and users' names.
-const Version = 5
+//   - 6: what release 0.4.0 adds; testdata/commands.txt lists the fields.
+const Version = 6
 
 // Limits on what the state accepts. They keep a mistake, or a hostile member,
 // from filling every machine's memory.

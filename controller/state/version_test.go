@@ -66,10 +66,10 @@ func TestNewKindsStateANewVersion(t *testing.T) {
 	}
 }
 
-// Release 07e0b42 has this Version, and this many lines of testdata/commands.txt.
+// Release d82fe44 has this Version, and this many lines of testdata/commands.txt.
 const (
-	releasedVersion = 4
-	releasedFields  = 374
+	releasedVersion = 5
+	releasedFields  = 408
 )
 
 // TestEveryFieldStatesItsVersion fails for a new command, or a new field of
