@@ -125,7 +125,7 @@ func resetOptions(was, now api.AgentGroup) (flags []string) {
 			{"strategy", g.Strategy}, {"presence", g.Presence}, {"direct", g.Direct}, {"calls-per-agent", g.CallsPerAgent},
 			{"ring", flagTime(g.RingSeconds)}, {"wrap-up", flagTime(g.WrapUpSeconds)}, {"max-queue", g.MaxQueue}, {"max-wait", flagTime(g.WaitSeconds)},
 			{"voicemail", g.Voicemail}, {"hours", g.Hours}, {"closed-days", g.ClosedDays}, {"timezone", g.Timezone},
-			{"confirm", g.Confirm}, {"email", strings.Join(g.Email, ",")},
+			{"confirm", g.Confirm}, {"all-keys", g.AllKeys}, {"email", strings.Join(g.Email, ",")},
 		}
 	}
 	for i, option := range options(was) {
@@ -202,6 +202,9 @@ func (a *app) printAgentGroup(g api.AgentGroup) error {
 	row("Presence", yes(g.Presence))
 	row("Direct", yes(g.Direct))
 	row("Confirm", yes(g.Confirm))
+	if g.AllKeys {
+		row("All keys", yes(true))
+	}
 	row("Calls per agent", g.CallsPerAgent)
 	row("Ring", flagTime(g.RingSeconds))
 	row("Wrap-up", flagTime(g.WrapUpSeconds))

@@ -31,6 +31,8 @@ type AgentGroup struct {
 
 	Confirm bool     `json:"confirm,omitempty"` // an agent accepts each call by pressing 1
 	Email   []string `json:"email,omitempty"`   // addresses that get the visitors' messages
+
+	AllKeys bool `json:"all_keys,omitempty"` // a visitor's *, # and A to D reach a PBX, which may take them for a feature code
 }
 
 // Strategies lists the strategies by which a caller is given an agent, the default first.

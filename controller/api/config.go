@@ -274,6 +274,7 @@ type ConfigAgentGroup struct {
 	Presence      bool     `json:"presence,omitempty"`
 	Direct        bool     `json:"direct,omitempty"`
 	Confirm       bool     `json:"confirm,omitempty"`
+	AllKeys       bool     `json:"all_keys,omitempty"`
 	CallsPerAgent int      `json:"calls_per_agent,omitempty"`
 	Ring          Seconds  `json:"ring,omitempty"`
 	WrapUp        *Seconds `json:"wrap_up,omitempty"`

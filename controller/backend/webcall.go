@@ -76,6 +76,9 @@ func (s *Backend) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace b
 	if g.Confirm {
 		optional = ", confirm"
 	}
+	if g.AllKeys {
+		optional += ", all keys"
+	}
 	for _, field := range [][2]string{
 		{"voicemail", g.Voicemail}, {"e-mail", strings.Join(g.Email, " ")}, {"hours", g.Hours}, {"closed days", g.ClosedDays}, {"time zone", g.Timezone},
 	} {

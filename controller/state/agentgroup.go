@@ -50,6 +50,8 @@ type AgentGroup struct {
 
 	Confirm bool     `json:"confirm,omitempty"` // an agent accepts each call by pressing 1
 	Email   []string `json:"email,omitempty"`   // addresses that get the visitors' messages
+
+	AllKeys bool `json:"all_keys,omitempty"` // a visitor's *, # and A to D reach a PBX, which may take them for a feature code
 }
 
 // NewAgentGroup returns a group with the default settings.
@@ -134,11 +136,16 @@ const HoursVersion = 4
 // VisitorsVersion is the first Version with AgentGroup.Confirm, AgentGroup.Email and Ban.Web.
 const VisitorsVersion = 5
 
+// AllKeysVersion is the first Version with AgentGroup.AllKeys.
+const AllKeysVersion = 6
+
 // since returns the first Version that applies s, which may be nil, and what of it needs a later one than 1.
 func (s *Set) since() (version int, what string) {
 	var g AgentGroup
 	switch {
 	case s == nil || !strings.HasPrefix(s.Name, agentGroupSetting) || json.Unmarshal([]byte(s.Value), &g) != nil:
+	case g.AllKeys:
+		return AllKeysVersion, "an agent group with --all-keys"
 	case g.Confirm || len(g.Email) > 0:
 		return VisitorsVersion, "an agent group with --confirm or --email"
 	case g.Hours+g.Timezone+g.ClosedDays != "":

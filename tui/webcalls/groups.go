@@ -24,6 +24,7 @@ const (
 	fieldPresence = "presence"
 	fieldDirect   = "direct"
 	fieldConfirm  = "confirm"
+	fieldAllKeys  = "all-keys"
 	fieldEmail    = "email"
 	fieldCalls    = "calls"
 	fieldRing     = "ring"
@@ -110,6 +111,7 @@ func groupSpec(g api.AgentGroup) form.Spec {
 			{Name: fieldHours, Label: "Hours", Value: g.Hours, Hint: "such as mon-fri 09:00-17:00; sat 10:00-12:00"},
 			{Name: fieldClosed, Label: "Closed days", Value: g.ClosedDays, Hint: "such as 12-25, 2027-08-01..2027-08-14"},
 			{Name: fieldZone, Label: "Time zone", Value: g.Timezone, Hint: "such as Europe/Berlin"},
+			{Name: fieldAllKeys, Label: "Pass * and #", Value: yesNo(g.AllKeys), Choice: noYes},
 		},
 		Check: func(v form.Values) map[string]string {
 			_, faults := parseGroup(v)
@@ -145,6 +147,7 @@ func parseGroup(v form.Values) (api.AgentGroup, map[string]string) {
 		CallsPerAgent: number(fieldCalls), MaxQueue: number(fieldQueue),
 		RingSeconds: seconds(fieldRing), WrapUpSeconds: seconds(fieldWrapUp), WaitSeconds: seconds(fieldWait),
 		Voicemail: strings.TrimSpace(v[fieldMailbox]), Hours: v[fieldHours], ClosedDays: v[fieldClosed], Timezone: v[fieldZone],
+		AllKeys: v[fieldAllKeys] == yesNo(true),
 	}
 	if _, err := hours.ParseWeek(g.Hours); err != nil {
 		faults[fieldHours] = err.Error()

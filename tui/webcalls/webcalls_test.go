@@ -223,7 +223,7 @@ func TestAnEditKeepsEveryField(t *testing.T) {
 	want := api.AgentGroup{
 		Name: "sales", Agents: []string{"sip:1@pbx"}, Strategy: "linear", Presence: true, Direct: true, CallsPerAgent: 2,
 		RingSeconds: 3, WrapUpSeconds: 4, MaxQueue: 5, WaitSeconds: 6, Voicemail: "sip:9@pbx", Confirm: true, Email: []string{"a@example.org", "b@example.org"},
-		Hours: "mon 09:00-17:00; sat 10:00-12:00", Timezone: "UTC", ClosedDays: strings.Repeat("12-24, ", 140) + "12-25",
+		Hours: "mon 09:00-17:00; sat 10:00-12:00", Timezone: "UTC", ClosedDays: strings.Repeat("12-24, ", 140) + "12-25", AllKeys: true,
 	}
 	for field, value := range reflect.ValueOf(want).Fields() {
 		if value.IsZero() {

@@ -34,7 +34,7 @@ func (d *draft) exportAgentGroups(e *export) {
 			CallsPerAgent: unless(standard.CallsPerAgent, g.CallsPerAgent), Ring: api.Seconds(unless(standard.RingSeconds, g.RingSeconds)),
 			WrapUp: optional(api.Seconds(standard.WrapUpSeconds), api.Seconds(g.WrapUpSeconds)), MaxQueue: optional(standard.MaxQueue, g.MaxQueue),
 			MaxWait: api.Seconds(unless(standard.WaitSeconds, g.WaitSeconds)), Voicemail: d.agent(g.Voicemail), Email: append([]string(nil), g.Email...),
-			Hours: g.Hours, Timezone: g.Timezone, ClosedDays: g.ClosedDays,
+			Hours: g.Hours, Timezone: g.Timezone, ClosedDays: g.ClosedDays, AllKeys: g.AllKeys,
 		})
 	}
 }
@@ -65,6 +65,7 @@ func (t *trial) putAgentGroup(name string, c *api.ConfigAgentGroup) error {
 		CallsPerAgent: cmp.Or(c.CallsPerAgent, standard.CallsPerAgent), RingSeconds: cmp.Or(int(c.Ring), standard.RingSeconds),
 		WrapUpSeconds: int(*cmp.Or(c.WrapUp, new(api.Seconds(standard.WrapUpSeconds)))), MaxQueue: *cmp.Or(c.MaxQueue, &standard.MaxQueue),
 		WaitSeconds: cmp.Or(int(c.MaxWait), standard.WaitSeconds), Voicemail: uri(c.Voicemail), Email: c.Email, Hours: c.Hours, Timezone: c.Timezone, ClosedDays: c.ClosedDays,
+		AllKeys: c.AllKeys,
 	})
 	if err != nil {
 		return err

@@ -76,7 +76,7 @@ var values = map[string][]any{
 	"AgentGroup.Strategy": {"linear", "ring-all"}, "AgentGroup.Presence": {true}, "AgentGroup.Direct": {true}, "AgentGroup.CallsPerAgent": {2},
 	"AgentGroup.RingSeconds": {30}, "AgentGroup.WrapUpSeconds": {0, 9}, "AgentGroup.MaxQueue": {0, 5}, "AgentGroup.WaitSeconds": {120},
 	"AgentGroup.Voicemail": {"1000@pbx.example.org"}, "AgentGroup.Hours": {"mon-fri 09:00-17:00"}, "AgentGroup.Timezone": {"Europe/Berlin"},
-	"AgentGroup.ClosedDays": {"12-25"}, "AgentGroup.Confirm": {true}, "AgentGroup.Email": {[]string{"sales@example.org"}},
+	"AgentGroup.ClosedDays": {"12-25"}, "AgentGroup.Confirm": {true}, "AgentGroup.AllKeys": {true}, "AgentGroup.Email": {[]string{"sales@example.org"}},
 
 	"NewIFC.Owner": nil, "NewIFC.UseSet": nil, "NewIFC.IFCAction": nil, "NewIFC.Replace": nil, "NewIFC.Trust": {true}, "NewIFC.Priority": {5, 70},
 	"NewIFC.Methods": {"INVITE", "REGISTER,MESSAGE", "not SUBSCRIBE,PUBLISH"}, "NewIFC.Cases": {"orig", "not term-unregistered"}, "NewIFC.Registrations": {"initial"},
