@@ -3,14 +3,9 @@ package cli
 import (
 	"context"
 	"fmt"
-	"net"
-	"net/http"
-	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"bellwether/controller/admin"
 	"bellwether/controller/admin/admintest"
 	"bellwether/controller/api"
 )
@@ -83,33 +78,6 @@ func TestALargeImportShowsItsProgress(t *testing.T) {
 	socket := node(t, failingMerge{cluster(), api.Errorf(api.NoLeader, "no leader")})
 	r := run(t, Hooks{}, manyUsers(progressFrom), "subscriber", "import", "-", "--socket", socket)
 	r.is(t, "", "checked 5000 of 5000 subscribers\nbellwether: -: nothing was imported: no leader\n", Failed)
-}
-
-// A node of an earlier release has only the route that replaces whole subscribers, and
-// answers before it has read the request.
-func TestANodeThatCannotMergeGetsNoImport(t *testing.T) {
-	src := cluster()
-	src.Stored = func(s api.NewSubscriber) { t.Errorf("%s was stored", s.IMPI) }
-	handler := admin.Handler(src)
-	socket := filepath.Join(t.TempDir(), "admin.sock")
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	old := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == api.PathMerge {
-			r.URL.Path = "/v1/unknown"
-		}
-		handler.ServeHTTP(w, r.WithContext(admin.WithCaller(r.Context(), "root", api.Administrator)))
-	})}}
-	old.Start()
-	defer old.Close()
-	for _, n := range []int{1, 3000} {
-		r := run(t, Hooks{}, manyUsers(n), "subscriber", "import", "-", "--socket", socket)
-		if r.code != Failed || !strings.Contains(r.err, "nothing was imported: the node runs an earlier version") {
-			t.Errorf("%d rows: %+v", n, r)
-		}
-	}
 }
 
 func TestCallRecordsAsCSVKeepAPhonesTextAsText(t *testing.T) {

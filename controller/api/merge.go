@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -215,22 +214,9 @@ type MergeLine struct {
 
 // MergeSubscribers adds the subscribers that are new and updates the others; if one
 // is refused, nothing is stored. A dry run stores nothing either. It calls progress,
-// unless that is nil. A detail that is refused is a warning. A node that cannot merge answers Unsupported and changes nothing.
+// unless that is nil. A detail that is refused is a warning.
 func (c *Client) MergeSubscribers(ctx context.Context, all []SubscriberUpdate, dryRun bool, progress func(MergeProgress)) (MergeResult, error) {
-	// A node without the route hangs up on a long request, which could hide its answer.
-	if _, err := c.merge(ctx, nil, true, nil); isUnsupported(err) {
-		return MergeResult{}, Errorf(Unsupported, "the node runs an earlier version, whose import would drop what the file does not mention").
-			Advise("finish the upgrade of this node, or import at an upgraded one")
-	}
-	all, warnings := c.fitToNode(ctx, all)
-	result, err := c.merge(ctx, all, dryRun, progress)
-	result.Warnings = result.Warnings.With(warnings)
-	return result, err
-}
-
-func isUnsupported(err error) bool {
-	e, ok := errors.AsType[*Error](err)
-	return ok && e.Code == Unsupported
+	return c.merge(ctx, all, dryRun, progress)
 }
 
 func (c *Client) merge(ctx context.Context, all []SubscriberUpdate, dryRun bool, progress func(MergeProgress)) (MergeResult, error) {

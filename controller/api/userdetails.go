@@ -76,10 +76,5 @@ func (c *Client) MergeUser(ctx context.Context, u SubscriberUpdate, dryRun bool)
 	if err := u.Check(); err != nil { // JSON would replace what is not UTF-8
 		return MergeResult{}, err
 	}
-	result, err := c.merge(ctx, []SubscriberUpdate{u}, dryRun, nil)
-	if lacksField(err) {
-		err = Errorf(Unsupported, "the node runs an earlier version, which has no names and details of users").
-			Advise("finish the upgrade of this node, or use 'bellwether subscriber add'")
-	}
-	return result, err
+	return c.merge(ctx, []SubscriberUpdate{u}, dryRun, nil)
 }

@@ -142,7 +142,6 @@ type Controller struct {
 	ballots   chan uint64   // terms in which this member asks for votes; capacity 1
 	mute      atomic.Bool   // nothing of raft leaves any more: see judgeDisk
 	staleTerm atomic.Uint64 // the last in which this member, as leader, was refused for a newer one
-	oldLeader atomic.Bool   // see Stranded
 	store     *raftboltdb.BoltStore
 	merging   barrier[*mergedBatch]
 	disk      *disk // around store

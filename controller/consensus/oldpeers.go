@@ -6,10 +6,10 @@ import (
 )
 
 // MinPeerVersion is the state.Version of the oldest release that works together with this one.
-const MinPeerVersion = 4
+const MinPeerVersion = 5
 
 // TooOld ends a sentence about a node below MinPeerVersion.
-const TooOld = "runs version 0.1.0, which does not work together with this version; upgrade by way of 0.2.0"
+const TooOld = "runs version 0.2.0 or an earlier one, which does not work together with this version; upgrade by way of 0.3.0"
 
 const peerCheckInterval = 250 * time.Millisecond
 

@@ -22,8 +22,8 @@ func TestAnOldPeerIsRefusedUntilItIsUpgraded(t *testing.T) {
 				for _, name := range []string{"n1", "n2"} {
 					m := c.running[name]
 					eventually.True(t, pollTimeout, "n3 is refused", func() bool { return m.cfg.Mesh.Refused()["n3"] != "" })
-					if _, err := m.dial(c.ctx(), "n3", unaryProtocol); !errors.Is(err, mesh.ErrRefused) || !strings.Contains(err.Error(), "by way of 0.2.0") {
-						t.Errorf("%s dials n3: got %v, want a refusal that names 0.2.0", name, err)
+					if _, err := m.dial(c.ctx(), "n3", unaryProtocol); !errors.Is(err, mesh.ErrRefused) || !strings.Contains(err.Error(), "by way of 0.3.0") {
+						t.Errorf("%s dials n3: got %v, want a refusal that names 0.3.0", name, err)
 					}
 					if _, err := old.dial(c.ctx(), name, APIProtocol); err == nil {
 						t.Errorf("%s accepts a connection of n3", name)

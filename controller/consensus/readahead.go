@@ -70,8 +70,7 @@ func (c *Controller) followCommitted(ctx context.Context) {
 		if leader != "" && leader != c.cfg.Node && c.Standing().Text == "" {
 			attempt, cancel := context.WithCancel(ctx)
 			stop := cancelOn(changed, cancel)
-			err := c.readCommitted(attempt, leader)
-			c.oldLeader.Store(errors.Is(err, ErrNoSuchPath))
+			_ = c.readCommitted(attempt, leader) // the next round tries again
 			stop()
 			cancel()
 		}

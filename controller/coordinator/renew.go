@@ -110,7 +110,7 @@ func (o *Coordinator) renew(ctx context.Context, m rpc.RenewMsg) (rpc.RenewReply
 func (o *Coordinator) Replayed() bool {
 	select {
 	case <-o.ctl.Replayed():
-		return !o.ctl.Stranded()
+		return true
 	default:
 		return false
 	}

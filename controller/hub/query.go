@@ -38,7 +38,7 @@ func (w *Hub) AskGroups(ctx context.Context, wanted func(state.Group) bool, meth
 				return err
 			}
 			replies = append(replies, b)
-			uncovered = slices.DeleteFunc(uncovered, func(g state.GroupID) bool { return served.Unknown() || slices.Contains(served.Groups, g) })
+			uncovered = slices.DeleteFunc(uncovered, func(g state.GroupID) bool { return slices.Contains(served.Groups, g) })
 			return nil
 		})
 		if len(uncovered) > 0 {

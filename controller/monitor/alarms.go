@@ -221,9 +221,6 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 			say(alarm.WorkerRefused, node+"/"+id, node, "worker %s of node %s: %s", id, node, why)
 		}
 	}
-	for node, why := range mon.addressTroubles(now) {
-		say(alarm.AddressFailed, node, node, "node %s cannot serve a service address: %s", node, why)
-	}
 	if !led {
 		out = append(out, silentAlarms(mon.cfg.Controller.State(), seen.Reports)...)
 	}

@@ -106,7 +106,7 @@ func (mon *Monitor) Fitness(seen hub.Picture) map[string]fitness.Report {
 		}
 	}
 	for node, load := range seen.Reports {
-		all[node] = fitness.Merge(all[node], load.Fitness, oldDiskReport(node, load))
+		all[node] = fitness.Merge(all[node], load.Fitness)
 	}
 	return all
 }

@@ -78,7 +78,6 @@ type Monitor struct {
 
 	cfg       Config
 	alarms    *alarms
-	troubles  troubles
 	fronts    frontReports
 	exits     exits
 	links     []*serviceLink
@@ -123,9 +122,6 @@ func New(cfg Config) *Monitor {
 		mon.Raise(alarm.ChildCrashed.Alarm(m.Child, from.Node, fmt.Sprintf("%s process of node %s exited (%s) at %s, restart %d",
 			m.Child, from.Node, m.Reason, m.At.UTC().Format(time.DateTime), m.Restarts)), time.Now())
 	})
-	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Trouble, func(from hub.Peer, m rpc.TroubleMsg) {
-		mon.troubles.note(from.Node, m, time.Now())
-	})
 	hub.Subscribe(cfg.Hub, hub.FrontProcess, rpc.Alarms, func(from hub.Peer, m rpc.AlarmsMsg) {
 		if m.Fitness != nil {
 			mon.fronts.set(from.Node, *m.Fitness, time.Now())
@@ -166,7 +162,6 @@ func (mon *Monitor) Run(ctx context.Context) {
 // publish evaluates the alarms and sends them to the other fronts and to the
 // operator's targets.
 func (mon *Monitor) publish(now time.Time) {
-	mon.tellTrouble()
 	own := mon.ownAddressAlarms()
 	mon.addressAlarms.set(mon.cfg.Node, own, now)
 	mon.observe(mon.cfg.Controller.State(), now)

@@ -135,7 +135,7 @@ func (t *timeline) forget(st *state.State, led bool, now time.Time) {
 	t.past.Held = slices.DeleteFunc(t.past.Held, func(s incident.Span) bool {
 		_, member := st.Node(s.Subject)
 		holder := t.nodes[st.Holder(s.Subject)]
-		// A holder that tells nothing, as a front of 0.2.0, would seem to be an outage.
+		// A holder that has told nothing yet would seem to be an outage.
 		return led && (!member || s.Node != t.front.Node && holder != nil && holder.Up && !holder.Reports)
 	})
 }

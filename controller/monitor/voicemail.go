@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/fitness"
 	"bellwether/controller/hub"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
@@ -56,7 +57,7 @@ func (v *voicemailStorage) alarms(st *state.State, seen hub.Picture, now time.Ti
 	switch {
 	case u.Full():
 		say(alarm.VoicemailFull, "the voicemail storage is full (%s): callers cannot leave messages", use)
-	case u.NearlyFull() && (!u.ByDisk || seen.Reports[active].DiskLow == ""):
+	case u.NearlyFull() && (!u.ByDisk || !lacksSpace(seen.Reports[active].Fitness)):
 		say(alarm.VoicemailLow, "the voicemail storage is nearly full (%s)", use)
 	}
 	if why := oneCopy(st, g, u); why != "" {
@@ -108,4 +109,10 @@ func collectStorage(s sink, u api.VoicemailStorage) {
 	for label, n := range map[string]int{"stored": u.Files, "uncopied": u.Uncopied, "missing": u.Missing, "lost": u.Lost} {
 		s.gauge(descAudioFiles, float64(n), label)
 	}
+}
+
+// lacksSpace reports whether a node has an alarm of its own for the space on its disk.
+func lacksSpace(r fitness.Report) bool {
+	code := r.Worst(fitness.Disk).Code
+	return code == alarm.DiskLow.Code || code == alarm.DiskFull.Code
 }

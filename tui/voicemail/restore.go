@@ -23,14 +23,7 @@ func Restore(ctx context.Context, source api.VoicemailSource, mailbox, to string
 	if id == "" || !exists(aside) {
 		return aside, api.Errorf(api.NotFound, "%.80q is no mailbox that is set aside", mailbox).Advise("take its name from 'bellwether voicemail list'")
 	}
-	box, err := source.SetMailbox(ctx, cmp.Or(to, number), api.MailboxChange{Restore: aside.User})
-	if err != nil {
-		return box, err
-	}
-	if aside, err = source.Mailbox(ctx, aside.User); err == nil && exists(aside) { // a worker of version 0.2.0 ignores Restore
-		err = api.Errorf(api.Conflict, "the messages have not moved").Advise("finish the upgrade, then try again")
-	}
-	return box, err
+	return source.SetMailbox(ctx, cmp.Or(to, number), api.MailboxChange{Restore: aside.User})
 }
 
 func restoreForm(source api.VoicemailSource, mailbox string) view.Open {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/controller/fitness"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
 )
@@ -22,13 +23,14 @@ func TestAlarmsFollowFromHowThingsAre(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := start(t, Options{})
 		w, _ := n.serving()
-		w.tell(rpc.Load, rpc.LoadMsg{StoreError: "no space left", Refused: map[string]string{"x1": "worker x1 exists on node n9"}})
+		failed := fitness.Report{Findings: []fitness.Finding{{Part: fitness.Disk, Level: fitness.Degraded, Code: "store_failed", Text: "no space left"}}}
+		w.tell(rpc.Load, rpc.LoadMsg{Fitness: failed, Refused: map[string]string{"x1": "worker x1 exists on node n9"}})
 		st := n.status("two things are wrong", func(st api.Status) bool { return len(st.Alarms) == 2 })
 		if got := codes(st.Alarms); got != "store_failed:n1 worker_refused:n1/x1" {
 			t.Errorf("alarms %s", got)
 		}
 		first := st.Alarms[0].Since
-		w.tell(rpc.Load, rpc.LoadMsg{StoreError: "no space left"})
+		w.tell(rpc.Load, rpc.LoadMsg{Fitness: failed})
 		st = n.status("one thing is wrong", func(st api.Status) bool { return len(st.Alarms) == 1 })
 		if !st.Alarms[0].Since.Equal(first) {
 			t.Errorf("the alarm began at %v and now says %v", first, st.Alarms[0].Since)
@@ -77,7 +79,7 @@ func TestLostRegistrationsAreTold(t *testing.T) {
 	})
 }
 
-func TestAddressesAndCallRecordsThatFailAreTold(t *testing.T) {
+func TestCallRecordsThatFailAreTold(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := start(t, Options{})
 		w, _ := n.serving()
@@ -97,22 +99,6 @@ func TestAddressesAndCallRecordsThatFailAreTold(t *testing.T) {
 		})
 		w.tell(rpc.Load, rpc.LoadMsg{})
 		n.status("nothing is wrong", func(st api.Status) bool { return len(st.Alarms) == 0 })
-		far := n.over(n.remote("n2", 2))
-		far.tell(rpc.Hello, rpc.HelloMsg{Node: "n2", Front: true})
-		tick := time.NewTicker(time.Second)
-		defer tick.Stop()
-		for i := 0; ; i++ {
-			far.tell(rpc.Trouble, rpc.TroubleMsg{Address: "address in use"})
-			st, err := n.admin.Status(t.Context())
-			if err == nil && codes(st.Alarms) == "address_failed:n2" && strings.Contains(st.Alarms[0].Text, "address in use") {
-				break
-			}
-			if i > 20 {
-				t.Fatalf("another node's address trouble is not told: %s, %v", codes(st.Alarms), err)
-			}
-			<-tick.C
-		}
-		n.status("when it is said no more it is over", func(st api.Status) bool { return len(st.Alarms) == 0 })
 	})
 }
 

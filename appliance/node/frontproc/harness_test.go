@@ -372,6 +372,14 @@ func (w *worker) Notify(_ *link.Conn, method string, payload []byte) {
 
 func (w *worker) Call(*link.Conn, string, []byte) ([]byte, error) { panic("not used") }
 
+// everyGroup has a worker answer for whichever groups a test has.
+var everyGroup = func() (s rpc.Served) {
+	for g := range state.GroupID(64) {
+		s.Groups = append(s.Groups, g)
+	}
+	return s
+}()
+
 func (w *worker) CallContext(ctx context.Context, _ *link.Conn, method string, payload []byte) ([]byte, error) {
 	w.mu.Lock()
 	answer := w.answer
@@ -380,9 +388,9 @@ func (w *worker) CallContext(ctx context.Context, _ *link.Conn, method string, p
 	case answer != nil:
 		return answer(ctx, method, payload)
 	case method == rpc.User:
-		return rpc.Encode(rpc.UserReply{}), nil
+		return rpc.Encode(rpc.UserReply{Served: everyGroup}), nil
 	case method == rpc.Calls:
-		return rpc.Encode(rpc.CallsReply{}), nil
+		return rpc.Encode(rpc.CallsReply{Served: everyGroup}), nil
 	}
 	return nil, nil
 }

@@ -329,6 +329,7 @@ func TestUsersAndCalls(t *testing.T) {
 }
 
 func reply(user rpc.UserReply, calls rpc.CallsReply) func(context.Context, string, []byte) ([]byte, error) {
+	user.Served, calls.Served = everyGroup, everyGroup
 	return func(_ context.Context, method string, _ []byte) ([]byte, error) {
 		switch method {
 		case rpc.User:

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"bellwether/appliance/config"
-	"bellwether/controller/link/rpc"
 	"bellwether/cscf/report/cdr"
 )
 
@@ -36,15 +35,11 @@ func chargesBench(t *testing.T) *Process {
 
 func (p *Process) listed(t *testing.T) (ids []string) {
 	t.Helper()
-	b, err := p.callRecords(rpc.Encode(cdr.Query{}))
+	records, _, err := cdr.List(p.cdrDir(), cdr.Query{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var r rpc.CDRsReply
-	if err := rpc.Decode(b, &r); err != nil {
-		t.Fatal(err)
-	}
-	for _, rec := range r.Records {
+	for _, rec := range records {
 		ids = append(ids, rec.ID)
 	}
 	slices.Sort(ids)

@@ -502,8 +502,6 @@ func (p *Process) CallContext(ctx context.Context, c *link.Conn, method string, 
 		return p.respond(ctx, m)
 	case rpc.Node:
 		return p.answerNode(ctx, payload)
-	case rpc.CDRs:
-		return p.callRecords(payload)
 	case rpc.Failures:
 		return p.findFailures(payload)
 	case rpc.Trace:

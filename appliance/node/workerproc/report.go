@@ -66,7 +66,6 @@ func (p *Process) report(ctx context.Context) {
 			}
 		}
 		m.Memory, m.Fitness = rpc.Memory(), p.fitness.Report()
-		describeDisk(&m)
 		m.StoreLoss = storeLoss(p.store.Loss(), now)
 		m.CDRError, m.CDRLost = p.charges.trouble()
 		m.Pairs, m.Leased = p.pairLoads(), p.lease.Valid(p.clock())

@@ -139,13 +139,13 @@ func TestAClusterWithAnOldNodeIsRefused(t *testing.T) {
 	}{
 		{"an old node answers", 0, []api.Node{up, up, up}, true},
 		{"an old node answers while another is down", 0, []api.Node{up, up, down}, true},
-		{"a node answers beside an old one", 3, []api.Node{up, up, up}, true},
-		{"the schema may wait for a node that is down", 3, []api.Node{up, up, down}, false},
+		{"all nodes run the release before the last", 4, []api.Node{up, up, up}, true},
+		{"the schema may wait for a node that is down", 4, []api.Node{up, up, down}, false},
 		{"a single node has no peer", 0, []api.Node{up}, false},
-		{"all nodes run the last release", 4, []api.Node{up, up, up}, false},
+		{"all nodes run the last release", 5, []api.Node{up, up, up}, false},
 	} {
 		err := CheckVersions(api.Status{Quorum: true, Schema: tt.schema, Nodes: tt.nodes})
-		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "by way of 0.2.0") {
+		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "by way of 0.3.0") {
 			t.Errorf("%s: got %v, want a refusal: %t", tt.name, err, tt.refused)
 		}
 	}

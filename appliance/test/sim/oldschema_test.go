@@ -110,7 +110,7 @@ func startBesideOldNode(t *testing.T, schema int) (c *cluster, third *node) {
 	c.awaitService(schema)
 	c.await("the old node is refused", func() error {
 		st, err := c.all[0].status()
-		if !slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return strings.Contains(a.Text, "by way of 0.2.0") }) {
+		if !slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return strings.Contains(a.Text, "by way of 0.3.0") }) {
 			err = errors.Join(err, fmt.Errorf("the alarms are %v", st.Alarms))
 		}
 		return err

@@ -99,7 +99,7 @@ func TestARefusedNewcomerKeepsItsToken(t *testing.T) {
 		refused(t, err, olderVersion, "older release")
 	}
 	_, err = Join(t.Context(), parsed, Machine{Node: "n4", Role: pki.Controller, Applicant: &Applicant{Version: consensus.MinPeerVersion - 1}})
-	refused(t, err, olderVersion, "by way of 0.2.0")
+	refused(t, err, olderVersion, "by way of 0.3.0")
 	cfg := configOf(t, 4)
 	must(t, joinNode(t, cfg, token))
 	if m, err := identity.Members(cfg); err != nil || m.Revision != 1 || len(m.Members) != 4 || !identity.Begun(cfg.Node.DataDir) {

@@ -2,13 +2,8 @@ package userdetails_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -175,28 +170,5 @@ func TestAClientAndTheStateAcceptTheSameNames(t *testing.T) {
 		if client, stored := api.CheckName(name), state.CheckUserName(name); (client == nil) != (stored == nil) {
 			t.Errorf("%q: %v, but %v", name, client, stored)
 		}
-	}
-}
-
-func TestANodeOfTheLastReleaseDropsNothingInSilence(t *testing.T) {
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		var reply any = api.MergeLine{Result: &api.MergeResult{}}
-		if text := string(body); strings.Contains(text, `"name"`) || strings.Contains(text, `"details"`) || strings.Contains(text, `"intent"`) {
-			w.WriteHeader(http.StatusBadRequest)
-			reply = api.Errorf(api.Invalid, `the request is malformed: json: unknown field "name"`)
-		}
-		_ = json.NewEncoder(w).Encode(reply)
-	}))
-	defer old.Close()
-	c := api.Over("old", func(context.Context) (net.Conn, error) { return net.Dial("tcp", old.Listener.Addr().String()) })
-	defer c.Close()
-	if w := must(c.MergeSubscribers(t.Context(), people(), false, nil)).Warnings; len(w) != 1 || w[0].Cause != "upgrade_pending" {
-		t.Errorf("the warnings of an import are %v", w)
-	}
-	u := people()[2]
-	u.Intent = api.AddUser
-	if _, err := c.MergeUser(t.Context(), u, false); !strings.Contains(fmt.Sprint(err), "earlier version") {
-		t.Errorf("a new user: got %v", err)
 	}
 }

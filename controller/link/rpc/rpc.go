@@ -30,7 +30,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/diameter"
 	"bellwether/cscf/eventrouter"
-	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/report/storage"
 	"bellwether/cscf/report/trace"
 	"bellwether/cscf/sipmsg"
@@ -66,7 +65,6 @@ const (
 
 	User  = "user"  // front to worker, call: UserMsg, UserReply
 	Calls = "calls" // front to worker, call: CallsMsg or empty, CallsReply
-	CDRs  = "cdrs"  // front to worker, call: cdr.Query, CDRsReply
 	Trace = "trace" // front to worker, call: trace.Query, TraceReply
 	Await = "await" // front to worker, call: AwaitMsg, empty answer when the index is there
 	Yield = "yield" // front to worker, call: YieldMsg, YieldReply
@@ -88,8 +86,7 @@ const (
 
 	CallSetups = "call-setups" // front to front, call: the name of a node, the number of call setups at its service addresses
 
-	Trouble = "trouble" // front to front, notification: TroubleMsg
-	Alarms  = "alarms"  // front to front, notification: AlarmsMsg
+	Alarms = "alarms" // front to front, notification: AlarmsMsg
 
 	ChildExit = "child-exit" // supervisor to front, call: ChildExitMsg, empty answer; front to front, notification
 	Leave     = "leave"      // supervisor to front, call: both empty; the node is about to stop, and the answer says that it may
@@ -292,16 +289,15 @@ type GroupLoad struct {
 // Defect is the cause, in LoadMsg.Dropped, of what a defect of the program broke.
 const Defect = "defect"
 
-// LoadMsg is sent every second by each worker process to each front.
+// LoadMsg is sent every second by each worker process to each front. Version 0.3.0 also sends the keys 3, 31 and 32.
 type LoadMsg struct {
 	Groups []GroupLoad `cbor:"1,keyasint"`
 	CPU    float64     `cbor:"2,keyasint"` // cores in use by the process over the last second
 
-	StoreError string            `cbor:"3,keyasint"` // why the journal failed; empty while it works
-	Dropped    map[string]uint64 `cbor:"4,keyasint"` // messages dropped by the process since its start, by cause
-	Executors  int               `cbor:"5,keyasint"` // of the event router, now
-	Queued     int               `cbor:"6,keyasint"` // events that wait in it
-	Delay      time.Duration     `cbor:"7,keyasint"` // how long they do
+	Dropped   map[string]uint64 `cbor:"4,keyasint"` // messages dropped by the process since its start, by cause
+	Executors int               `cbor:"5,keyasint"` // of the event router, now
+	Queued    int               `cbor:"6,keyasint"` // events that wait in it
+	Delay     time.Duration     `cbor:"7,keyasint"` // how long they do
 
 	Refused map[string]string `cbor:"8,keyasint"` // workers of this node that the cluster does not take, by id, and why
 
@@ -313,9 +309,6 @@ type LoadMsg struct {
 
 	AMR         bool                                `cbor:"57,keyasint,omitempty"` // the node has the AMR program
 	AMRFailures struct{ Start, Crash, Hang uint64 } `cbor:"58,keyasint,omitzero"`  // see amr.Failures
-
-	DiskLow  string `cbor:"31,keyasint,omitempty"` // what is left on the journal's disk, if that is little
-	DiskFull string `cbor:"32,keyasint,omitempty"` // the same, while the journal is not written there
 
 	CDRError string `cbor:"11,keyasint,omitempty"` // why call records cannot be written; empty while they can
 	CDRLost  uint64 `cbor:"12,keyasint,omitempty"` // call records lost for want of room, since the start
@@ -442,13 +435,6 @@ type Call struct {
 	AnsweredBy string `cbor:"12,keyasint,omitempty"`
 }
 
-// CDRsReply is a page of the call records in the files of the worker process's
-// node. cdr.Merge makes one page of those of all nodes.
-type CDRsReply struct {
-	Records []cdr.Record `cbor:"1,keyasint"` // the newest first
-	More    bool         `cbor:"2,keyasint"` // there are further ones
-}
-
 // TraceReply are the SIP messages that a worker process still holds of a call or a
 // user, the newest of them. trace.Merge puts those of all processes into order.
 type TraceReply struct {
@@ -478,12 +464,6 @@ type ChildExitMsg struct {
 	PID      int       `cbor:"5,keyasint,omitempty"` // as a worker process says in its HelloMsg; 0: not known
 }
 
-// TroubleMsg is what a node cannot do and nobody else sees. It is said each
-// second while it is so.
-type TroubleMsg struct {
-	Address string `cbor:"1,keyasint"` // why a service address cannot be served
-}
-
 // FitnessMsg is what a front has measured of its node. It is said each second.
 type FitnessMsg struct {
 	Report fitness.Report    `cbor:"1,keyasint,omitzero"`
@@ -508,8 +488,8 @@ type AlarmsMsg struct {
 	Alarms []KnownAlarm `cbor:"1,keyasint"`
 	// Addresses are the alarms of the sender's own address probes, address hook and disk.
 	Addresses []KnownAlarm `cbor:"2,keyasint,omitempty"`
-	Fitness   *FitnessMsg  `cbor:"3,keyasint,omitempty"` // nil from 0.2.0
-	Spans     *SpansMsg    `cbor:"4,keyasint,omitempty"` // nil from 0.2.0
+	Fitness   *FitnessMsg  `cbor:"3,keyasint,omitempty"`
+	Spans     *SpansMsg    `cbor:"4,keyasint,omitempty"`
 }
 
 // KnownAlarm is an alarm that a front shows.

@@ -11,7 +11,6 @@ import (
 
 	"bellwether/controller/link"
 	"bellwether/controller/state"
-	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -35,7 +34,7 @@ var messages = []any{
 		Local: netip.MustParseAddrPort("127.0.0.1:5060"), Remote: netip.MustParseAddrPort("[2001:db8::1]:5070"),
 	}, Group: 4, Until: 1700000000000},
 	LoadMsg{
-		Groups: []GroupLoad{{Group: 1, Load: 2.5, Users: 3, Calls: 4, InFlight: 5, Messages: 6, Started: 7, Registered: 8, Failed: 9}}, CPU: 0.5, StoreError: "full",
+		Groups: []GroupLoad{{Group: 1, Load: 2.5, Users: 3, Calls: 4, InFlight: 5, Messages: 6, Started: 7, Registered: 8, Failed: 9}}, CPU: 0.5,
 		Dropped: map[string]uint64{"shed": 1}, Executors: 2, Queued: 3, Delay: time.Second, Refused: map[string]string{"p1": "why"},
 		Pairs:  []PairLoad{{Group: 1, Standby: true, Peer: "n2", State: "synced", Seq: 4, Acked: 3, Heard: time.Second, Since: time.Unix(4, 0).UTC()}},
 		Leased: true, CDRError: "full", CDRLost: 5, Occupancy: 0.5, CallerRuns: 6, Shed: map[string]uint64{"invite": 7},
@@ -51,7 +50,6 @@ var messages = []any{
 	}}, Refused: Refusal{At: time.Unix(2, 0).UTC(), Why: "why"}},
 	CallsReply{Calls: []Call{{CallID: "c", From: "a", To: "b", State: "ringing", Worker: "s1", Started: time.Unix(2, 0).UTC(), Role: "orig", PCSCF: 6}}, Orig: 3, Term: 2, More: true},
 	CallsMsg{Match: "a", State: "ringing", Groups: []uint32{1}, Down: true, After: CallAt{Began: 5, CallID: "c", Text: "t"}, Limit: 6, CallIDs: []string{"d"}, By: ByWorker, Names: map[uint32]string{1: "p1"}},
-	CDRsReply{Records: []cdr.Record{{ID: "1", CallID: "c", Start: time.Unix(2, 0).UTC(), Answer: time.Unix(3, 0).UTC(), End: time.Unix(4, 0).UTC(), Workers: []string{"s1"}, Status: 200}}, More: true},
 	AwaitMsg{Index: 5},
 	AlarmsMsg{Alarms: []KnownAlarm{{Code: "a:b", Node: "n1", Text: "x", Since: time.Unix(3, 0).UTC(), Last: time.Unix(4, 0).UTC()}, {Code: "c"}}},
 	ChildExitMsg{Child: "front", Reason: "signal", Restarts: 2, At: time.Unix(3, 0).UTC(), PID: 8},

@@ -6,8 +6,8 @@ import (
 	"bellwether/controller/state"
 )
 
-// initialNightRight is that of new hours. While the cluster has a controller of 0.2.0, they are
-// stored as that version stores them.
+// initialNightRight is that of new hours. A stored state of an earlier schema has no place for it,
+// until all controllers have been up together.
 func (a *Admin) initialNightRight() *state.NightRight {
 	if a.State.Schema() < state.NightRightVersion {
 		return nil
