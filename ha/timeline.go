@@ -23,7 +23,7 @@ type timeline struct {
 	// Counting says that each entry of the group advances Head, so a change needs no entry
 	// for its position. It is false during a resync.
 	Counting bool   `json:"counting,omitempty"`
-	Active   bool   `json:"active,omitempty"` // set by a server of 0.2.0: Durable is Head
+	Active   bool   `json:"active,omitempty"` // stored by a server of 0.2.0: Durable is Head
 	Forks    []fork `json:"forks,omitempty"`  // oldest first
 	// Alone says that writes were acknowledged without a standby that counts as in sync.
 	Alone bool `json:"alone,omitempty"`

@@ -21,7 +21,7 @@ func (p *PN) assertCaller(j *job, m *sipmsg.Message) {
 	case j.caller == "":
 	case !directory.Anonymous(from.URI) && !m.WithholdsIdentity():
 		m.Add(sipmsg.PAssertedIdentity, "<"+j.caller+">")
-	case p.peersHideLeg():
+	default:
 		leg := private.LegOf(m)
 		leg.Withheld = dialplan.UserOf(j.caller)
 		private.SetLeg(m, leg)

@@ -24,7 +24,7 @@ func (p *PN) replaces(j *job, m *sipmsg.Message, user string, byURI func()) bool
 	p.order(j, replace.OfInvite(m, sender), func(f replace.Finding) {
 		gateways := p.gateways(m)
 		switch {
-		case f.Verdict == replace.Unchecked, f.Verdict == replace.Unknown && cameFromCluster(m):
+		case f.Verdict == replace.Unknown && cameFromCluster(m):
 			byURI()
 		case f.Verdict == replace.Unknown && len(gateways) > 0:
 			p.toReplaced(j, m, user, replace.Finding{Kind: replace.Beyond}, gateways[0])

@@ -17,7 +17,7 @@ const farParam = "far"
 
 // shortenRoute is transaction.Target.Fit.
 func (p *PN) shortenRoute(entries []string) []string {
-	if len(entries) < 2 || flowtoken.Read(entries[1]).PN == "" || !p.peersTakeOneToken() {
+	if len(entries) < 2 || flowtoken.Read(entries[1]).PN == "" {
 		return entries
 	}
 	return append([]string{mergeEntries(entries[0], entries[1])}, entries[2:]...)

@@ -71,7 +71,7 @@ func TestAKeeperAtRestComparesTotalsAndStillFindsALostChange(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		lost []chord.Type
-	}{{"new", []chord.Type{chord.MsgCopy}}, {"from version 0.2.0", []chord.Type{chord.MsgCopy, chord.MsgTotal}}} {
+	}{{"new", []chord.Type{chord.MsgCopy}}, {"without an answer to the totals", []chord.Type{chord.MsgCopy, chord.MsgTotal}}} {
 		lose := func(types []chord.Type) {
 			for _, p := range w.Live() {
 				p.Tamper = func(m *chord.Message) {
@@ -100,7 +100,7 @@ func TestAnOrdinaryNodeAtRestHearsOfAJoinWithinARound(t *testing.T) {
 	}
 }
 
-func TestAnAttachmentToVersion020IsRenewedInEachRound(t *testing.T) {
+func TestAnAttachmentThatDoesNotLastIsRenewedInEachRound(t *testing.T) {
 	w := ring(t, 1, 8, 8, 1)
 	w.Live()[0].Tamper = func(m *chord.Message) { m.Lasting = false }
 	ordinary := w.AddOrdinary(w.Live()[0])

@@ -4,7 +4,7 @@ import "slices"
 
 // A periodic pass over a keeper's copies begins with totals. The keeper asks each super node that it
 // knows for the sum of the digests of the keys that this serves and the keeper keeps. If these add
-// up to the sum of its copies, the pass is over. A peer of version 0.2.0 does not answer.
+// up to the sum of its copies, the pass is over.
 
 // totals is the state of that question.
 type totals struct {

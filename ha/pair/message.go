@@ -41,9 +41,9 @@ const (
 	gapFlag     = 1
 	refusedFlag = 2
 
-	checkpointsFlag = 4
-	countingFlag    = 8
-	fetchFlag       = 16
+	_            = 4 // version 0.3.0 sets it
+	countingFlag = 8
+	fetchFlag    = 16
 )
 
 // Limits of one item, in bytes.
@@ -137,9 +137,6 @@ func AppendAck(b []byte, a *Ack) []byte {
 	}
 	if a.Refused {
 		flags |= refusedFlag
-	}
-	if a.Checkpoints {
-		flags |= checkpointsFlag
 	}
 	if a.Counting {
 		flags |= countingFlag
@@ -278,7 +275,7 @@ func (r *reader) ack() Ack {
 	a.Pos, a.Checked = r.u64(), r.u64()
 	flags := r.u8()
 	a.Gap, a.Refused = flags&gapFlag != 0, flags&refusedFlag != 0
-	a.Checkpoints, a.Counting, a.Fetch = flags&checkpointsFlag != 0, flags&countingFlag != 0, flags&fetchFlag != 0
+	a.Counting, a.Fetch = flags&countingFlag != 0, flags&fetchFlag != 0
 	for i := range a.Differ {
 		a.Differ[i] = r.u64()
 	}

@@ -212,9 +212,8 @@ type Ack struct {
 	Gap     bool   // something before what arrived is missing
 	Refused bool   // its store takes no more
 
-	Checkpoints bool // a standby always sets it; without it, a partner of 0.2.0 compares no copies
-	Counting    bool // it has taken one of this stream
-	Fetch       bool // it is the server, and asks for the other copy
+	Counting bool // it has taken one of this stream
+	Fetch    bool // it is the server, and asks for the other copy
 }
 
 // Refusal says that the sender of a Data has been replaced.

@@ -26,14 +26,11 @@ const (
 func (cs *Calls) AskReplace(o replace.Order) (found replace.Finding) {
 	ctx, decided := context.WithCancel(cs.ctx)
 	defer decided()
-	silent := peers.AskAll(ctx, cs.peers, replaceService, o, func(_ chord.Peer, f replace.Finding) {
+	peers.AskAll(ctx, cs.peers, replaceService, o, func(_ chord.Peer, f replace.Finding) {
 		if found = found.Or(f); found.Verdict.Final() {
 			decided()
 		}
 	})
-	if !found.Verdict.Final() && cs.anyLacksReplace(silent) {
-		return replace.Finding{Verdict: replace.Unchecked}
-	}
 	return found
 }
 

@@ -249,9 +249,6 @@ const bulkRoutes = 8
 
 // editsWith returns the edits to store with some changes of a key. editing is held.
 func (dir *Directory) editsWith(key string, changes []chord.Record, shown listing) []chord.Record {
-	if !dir.mergesFields() {
-		return nil
-	}
 	// The records of a new holder have new names, and those of a former one are not read again.
 	succession := slices.ContainsFunc(changes, func(r chord.Record) bool { return isNamed(r.Name, holderName) || isNamed(r.Name, formerName) })
 	stored := dir.peers.Ring.Copy(key).Records
@@ -259,11 +256,7 @@ func (dir *Directory) editsWith(key string, changes []chord.Record, shown listin
 		h := holdersOf(stored)
 		changes = slices.DeleteFunc(slices.Clone(changes), func(r chord.Record) bool { return r.Value == nil && h.isLeftover(r.Name) })
 	}
-	records := editsFor(key, stored, changes, cmp.Or(shown, dir.listed(key)), dir.writer(), time.Now(), func(kind *recordKind) bool {
+	return editsFor(key, stored, changes, cmp.Or(shown, dir.listed(key)), dir.writer(), time.Now(), func(kind *recordKind) bool {
 		return succession || kind == routeKind && len(changes) > bulkRoutes && dir.ReachesAll()
 	})
-	if len(records) > 0 {
-		dir.plan.holders.Store(true)
-	}
-	return records
 }

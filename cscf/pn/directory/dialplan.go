@@ -43,9 +43,8 @@ type storedTrunk struct {
 
 // plan is what a PN has applied to its state.
 type plan struct {
-	sites   atomic.Pointer[dialplan.Sites]
-	holders atomic.Bool // the ring has had a Since other than 0, or edits
-	domain  string
+	sites  atomic.Pointer[dialplan.Sites]
+	domain string
 
 	mu        sync.Mutex                   // for a change of the state
 	applied   map[string]map[string][]byte // the values by key and name
@@ -102,9 +101,6 @@ func (dir *Directory) refreshPlan(keys ...string) {
 		before, now := dir.plan.applied[key], map[string][]byte{}
 		for _, r := range dir.Shared(key) {
 			now[r.Name] = r.Value
-		}
-		if slices.ContainsFunc(dir.peers.Ring.Copy(key).Records, isEdit) {
-			dir.plan.holders.Store(true)
 		}
 		changed := maps.Clone(now) // nil for a record that is gone
 		for name, value := range before {

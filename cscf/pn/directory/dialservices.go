@@ -71,10 +71,7 @@ func (dir *Directory) storeMMTel(ctx context.Context, u, base *state.MMTel) erro
 		return nil
 	}
 	since := dir.listingNow(ctx, u.IMPI).Since
-	if err := dir.storeEdit(ctx, mmtelKey(u.IMPI), since, state.DialPlanChange{PutMMTel: u, BaseMMTel: base}); err != nil || since != 0 {
-		return err
-	}
-	return dir.keepLaterServices(ctx, u)
+	return dir.storeEdit(ctx, mmtelKey(u.IMPI), since, state.DialPlanChange{PutMMTel: u, BaseMMTel: base})
 }
 
 func (dir *Directory) storeExtension(ctx context.Context, e, base *state.Extension) error {
@@ -88,10 +85,7 @@ func (dir *Directory) storeExtension(ctx context.Context, e, base *state.Extensi
 	dir.plan.mu.Lock()
 	since := dir.plan.extensionHolder(e.Number, l)
 	dir.plan.mu.Unlock()
-	if err := dir.storeEdit(ctx, extensionKey(e.Number), since, state.DialPlanChange{PutExtension: e, BaseExtension: base}); err != nil || since != 0 {
-		return err
-	}
-	return dir.keepNightRight(ctx, e)
+	return dir.storeEdit(ctx, extensionKey(e.Number), since, state.DialPlanChange{PutExtension: e, BaseExtension: base})
 }
 
 func (dir *Directory) storeEdit(ctx context.Context, key string, since uint64, edit state.DialPlanChange) error {

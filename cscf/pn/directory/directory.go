@@ -77,7 +77,7 @@ func New(ctx context.Context, ring *peers.Peers, cfg Config) *Directory {
 // Configure sets the callbacks by which the overlay tells of records, and asks about them.
 func (dir *Directory) Configure(ring *overlay.Config) {
 	ring.IsUser = func(_, name string) bool { return IsPassword(name) }
-	ring.RefusesEarlier, ring.Changed = dir.plan.holders.Load, dir.copies.add
+	ring.Changed = dir.copies.add
 }
 
 // Load applies this PN's copies when it begins to enter the ring, and follows their changes.

@@ -15,7 +15,7 @@ import (
 	"bellwether/media/mediaserver/voicemail"
 )
 
-// markInternalTargets adds the marks that a PN of version 0.2.0 has left out of the ring's records.
+// markInternalTargets adds the marks that the ring's records lack, as those do that version 0.2.0 has stored.
 // It waits for the end of a partition, since its edit could replace one of the other side.
 func (dir *Directory) markInternalTargets() {
 	if !dir.peers.Ring.Complete() {

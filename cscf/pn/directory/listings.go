@@ -141,9 +141,6 @@ func (dir *Directory) applyDirectory(changed map[string][]byte) error {
 	var cmds []state.Command
 	for impi := range changed {
 		l := dir.plan.listing(impi)
-		if l.Since != 0 {
-			dir.plan.holders.Store(true)
-		}
 		delete(dir.plan.userSites, impi)
 		if l.Site != "" {
 			dir.plan.userSites[impi] = l.Site

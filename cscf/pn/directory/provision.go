@@ -232,8 +232,5 @@ func (dir *Directory) copyPassword(ctx context.Context, user string, password []
 	if same {
 		return dir.Put(ctx, user, append(changes, nameRecord(a.Since, name))...)
 	}
-	if !dir.hasHolders(ctx) {
-		owner.Since = 0
-	}
 	return dir.succeed(ctx, user, succession{Next: &owner.Since}, append(changes, nameRecord(owner.Since, name))...)
 }

@@ -158,7 +158,6 @@ func (dir *Directory) keepShared() {
 			}
 		}
 		fetches.Go(func() error { return dir.listSelf(dir.ctx) })
-		fetches.Go(func() error { dir.hasHolders(dir.ctx); return nil }) // before a partition hides some PNs
 		pause := AuditInterval
 		if err := fetches.Wait(); err != nil {
 			pause = KeepRetry
@@ -168,7 +167,6 @@ func (dir *Directory) keepShared() {
 			return
 		case <-dir.copies.listed:
 		case <-time.After(pause):
-			dir.unlistReturned()
 		}
 	}
 }

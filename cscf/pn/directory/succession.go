@@ -48,9 +48,6 @@ func (dir *Directory) succeed(ctx context.Context, aor string, s succession, rec
 	if s.Next == nil {
 		dir.markInternalTargets() // while they still name this holder
 	}
-	if !dir.hasHolders(ctx) {
-		return dir.succeedAsEarlier(ctx, aor, s, records)
-	}
 	if s.Next != nil && *s.Next == 0 {
 		if err := dir.vacate(ctx, aor); err != nil {
 			return err

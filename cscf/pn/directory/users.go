@@ -95,9 +95,7 @@ func (dir *Directory) SetPassword(ctx context.Context, name, password string) (a
 func (dir *Directory) PutSubscriber(ctx context.Context, old User, password Password, name string) error {
 	if old.Password == nil {
 		u := User{AOR: old.AOR, Password: password, Name: name, Site: siteReference(dir.Sites(), string(dir.self))}
-		if dir.hasHolders(ctx) {
-			u.Since = 1 + rand.Uint64N(vacant-1)
-		}
+		u.Since = 1 + rand.Uint64N(vacant-1)
 		return dir.AddHolder(ctx, u)
 	}
 	var changes []kv.Record

@@ -26,9 +26,9 @@ const (
 	ForgetOp // Peer
 	LeaveOp  // with Force
 	PromoteOp
-	GetOp        // Key, at its owner
-	PutOp        // Records of Key, at its owner; with a name or a site, Body is the sender's listing of the user
-	_            // version 0.2.0 sends it, and ignores the reply
+	GetOp // Key, at its owner
+	PutOp // Records of Key, at its owner; with a name or a site, Body is the sender's listing of the user
+	_
 	TotalOp      // of the checksums of the cluster's users
 	ChecksumsOp  // of a page of the users with a record Name, after Key
 	ChargeOp     // Calls, at a PN of the cluster
@@ -52,7 +52,6 @@ type Query struct {
 	Calls   [][]byte    `cbor:"7,keyasint,omitempty"` // as cdr.Record.Encode writes them
 	Name    string      `cbor:"8,keyasint,omitzero"`
 
-	// Version 0.2.0 sends a boolean with the key 20.
 	Audio []byte `cbor:"23,keyasint,omitempty"`
 	Body  []byte `cbor:"24,keyasint,omitempty"`
 	Since uint64 `cbor:"25,keyasint,omitzero"` // of the holder whose record a mergeOp changes

@@ -7,8 +7,7 @@ import (
 )
 
 // A heartbeat answers frames and probes, and a link is probed quickly only while something waits
-// on it. A peer of version 0.2.0 answers neither: it sends a heartbeat at each tick, and needs as
-// many. Overlay.mu is held in this file, but for Watch.
+// on it. Overlay.mu is held in this file, but for Watch.
 const (
 	// A link that has been silent for restInterval is probed, which also keeps the mappings of NATs.
 	// Nothing waits for the answer, so the timeout begins only after restTimeout.
@@ -18,8 +17,6 @@ const (
 	answerSpacing = chord.TickInterval / 2
 	// WatchTime is how long a call of Watch lasts.
 	WatchTime = time.Second
-	// forwardedBeatTicks is the period of heartbeats on a forwarded link to version 0.2.0.
-	forwardedBeatTicks = 4
 )
 
 // heartbeat is sent by both ends of a link. Its CBOR keys are on the wire.
@@ -65,13 +62,7 @@ func (p pulse) due() beat {
 
 // beatDue returns what a link has to send at a tick. With a spare link the session is watched,
 // since the choice between them needs to know which one works.
-func (s *session) beatDue(now time.Time, l *link, ticks int) beat {
-	if !l.meter.answers {
-		if l.via == "" || ticks%forwardedBeatTicks == 0 {
-			return plainBeat
-		}
-		return noBeat
-	}
+func (s *session) beatDue(now time.Time, l *link) beat {
 	heard, rtt, _ := l.meter.state()
 	return pulse{
 		watched:        now.Before(s.watched) || len(s.links) > 1,
@@ -108,7 +99,7 @@ func (l *link) takeBeat(now time.Time, received uint64) *heartbeat {
 // answer follows a frame or a probe.
 func (l *link) answer(now time.Time) {
 	l.owed = true
-	if l.meter.answers && now.Sub(l.beaten) >= answerSpacing {
+	if now.Sub(l.beaten) >= answerSpacing {
 		l.sendBeat(now, plainBeat)
 	}
 }
@@ -141,9 +132,7 @@ func (o *Overlay) probeAll(now time.Time, b beat, except *session) {
 
 func (s *session) probe(now time.Time, b beat) {
 	for _, l := range s.links {
-		if l.meter.answers {
-			l.sendBeat(now, b)
-		}
+		l.sendBeat(now, b)
 	}
 }
 

@@ -50,7 +50,6 @@ func newLink(c connection) *link {
 		conn: c.Conn, via: tunnelOf(c).via, seen: c.remote.Seen,
 		opened: time.Now(), wake: make(chan struct{}, 1), due: plainBeat,
 	}
-	l.meter.answers = c.remote.Revision > 0
 	l.meter.start(c.Conn, c.rtt, l.via != "")
 	return l
 }

@@ -41,7 +41,7 @@ func TestALinkOutlivesTheConnectionBeforeIt(t *testing.T) {
 		defer wg.Wait()
 		wg.Go(func() { _ = to.serveInbound(t.Context(), func() {}, lingering{server}) })
 		probe := tls.Client(client, from.tlsConfig())
-		must(t, writeFrame(probe, hello{Self: from.name[:len(from.name)-1], Clock: time.Now().Unix(), Instance: 1}))
+		must(t, writeFrame(probe, hello{Self: from.name[:len(from.name)-1], Clock: time.Now().Unix(), Instance: 1, Revision: revision}))
 		must(t, readFrame(probe, new(hello)))
 		must(t, client.Close())
 

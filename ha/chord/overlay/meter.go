@@ -31,7 +31,6 @@ func silenceTimeout(rtt, gap time.Duration) time.Duration {
 type meter struct {
 	conn      net.Conn
 	forwarded bool
-	answers   bool   // the other end sends heartbeats as answers, and not at each tick
 	onLate    func() // if not nil, is called by Read after the first half
 
 	mu      sync.Mutex
@@ -53,9 +52,8 @@ func (m *meter) sample(rtt time.Duration) {
 	defer m.mu.Unlock()
 	m.lastRTT = min(max(rtt, 0), maxRTT)
 	m.rtt = min(m.lastRTT, m.rtt+(m.lastRTT-m.rtt)/8)
-	if m.answers { // its delay would have been a gap between the heartbeats of two ticks
-		m.gap = max(m.gap, m.lastRTT-m.rtt+chord.TickInterval)
-	}
+	// Its delay counts as a gap between the heartbeats of two ticks.
+	m.gap = max(m.gap, m.lastRTT-m.rtt+chord.TickInterval)
 }
 
 func (m *meter) state() (heard time.Time, rtt, timeout time.Duration) {
@@ -124,7 +122,7 @@ func (m *meter) hear(now time.Time) {
 		m.gap = max(m.gap, now.Sub(m.since))
 	}
 	m.heard, m.since = now, now
-	if m.answers && !m.forwarded {
+	if !m.forwarded {
 		m.since = time.Time{}
 	}
 }

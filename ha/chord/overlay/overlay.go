@@ -65,8 +65,6 @@ type Config struct {
 	// IsUser reports whether a record, unless deleted or expired, makes its key count as a
 	// user; nil: every record does. It is called with a lock held.
 	IsUser func(key, name string) bool
-	// RefusesEarlier, if not nil, reports whether the ring has records that the previous release cannot read.
-	RefusesEarlier func() bool
 	// Receive, if not nil, gets what another peer has given to Send, in order.
 	Receive func(from chord.Peer, payload []byte)
 	// Down, if not nil, hears that messages to a peer may have been lost.

@@ -58,7 +58,7 @@ func TestOnlyAMemberStartsWithoutItsBootstrapPeer(t *testing.T) {
 	const cborNull, cborTrue = "\xf6", "\xf5"
 	for _, c := range []struct {
 		name     string
-		journal  map[string]string // as version 0.2.0 leaves it
+		journal  map[string]string // as version 0.2.0 has stored it
 		ordinary bool
 		want     error
 	}{

@@ -240,7 +240,7 @@ func (o *Overlay) tendLinks(now time.Time, ticks int) {
 	o.watch(now.Add(chord.TickInterval/2), o.node.Awaited()...)
 	for _, s := range o.sessions {
 		for _, l := range s.links {
-			l.sendBeat(now, s.beatDue(now, l, ticks))
+			l.sendBeat(now, s.beatDue(now, l))
 		}
 		if s.current != nil && !s.idle && len(s.queue) == 0 && !o.warmth.peers[s.peer] && now.Sub(cmp.Or(s.used, s.began)) >= idleTimeout {
 			s.enqueue(now, &frame{Idle: true})

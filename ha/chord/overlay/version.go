@@ -8,40 +8,23 @@ import (
 	"bellwether/ha/chord"
 )
 
-// errOldPeer refuses a peer of a release before the previous one.
-var errOldPeer = errors.New("it runs version 0.1.0; upgrade every PN to 0.2.0 first, or stop all PNs and upgrade them together")
+const (
+	// revision rises with each release. Version 0.3.0 has 1, and earlier ones have none.
+	revision = 2
+	// minRevision is that of the oldest release that works together with this one.
+	minRevision = 1
+)
 
-// errEarlierPeer refuses a peer of the previous release; see Config.RefusesEarlier.
-var errEarlierPeer = errors.New("it runs version 0.2.0, which cannot serve the users that were added since all PNs were upgraded; upgrade it")
+// errOldPeer refuses a peer below minRevision.
+var errOldPeer = errors.New("it runs version 0.2.0 or an earlier one; upgrade every PN to 0.3.0 first, or stop all PNs and upgrade them together")
 
-// checkVersion refuses and logs a peer that is too old, whichever end has dialled. Every hello
-// since version 0.2.0 has an Instance.
-func (o *Overlay) checkVersion(remote hello) (err error) {
-	switch {
-	case remote.Instance == 0:
-		err = errOldPeer
-	case remote.Revision < revision && o.cfg.RefusesEarlier != nil && o.cfg.RefusesEarlier():
-		err = errEarlierPeer
-	default:
+// checkVersion refuses and logs a peer that is too old, whichever end has dialled.
+func (o *Overlay) checkVersion(remote hello) error {
+	if remote.Revision >= minRevision {
 		return nil
 	}
 	o.step(func(time.Time) {
-		o.logOnce(slog.LevelError, chord.Fault{Peer: remote.Self, Cause: "a peer of the ring is refused"}, "cause", err)
+		o.logOnce(slog.LevelError, chord.Fault{Peer: remote.Self, Cause: "a peer of the ring is refused"}, "cause", errOldPeer)
 	})
-	return err
-}
-
-// revision rises with each release whose peers understand more. Version 0.2.0 has none.
-const revision = 1
-
-// HasEarlierPeer reports whether a peer with which this one has a session runs an earlier release.
-func (o *Overlay) HasEarlierPeer() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, s := range o.sessions {
-		if s.linked && s.remote.Revision < revision {
-			return true
-		}
-	}
-	return false
+	return errOldPeer
 }

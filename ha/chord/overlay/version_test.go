@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// answerAsOldPeer has a host answer each hello with that of version 0.1.0, until stop is called.
+// answerAsOldPeer has a host answer each hello with that of version 0.2.0, until stop is called.
 func (w *network) answerAsOldPeer(h *host) (stop func()) {
 	cfg := w.config(h, "")
 	go func() {
@@ -18,7 +18,7 @@ func (w *network) answerAsOldPeer(h *host) (stop func()) {
 			}
 			conn := tls.Server(raw, (&Overlay{cfg: cfg}).tlsConfig())
 			if readFrame(conn, new(hello)) == nil {
-				_ = writeFrame(conn, hello{Self: h.name, Joined: true})
+				_ = writeFrame(conn, hello{Self: h.name, Joined: true, Instance: 1})
 			}
 			_ = raw.Close()
 		}
@@ -33,48 +33,15 @@ func TestAnOldPeerGetsNoLink(t *testing.T) {
 			raw, err := w.dial(t.Context(), old, h)
 			must(t, err)
 			conn := tls.Client(raw, (&Overlay{cfg: w.config(old, "")}).tlsConfig())
-			must(t, writeFrame(conn, hello{Self: old.name, Joined: true}))
+			must(t, writeFrame(conn, hello{Self: old.name, Joined: true, Instance: 1}))
 			if readFrame(conn, new(hello)) == nil {
 				t.Error("its hello is answered")
 			}
 			must(t, raw.Close())
 		}
-		if h.log.count("to 0.2.0 first") != 1 || h.log.count(string(old.name)) != 1 {
+		if h.log.count("to 0.3.0 first") != 1 || h.log.count(string(old.name)) != 1 {
 			t.Errorf("the log is\n%s", &h.log.b)
 		}
-	})
-}
-
-func TestAPeerWithoutARevisionIsEarlierWhileItsSessionLasts(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		ring := w.ring(2)
-		if ring[0].HasEarlierPeer() || ring[1].HasEarlierPeer() {
-			t.Error("a peer of this release counts as earlier")
-		}
-		conn := w.link(ring[1], ring[0], 0)
-		if time.Sleep(100 * time.Millisecond); !ring[0].HasEarlierPeer() {
-			t.Error("a peer of 0.2.0 is not noticed")
-		}
-		must(t, conn.NetConn().Close())
-		if time.Sleep(time.Minute); ring[0].HasEarlierPeer() {
-			t.Error("it still counts after it has gone")
-		}
-	})
-}
-
-func TestAnEarlierPeerGetsNoLinkWhileItCannotReadTheRecords(t *testing.T) {
-	inNetwork(t, func(t *testing.T, w *network) {
-		h, old := w.hosts[0], w.hosts[1]
-		w.start(h, "", func(cfg *Config) { cfg.RefusesEarlier = func() bool { return true } })
-		raw, err := w.dial(t.Context(), old, h)
-		must(t, err)
-		conn := tls.Client(raw, (&Overlay{cfg: w.config(old, "")}).tlsConfig())
-		must(t, writeFrame(conn, hello{Self: old.name, Joined: true, Instance: 1}))
-		if readFrame(conn, new(hello)) == nil || h.log.count("it runs version 0.2.0") != 1 {
-			t.Errorf("its hello is answered, or the log lacks the cause:\n%s", &h.log.b)
-		}
-		must(t, raw.Close())
-		w.start(old, string(h.name)) // once it is upgraded
 	})
 }
 
