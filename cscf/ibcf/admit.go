@@ -124,7 +124,7 @@ func (b *IBCF) incoming(r *transaction.Request, c *call) {
 		r.ReplyStateless(482, "", nil)
 		return
 	}
-	c.Number, c.Emergency, c.Attempts, c.Outside = d.Number, d.Emergency, append(d.callbacks, coreAttempts(b.env.State(), d.Steps)...), anonymousAddress
+	c.Number, c.Emergency, c.Attempts, c.Outside = d.Number, d.Emergency, append(d.callbacks, coreAttempts(d.Steps)...), anonymousAddress
 	c.Callback = len(d.callbacks) > 0
 	if user := callingUser(m); !anonymous(m) && user != "" {
 		c.Outside = nameAddr(firstAddress(m, sipmsg.From).Display, b.outsideURI(d.Caller, user, domainOf(t)))

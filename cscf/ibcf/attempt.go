@@ -46,10 +46,10 @@ func attemptOf(s dialplan.Step) attempt {
 
 // coreAttempts are those of an incoming call. Steps to users and mailboxes that follow each other
 // are one attempt, over which the core hunts.
-func coreAttempts(st *state.State, steps []dialplan.Step) (all []attempt) {
+func coreAttempts(steps []dialplan.Step) (all []attempt) {
 	for len(steps) > 0 && len(all) < maxAttempts {
 		s, n := steps[0], hunted(steps)
-		if (n > 1 || len(s.Users) > 1) && dialplan.HuntsRoutes(st) {
+		if n > 1 || len(s.Users) > 1 {
 			all, steps = append(all, attempt{Steps: reach.StepsParams(steps[:n])}), steps[n:]
 			continue
 		}

@@ -27,8 +27,6 @@ type target struct {
 	Replaces   string `cbor:",omitempty"`
 	ReferredBy string `cbor:",omitempty"`
 	G711       bool   `cbor:",omitempty"` // is offered though the trunk has not named it
-	Wideband   bool   `cbor:",omitempty"` // only version 0.2.0 sets it
-	AMR        bool   `cbor:",omitempty"` // the same
 	Recall     bool   `cbor:",omitempty"` // it is the transferor
 }
 
@@ -63,9 +61,7 @@ func (b *IBCF) targetOf(c *call, in *leg, refer *sipmsg.Message, r ua.Referral) 
 // callTarget sends the INVITE of a transfer on a new leg. The call is stored with that request.
 func (b *IBCF) callTarget(l *transaction.Layer, c *call, t *transfer, tag string) {
 	next := b.coreLeg(c, t.To.URI)
-	if next.LocalTag = tag; !b.mayHaveOldSuccessor() {
-		next.Joined = sipmsg.TransferCallID(c.CallID, tag)
-	}
+	next.LocalTag, next.Joined = tag, sipmsg.TransferCallID(c.CallID, tag)
 	out, outside, to := c.add(next), c.Legs[t.Transferee], t.To
 	if to.Transit != "" {
 		out.Routes = append(out.Routes, to.Transit)
@@ -87,7 +83,7 @@ func (b *IBCF) callAgain(l *transaction.Layer, c *call, t *transfer, status int)
 	switch outside := c.Legs[t.Transferee]; {
 	case t.To.URI == "" || !c.mayCall(outside):
 		return false
-	case status == 491 && t.To.Replaces != "" && t.Glares < maxGlares && !b.mayHaveOldSuccessor():
+	case status == 491 && t.To.Replaces != "" && t.Glares < maxGlares:
 		t.Glares, t.Waits = t.Glares+1, true
 		b.save(l, c)
 		b.callLater(c, t)

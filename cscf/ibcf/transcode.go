@@ -10,16 +10,9 @@ import (
 
 // widen reports whether the current attempt is to be sent again with more codecs.
 func (h *hunt) widen(refusal *sipmsg.Message) bool {
-	switch {
-	case !alg.RefusesMedia(refusal.Status()):
+	if !alg.RefusesMedia(refusal.Status()) || !h.outgoing() {
 		return false
-	case h.outgoing():
-		return h.widenToTrunk(refusal)
 	}
-	return h.widenForOldEdge(refusal)
-}
-
-func (h *hunt) widenToTrunk(refusal *sipmsg.Message) bool {
 	number, _ := refusal.CSeq()
 	out := h.c.find(refusal.FromTag(), "")
 	if out == nil || out.Attempt != h.c.Attempt {

@@ -34,11 +34,11 @@ func (c *CSCF) fromPhone(r *transaction.Request) {
 	switch {
 	case b != nil && (r.Recovered() || c.owns(b, claim)):
 		c.originate(r, b, as, true, false)
-	case b != nil && c.followsRefer(r.Message, b) && c.correctsFrom():
+	case b != nil && c.followsRefer(r.Message, b):
 		c.originate(r, b, as, true, true)
 	case r.Recovered():
 		c.refuse(r, 403)
-	case claim.DigestUser != "" && c.referrals.Expected(time.Now()) && c.correctsFrom():
+	case claim.DigestUser != "" && c.referrals.Expected(time.Now()):
 		own := home.Claim{Identities: []string{claim.DigestUser}}
 		c.authenticate(r, own.User(), func(a hss.MultimediaAuthAnswer) { c.authenticated(r, own, a, true) })
 	default:

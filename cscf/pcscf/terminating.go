@@ -66,9 +66,13 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 	var looked search
 	out, to := m.Clone(), c.addressee(b, m)
 	timeout := service.TakeResponseTimeout(out)
+	var fit func([]string) []string
+	if m.Method() == "INVITE" {
+		fit = c.packRoutes
+	}
 	r.Forward(transaction.Forward{
 		Groups: [][]transaction.Target{{{
-			Message: out, To: transaction.Peer{Flow: flow}, ResponseTimeout: timeout, Phone: true, Fit: c.fit(m),
+			Message: out, To: transaction.Peer{Flow: flow}, ResponseTimeout: timeout, Phone: true, Fit: fit,
 			Reach: func() transaction.Peer {
 				if now := c.table.reach(c.table.latest(to)); !sips || now.Transport.Secure() {
 					return transaction.Peer{Flow: now}

@@ -46,8 +46,6 @@ func (c *CSCF) findReplaced(r *transaction.Request, m *sipmsg.Message, sender re
 			f = replace.Finding{Verdict: replace.Allowed, Kind: replace.Beyond} // the ring decides
 		}
 		switch {
-		case f.Verdict == replace.Unchecked:
-			next()
 		case f.Verdict == replace.Unknown, f.Kind == replace.Beyond && slices.Contains(sender, replace.Gateway):
 			r.Reply(481, "", nil)
 		case f.Verdict == replace.Pickup && len(sender) > 0 && sender[0] != replace.Gateway:
@@ -171,7 +169,13 @@ func (c *CSCF) askReplace(o replace.Order) replace.Finding {
 	}
 	findings := make(chan replace.Finding, len(others))
 	for _, g := range others {
-		go func() { findings <- orUnchecked(role.Ask(ctx, c.cfg.Query.To(g), replace.Query, o)) }()
+		go func() {
+			f, err := role.Ask(ctx, c.cfg.Query.To(g), replace.Query, o)
+			if err != nil {
+				f = replace.Finding{}
+			}
+			findings <- f
+		}()
 	}
 	for range others {
 		if found = found.Or(<-findings); found.Verdict.Final() {

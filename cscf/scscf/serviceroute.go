@@ -19,7 +19,7 @@ func (c *CSCF) serviceRoute(p hss.Profile) string {
 }
 
 // ofFormerHolder reports whether a request has come by the Service-Route of another subscription
-// than the registered one. The routes of peers and of version 0.2.0 name none.
+// than the registered one. The routes of peers name none, nor do those that version 0.2.0 has stored.
 func (c *CSCF) ofFormerHolder(m *sipmsg.Message, registered hss.Profile) bool {
 	t, _ := c.token(m)
 	return t.Binding != 0 && t.Binding != holderOf(registered)

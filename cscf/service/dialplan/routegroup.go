@@ -15,7 +15,7 @@ func IsRouteGroup(st *state.State, identity string) bool {
 
 func groupRoute(st *state.State, number string) *state.Route {
 	lists := incomingRoutes(st, number, (*state.Route).Exact)
-	if len(lists) == 0 || len(lists[0][0].Users) < 2 || !HuntsRoutes(st) {
+	if len(lists) == 0 || len(lists[0][0].Users) < 2 {
 		return nil
 	}
 	return lists[0][0]

@@ -66,9 +66,9 @@ type Verdict int
 const (
 	Unknown   Verdict = iota // there is no such dialog, or no longer
 	Forbidden                // it is somebody else's
-	Unchecked                // a proxy of an earlier version may have it
-	Pickup                   // it rings somebody else, whose groups decide
-	Ringing                  // the sender of the REFER has dialled it, and has no answer yet
+	_
+	Pickup  // it rings somebody else, whose groups decide
+	Ringing // the sender of the REFER has dialled it, and has no answer yet
 	Allowed
 )
 
@@ -199,7 +199,7 @@ func (f Finding) Retarget(refer *sipmsg.Message, uri string) {
 	if rest, ok := strings.CutPrefix(uri, "sip:"); ok && sipmsg.IsSIPS(to.URI) {
 		uri = "sips:" + rest
 	}
-	if _, headers, _ := strings.Cut(to.URI, "?"); f.Verdict == Allowed || f.Verdict == Unchecked {
+	if _, headers, _ := strings.Cut(to.URI, "?"); f.Verdict == Allowed {
 		uri += "?" + headers
 	}
 	to.URI = uri

@@ -108,7 +108,7 @@ type record struct {
 
 	Target      string `cbor:"21,keyasint,omitempty"` // of a blind transfer, while it rings
 	Unconfirmed bool   `cbor:"20,keyasint,omitempty"` // established or ended without the page's first ACK
-	ByVoicemail bool   `cbor:"25,keyasint,omitempty"` // see writeAnswerer
+	ByVoicemail bool   `cbor:"25,keyasint,omitempty"` // see readAnswerer
 	Away        bool   `cbor:"26,keyasint,omitempty"` // the agent has been told that the page is
 
 	Answerer Answerer  `cbor:"28,keyasint,omitempty"` // the last one; "" before an answer
@@ -144,7 +144,6 @@ func (c *Call) save(saved func()) {
 		return
 	}
 	r := c.record
-	r.writeAnswerer()
 	r.Media, r.Saved = c.media.State(), c.Since.Add(time.Since(c.Since))
 	for _, l := range c.legs {
 		if l == c.Leg {

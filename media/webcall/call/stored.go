@@ -13,5 +13,3 @@ func (r *record) readAnswerer() {
 		r.Answerer, r.Served = Person, r.Answer
 	}
 }
-
-func (r *record) writeAnswerer() { r.ByVoicemail = r.Answerer == Mailbox && r.Served.IsZero() }
