@@ -71,10 +71,11 @@ var meant = map[string]string{
 	"subscriber change": anewSubscriber,
 	"subscriber passwd": "use bellwether subscriber password IMPI",
 
-	"pn user":              "use bellwether user add NUMBER on the PN's machine",
-	"pn alarm":             "use bellwether alarm list on the PN's machine",
-	"pn backup":            "use bellwether backup on the PN's machine",
-	"pn subscriber import": "use bellwether subscriber import FILE.csv on the PN's machine",
+	"pn user":       "use bellwether user add NUMBER on the PN's machine",
+	"pn alarm":      "use bellwether alarm list on the PN's machine",
+	"pn backup":     "use bellwether backup on the PN's machine",
+	"pn subscriber": "use bellwether user or bellwether subscriber on the PN's machine",
+	"pn forget":     "use bellwether pn remove PN --keep-certificate",
 
 	"token":          "use bellwether cluster token NODE",
 	"join":           "use bellwether cluster join - on the new machine",

@@ -46,14 +46,12 @@ func TestEveryCommandAtAPNTakesDir(t *testing.T) {
 
 func TestTheHelpTeachesOneCommandForEachJob(t *testing.T) {
 	dir, _ := startPN(t, 1, p2p.Settings{CA: true})
-	if r := run(t, Hooks{}, "", "pn", "--help"); strings.Contains(r.out, "forget") || strings.Contains(r.out, "subscriber") || !strings.Contains(r.out, "remove") {
-		t.Errorf("the help is %s", r.out)
-	}
 	typeAt(t, dir,
-		shellStep{"pn subscriber add 401 --password-stdin", "is added", OK},
-		shellStep{"pn subscriber add 401 --password-stdin", "has a new password", OK},
-		shellStep{"pn subscriber remove 401", "is removed", OK},
-		shellStep{"pn forget 192.0.2.9:7500", "is not a PN that is down", Failed},
+		shellStep{"pn subscriber add 401", "use bellwether user", Usage},
+		shellStep{"pn forget 192.0.2.9:7500", "pn remove PN --keep-certificate", Usage},
+		shellStep{"pn remove 192.0.2.9:7500 --keep-certificate --dry-run", "keeps its certificate", OK},
+		shellStep{"pn remove 192.0.2.9:7500 --keep-certificate --former", "give one of them", Usage},
+		shellStep{"pn remove 192.0.2.9:7500 --keep-certificate", "is not a PN that is down", Failed},
 		shellStep{"pn user add 401", "use bellwether user add", Usage},
 		shellStep{"pn ca replace --yes", "bwpn2-", OK},
 		shellStep{"pn ca finish --yes", "is trusted", OK},

@@ -126,6 +126,7 @@ func (a *app) warnLines(lines []string) {
 
 func (a *app) pnRemove(dir *string) *cobra.Command {
 	change := &api.RingTrustChange{Op: api.RemovePNOp}
+	var f consent
 	c := a.pnTrustChange(dir, &cobra.Command{
 		Use: "remove PN", Short: "Lock out a PN that is lost or stolen", Args: exactly(pnArg), SuggestFor: []string{"revoke", "stolen", "lost"},
 		Annotations: runs(onPN),
@@ -133,14 +134,45 @@ func (a *app) pnRemove(dir *string) *cobra.Command {
 			"key. It also revokes every token. A PN that is cut off refuses the removed one as soon as it reaches another PN\n" +
 			"again. The PN is not asked; 'bellwether pn leave' has one that works hand over and stop. See docs/guides/ring.md.",
 		Example: "  bellwether pn remove munich",
-	}, change, &consent{})
+	}, change, &f)
 	former := c.Flags().Bool("former", false, "lock out only the other machines that have had the PN's address")
 	c.PreRun = func(*cobra.Command, []string) {
 		if *former {
 			change.Op = api.RemoveFormerOp
 		}
 	}
+	keep := c.Flags().Bool("keep-certificate", false, "only stop waiting for a PN that is down, which rejoins if it is started")
+	lockOut := c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case !*keep:
+			return lockOut(cmd, args)
+		case *former:
+			return usagef("--former locks machines out, and --keep-certificate does not; give one of them")
+		}
+		return a.pnForget(dir, f.dry).RunE(cmd, args)
+	}
 	return c
+}
+
+// pnForget is pn remove --keep-certificate.
+func (a *app) pnForget(dir *string, dry bool) *cobra.Command {
+	return askPN(a, dir, &cobra.Command{}, func(ctx context.Context, c p2p.Client, args []string) (string, error) {
+		r, err := c.Ring(ctx)
+		if err != nil {
+			return "", err
+		}
+		address := r.Names().Address(args[0])
+		if dry {
+			return address, nil
+		}
+		return address, c.Forget(ctx, address)
+	}, func(address string) error {
+		if dry {
+			return a.printLine("The ring stops waiting for %s if it is down. It keeps its certificate.", clean(address))
+		}
+		return a.printLine("the ring has stopped waiting for %s, which keeps its certificate", clean(address))
+	})
 }
 
 func (a *app) pnCA(dir *string) *cobra.Command {

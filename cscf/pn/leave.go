@@ -46,7 +46,7 @@ func (p *PN) beginLeaving(ctx context.Context, force bool) error {
 	case err != nil:
 		return err
 	case self.Cluster:
-		return errors.New("the PN is a worker of the cluster; remove the worker, then run bellwether pn forget")
+		return errors.New("the PN is a worker of the cluster; remove the worker, then run bellwether pn remove PN --keep-certificate")
 	case !force && !others && self.Tier == api.SuperNode:
 		return errors.New("no other super node is up, so the subscribers would be lost; give --force to leave anyway")
 	case !force && self.CallRecords > 0:

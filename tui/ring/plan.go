@@ -64,7 +64,7 @@ func PlanLeave(r api.Ring, pn string) (Plan, error) {
 		return Plan{}, err
 	}
 	if leaver.Cluster {
-		return Plan{}, fmt.Errorf("%s is a worker of the cluster; remove the worker, then run bellwether pn forget", pn)
+		return Plan{}, fmt.Errorf("%s is a worker of the cluster; remove the worker, then run bellwether pn remove PN --keep-certificate", pn)
 	}
 	staying := filter(r.PNs, func(p api.PN) bool { return isSuper(p) && p.Address != leaver.Address })
 	plan := newPlan(r, Leave, leaver, len(staying))

@@ -54,7 +54,7 @@ Afterwards: 4 super nodes, 3 copies of each user.`},
 		{"a super node is not promoted", PlanPromote, square(), "a", "a is a super node already"},
 		{"a PN that is down cannot leave", PlanLeave, alone, "b", "b is down; start it, or run bellwether pn remove b"},
 		{"a worker of a cluster cannot leave", PlanLeave, api.Ring{PNs: []api.PN{{Address: "w", Up: true, Cluster: true}}}, "w",
-			"w is a worker of the cluster; remove the worker, then run bellwether pn forget"},
+			"w is a worker of the cluster; remove the worker, then run bellwether pn remove PN --keep-certificate"},
 		{"an unknown PN is quoted", PlanLeave, alone, "\x1b[2J", `the ring has no PN "\x1b[2J"; see bellwether pn list`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

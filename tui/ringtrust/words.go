@@ -105,6 +105,8 @@ func effects(r api.RingTrust, c api.RingTrustChange) ([]string, error) {
 		return []string{r.Self + " trusts the token's CA, and gets a certificate of it."}, nil
 	case r.CA == "" && c.Op == api.CreateTokenOp:
 		return []string{"The token holds the ring's secret, and does not expire."}, nil
+	case r.CA == "" && c.Op == api.RemovePNOp:
+		return nil, fmt.Errorf("the ring has no CA of its own at %s; see bellwether pn ca replace, or only stop waiting with bellwether pn remove %s --keep-certificate", r.Self, c.PN)
 	case r.CA == "":
 		return nil, fmt.Errorf("the ring has no CA of its own at %s; see bellwether pn ca replace", r.Self)
 	case len(all) == 0:

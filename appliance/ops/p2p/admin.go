@@ -48,26 +48,13 @@ func withCode(err error) error {
 	return api.Errorf(code, "%v", err)
 }
 
-type (
-	forgetRequest struct {
-		PN string `json:"pn"`
-	}
-	passwordRequest struct {
-		User     string `json:"user"`
-		Password string `json:"password"`
-	}
-	removeRequest struct {
-		User  string `json:"user"`
-		Force bool   `json:"force,omitempty"`
-	}
-)
+type forgetRequest struct {
+	PN string `json:"pn"`
+}
 
 const (
-	domainRoute   route[none, string]                  = "/v1/pn/domain"
-	forgetRoute   route[forgetRequest, none]           = "/v1/pn/forget"
-	listRoute     route[none, []string]                = "/v1/pn/subscribers/list"
-	passwordRoute route[passwordRequest, api.RingUser] = "/v1/pn/subscribers/password"
-	removeRoute   route[removeRequest, api.RingUser]   = "/v1/pn/subscribers/remove"
+	domainRoute route[none, string]        = "/v1/pn/domain"
+	forgetRoute route[forgetRequest, none] = "/v1/pn/forget"
 )
 
 // routes returns the admin routes that only a PN has.
@@ -75,12 +62,5 @@ func routes(p *pn.PN, domain string, source *pnadmin.Source) []admin.Route {
 	return slices.Concat([]admin.Route{
 		domainRoute.serve(func(context.Context, none) (string, error) { return domain, nil }),
 		forgetRoute.serve(func(ctx context.Context, q forgetRequest) (none, error) { return none{}, p.Directory.Forget(ctx, q.PN) }),
-		listRoute.serve(func(ctx context.Context, _ none) ([]string, error) { return p.Directory.Subscribers(ctx) }),
-		passwordRoute.serve(func(ctx context.Context, q passwordRequest) (api.RingUser, error) {
-			return p.Directory.SetPassword(ctx, q.User, q.Password)
-		}),
-		removeRoute.serve(func(ctx context.Context, q removeRequest) (api.RingUser, error) {
-			return p.Directory.Remove(ctx, q.User, q.Force)
-		}),
 	}, storeRoutes(p.Directory), trustRoutes(p.Trust().(*trust)), restoreRoutes(source, domain))
 }

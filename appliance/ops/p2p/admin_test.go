@@ -11,8 +11,7 @@ func TestTheRoutesOfAPNRefuseWithACode(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		ctx, n := t.Context(), newRing(t, 1)[0]
 		_, noUser := n.SetPassword(ctx, "alice@elsewhere.example", "secret")
-		_, unknownField := post[none](ctx, n.Client, string(forgetRoute), nil, removeRequest{User: "alice"})
-		_, operation := post[none](ctx, n.Client, "/", nil, api.RingQuery{Op: api.RingOp})
+		_, unknownField := post[none](ctx, n.Client, string(forgetRoute), nil, api.RingQuery{Op: api.RingOp})
 		for _, tt := range []struct {
 			name string
 			err  error
@@ -21,10 +20,9 @@ func TestTheRoutesOfAPNRefuseWithACode(t *testing.T) {
 			{"a user of another domain", noUser, api.Invalid},
 			{"a PN that is not down is forgotten", n.Forget(ctx, string(n.Peer())), api.Conflict},
 			{"the request of another route", unknownField, api.Invalid},
-			{"an operation at POST /", operation, api.Unsupported},
 		} {
-			if got, _ := errors.AsType[refusal](tt.err); got.code != tt.want {
-				t.Errorf("%s: got %q, %v; want %q", tt.name, got.code, tt.err, tt.want)
+			if got, ok := errors.AsType[*api.Error](tt.err); !ok || got.Code != tt.want {
+				t.Errorf("%s: got %#v, want %q", tt.name, tt.err, tt.want)
 			}
 		}
 	})

@@ -15,6 +15,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/machine"
+	"bellwether/controller/provisioning"
 	"bellwether/cscf/pn/directory"
 )
 
@@ -43,44 +44,16 @@ func (c Client) dial(ctx context.Context) (net.Conn, error) {
 	return conn, nil
 }
 
-// refusal is the answer of a PN that has not done a request. It is no api.Error, since the
-// released commands report it with the code "failed".
-type refusal struct {
-	code api.Code // "": the answer is plain text
-	text string
-}
-
-func (r refusal) Error() string { return r.text }
-
-// send makes one request of the admin API. Unlike api.Client it returns the errors of dial as they are.
+// send makes one request of the admin API. It returns the errors of dial as they are.
 func send[T any](ctx context.Context, c Client, method, path string, q url.Values, body io.Reader) (result T, err error) {
 	conn, err := c.dial(ctx)
 	if err != nil {
 		return result, err
 	}
 	defer func() { _ = conn.Close() }()
-	target := url.URL{Scheme: "http", Host: "pn", Path: path, RawQuery: q.Encode()}
-	req, err := http.NewRequestWithContext(ctx, method, target.String(), body)
-	if err != nil {
-		return result, err
-	}
-	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
-	holdBackLargeBody(transport, req)
-	resp, err := transport.RoundTrip(req)
-	if err != nil {
-		return result, fmt.Errorf("ask the PN of %s: %w", c.Dir, err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(resp.Body)
-		var e api.Error
-		if json.Unmarshal(text, &e) != nil {
-			e.Message = strings.TrimSpace(string(text))
-		}
-		return result, refusal{e.Code, e.Error()}
-	}
-	err = json.NewDecoder(resp.Body).Decode(&result)
-	return result, err
+	client := api.Over(c.Socket(), func(context.Context) (net.Conn, error) { return conn, nil })
+	defer client.Close()
+	return api.Do[T](ctx, client, method, path, q, body)
 }
 
 func post[T any](ctx context.Context, c Client, path string, q url.Values, request any) (T, error) {
@@ -89,11 +62,7 @@ func post[T any](ctx context.Context, c Client, path string, q url.Values, reque
 }
 
 func (r route[Q, R]) call(ctx context.Context, c Client, q Q) (R, error) {
-	result, err := post[R](ctx, c, string(r), nil, q)
-	if lacksRoute(err) {
-		return post[R](ctx, c, "/", nil, operationOf(string(r), q))
-	}
-	return result, err
+	return post[R](ctx, c, string(r), nil, q)
 }
 
 // do is call without the answer.
@@ -138,19 +107,21 @@ func (c Client) SetPN(ctx context.Context, pn string, s api.PNSettings) error {
 	return err
 }
 
-// SetPassword is pn.PN.SetPassword.
+// SetPassword adds a subscriber or changes its password, and returns the user as before.
 func (c Client) SetPassword(ctx context.Context, user, password string) (api.RingUser, error) {
-	return passwordRoute.call(ctx, c, passwordRequest{user, password})
-}
-
-// Remove is pn.PN.Remove.
-func (c Client) Remove(ctx context.Context, user string, force bool) (api.RingUser, error) {
-	return removeRoute.call(ctx, c, removeRequest{user, force})
-}
-
-// Subscribers is pn.PN.Subscribers.
-func (c Client) Subscribers(ctx context.Context) ([]string, error) {
-	return listRoute.call(ctx, c, none{})
+	u, err := c.LookupUser(ctx, user)
+	if err != nil {
+		return u, err
+	}
+	impi := strings.TrimPrefix(u.AOR, "sip:")
+	s := api.NewSubscriber{IMPI: impi, Realm: provisioning.RealmOf(impi), Identities: []api.Identity{{URI: u.AOR}}}
+	provisioning.Algorithms{}.SetPassword(&s, password)
+	client, err := c.Admin(ctx)
+	if err != nil {
+		return u, err
+	}
+	defer client.Close()
+	return u, client.AddSubscriber(ctx, s, true)
 }
 
 // Forget is pn.PN.Forget.

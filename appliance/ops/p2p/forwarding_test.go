@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -36,13 +35,11 @@ func startApart(t *testing.T, n, other *node) {
 func TestWhenAnOrdinaryNodeForwards(t *testing.T) {
 	for name, c := range map[string]struct {
 		allowed, upgraded bool
-		idle              time.Duration // before two super nodes lose their link
-		forwards, alarm   bool
+		forwards          bool
 	}{
-		"a new one does not":                               {},
-		"one that is allowed does":                         {allowed: true, forwards: true},
-		"one that is needed at its upgrade goes on":        {upgraded: true, forwards: true, alarm: true},
-		"one that is not needed then does not begin later": {upgraded: true, idle: forwardingGrace + time.Minute},
+		"a new one does not":                    {},
+		"one that is allowed does":              {allowed: true, forwards: true},
+		"one whose settings do not say goes on": {upgraded: true, forwards: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
@@ -56,22 +53,16 @@ func TestWhenAnOrdinaryNodeForwards(t *testing.T) {
 					must(t, Node{Dir: ship.Dir}.save(ship.Settings))
 					ship = start(t, ship.Dir, nil)
 				}
-				time.Sleep(c.idle)
 				ring[0].stop()
 				ring[1].stop()
 				startApart(t, ring[0], ring[1])
 				startApart(t, ring[1], ring[0])
-				time.Sleep(forwardingGrace + time.Minute)
+				time.Sleep(2 * time.Minute)
 				st, err := adminOf(t, ship).Status(t.Context())
 				must(t, err)
 				forwards := slices.ContainsFunc(st.Ring.Cuts, func(cut api.RingCut) bool { return cut.Via == string(ship.Peer()) })
-				alarm := slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return strings.HasPrefix(a.Code, "ordinary_node_forwards") })
-				if forwards != c.forwards || alarm != c.alarm {
-					t.Errorf("the cuts are %v, and the alarms %v", st.Ring.Cuts, st.Alarms)
-				}
-				stored, err := Load(ship.Dir)
-				if err != nil || (stored.Forward == nil) != c.alarm {
-					t.Errorf("forward is %v, %v", stored.Forward, err)
+				if forwards != c.forwards {
+					t.Errorf("the cuts are %v", st.Ring.Cuts)
 				}
 			})
 		})

@@ -65,9 +65,9 @@ type Settings struct {
 	Bootstrap string     `json:"bootstrap,omitempty"`
 	NewRing   bool       `json:"new_ring,omitempty"` // found a ring if no bootstrap peer answers
 	Ordinary  bool       `json:"ordinary,omitempty"` // the PN joins as an ordinary node
-	// Forward says whether the PN forwards for others while it is an ordinary node; nil: see forwarding.go.
+	// Forward says whether the PN forwards for others while it is an ordinary node; nil, as version 0.2.0 has stored it: yes.
 	Forward *bool `json:"forward,omitempty"`
-	// Former is the address that a worker had by default in version 0.2.0: see keepingAddress.
+	// Former is the address that version 0.2.0 has stored for a worker by default: see keepingAddress.
 	Former netip.Addr `json:"-"`
 	// CA says that the ring has a CA of its own, so that its secret admits no PN. For a new PN
 	// without a token, it makes one.
@@ -90,6 +90,14 @@ type Settings struct {
 
 func (s Settings) reached(port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(cmp.Or(s.Public, s.Address), port)
+}
+
+// forwardAtJoin returns Forward of a new PN.
+func (s Settings) forwardAtJoin() *bool {
+	if !s.Ordinary {
+		return nil
+	}
+	return new(s.Forward != nil && *s.Forward)
 }
 
 // SIP is where phones reach the PN.
@@ -134,7 +142,8 @@ func (n Node) Create(ctx context.Context, s Settings) error {
 	if err := os.Mkdir(journal, 0o700); err != nil {
 		return fmt.Errorf("%w; if no PN is joining there, remove it or choose another --dir", err)
 	}
-	s.Version, s.Forward = settingsVersion, s.forwardAtJoin()
+	s.Version = settingsVersion
+	s.Forward = s.forwardAtJoin()
 	stored := false
 	s, err := n.enrol(ctx, s, s.dial(n.Machine))
 	if err == nil {
@@ -281,7 +290,7 @@ func (n Node) runOnce(ctx context.Context, restart context.CancelCauseFunc, s Se
 	served, stopAdmin := n.attachAdmin(ctx, socket, s, &cfg)
 	defer stopAdmin()
 	defer t.attach(&cfg)()
-	defer n.attachForwarding(s, &cfg)()
+	cfg.Ring.MayForward = func() bool { return s.Forward == nil || *s.Forward }
 	p, err := n.startPN(ctx, s, cfg)
 	if err != nil {
 		return err

@@ -175,8 +175,7 @@ func TestASubscriberIsRemovedWithItsMailbox(t *testing.T) {
 		admin := mediaserver.Admin{Store: n.Client, Domain: domain}
 		_, err := admin.SetMailbox(t.Context(), "1001", api.MailboxChange{PIN: "4711"})
 		must(t, err)
-		_, err = n.Remove(t.Context(), "1001", false)
-		must(t, err)
+		must(t, adminOf(t, n).RemoveSubscriber(t.Context(), "1001"))
 		if left, err := n.Get(t.Context(), "sip:1001@"+domain); err != nil || len(left) > 0 {
 			t.Errorf("got %v, %v", left, err)
 		}

@@ -84,7 +84,7 @@ func TestARingBesideACluster(t *testing.T) {
 	for _, user := range append(users, last) {
 		super.awaitSubscriber(user, true)
 	}
-	if r := bellwether(t, password, "pn", "subscriber", "add", users[0], "--password-stdin", "--dir", super.dir); r.code == 0 || !strings.Contains(r.err, "of the cluster") {
+	if r := bellwether(t, password, "subscriber", "add", users[0], "--replace", "--password-stdin", "--dir", super.dir); r.code == 0 || !strings.Contains(r.err, "of the cluster") {
 		t.Errorf("a subscriber of the cluster is changed at the ring: %+v", r)
 	}
 	if err := n3.Admin.RemoveSubscriber(within(t, upWithin), last+"@"+domain); err != nil {

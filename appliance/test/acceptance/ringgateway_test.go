@@ -40,7 +40,7 @@ func TestARingAndItsClusterCallEachOtherAndShareTrunks(t *testing.T) {
 	atBranch := func(command string) string {
 		return does(t, "", append(strings.Fields(command), "--socket", filepath.Join(b.dir, "admin.sock"))...)
 	}
-	does(t, password, "pn", "subscriber", "add", "guest", "--password-stdin", "--dir", b.dir)
+	does(t, password, "subscriber", "add", "guest", "--password-stdin", "--dir", b.dir)
 	atCluster("voicemail set " + users[2])
 	talks := make(chan *phone.Talk, 16)
 	inRing := func(user string, i int) *phone.Phone {

@@ -22,9 +22,6 @@ var (
 	PairUnreachable = define(Definition{Code: "pair_unreachable", About: "PN/PN", Severity: Critical, After: 10 * time.Second,
 		Means: "two PNs are up, but reach each other neither directly nor by way of a third, so some users and calls are not served",
 		Do:    "open the ring port between PNs SUBJECT, or from both to a third PN"})
-	OrdinaryForwards = define(Definition{Code: "ordinary_node_forwards", About: "PN", Severity: Warning, After: time.Minute,
-		Means: "an ordinary node of version 0.2.0 has been upgraded, and goes on forwarding between other PNs without having been allowed to",
-		Do:    "open the ring port between those PNs, which 'bellwether pn list' names; or set forward to true or false in pn.json of SUBJECT, and restart it"})
 	ClockSkew = define(Definition{Code: "clock_skew", About: "node or PN", Severity: Warning,
 		Means: "a node's clock is more than 5 s off the others', so call records and opening hours have wrong times; or the clocks of two PNs are more than a minute apart, so after a partition the earlier of two changes may win",
 		Do:    "set the clock of SUBJECT by NTP; if it is right, set the other one"})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"bellwether/controller/api"
-	"bellwether/controller/monitor/alarm"
 )
 
 // sendAfter is how long an alarm of the ring must have been this PN's to send. The PNs of a
@@ -21,24 +20,20 @@ type duty struct {
 	sent map[string]api.Alarm
 }
 
-// open returns the alarms that no PN sends as its own: the ring's by code, since their node
-// may be the PN that sees them, and the others by key.
-func open(ofRing []api.Alarm, reports map[string]report) map[string]api.Alarm {
+// open returns the ring's alarms by code, since their node may be the PN that sees them.
+func open(ofRing []api.Alarm) map[string]api.Alarm {
 	all := map[string]api.Alarm{}
 	for _, a := range ofRing {
 		all[a.Code] = a
 	}
-	for _, a := range unsentAlarms(reports) {
-		all[alarm.Key(a)] = a
-	}
 	return all
 }
 
-// leader returns the first super node that sends alarms, or else the first ordinary node.
+// leader returns the first super node that has reported, or else the first ordinary node.
 func leader(pns []api.PN, reports map[string]report) string {
 	for _, tier := range []string{api.SuperNode, api.OrdinaryNode} {
 		for _, m := range pns {
-			if m.Tier == tier && reports[m.Address].Sends {
+			if _, reported := reports[m.Address]; reported && m.Tier == tier {
 				return m.Address
 			}
 		}
@@ -48,7 +43,7 @@ func leader(pns []api.PN, reports map[string]report) string {
 
 // after returns the duty after a survey.
 func (d duty) after(ring api.Ring, ofRing []api.Alarm, reports map[string]report, now time.Time) duty {
-	all, leads := open(ofRing, reports), leader(ring.PNs, reports) == ring.Self
+	all, leads := open(ofRing), leader(ring.PNs, reports) == ring.Self
 	next := duty{due: map[string]time.Time{}, sent: map[string]api.Alarm{}}
 	if leads {
 		next.led = slices.Sorted(maps.Keys(all))

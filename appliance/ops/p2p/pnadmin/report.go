@@ -38,7 +38,7 @@ type report struct {
 	Alarms      []api.Alarm  `json:"alarms"`
 	Backlog     *api.Backlog `json:"backlog,omitempty"`
 
-	// Sends says that the PN sends its own alarms to the targets. Sent are the others that it has sent.
+	// Sends is always set, for a PN of 0.3.0. Sent are the ring's alarms that the PN has sent.
 	Sends bool     `json:"sends,omitempty"`
 	Sent  []string `json:"sent,omitempty"`
 
@@ -84,7 +84,7 @@ func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, erro
 }
 
 func (s *Source) ownAlarms(now time.Time) []api.Alarm {
-	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.nameAlarms(), s.forwardingAlarms(), s.certificateAlarms(now)), now)
+	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.nameAlarms(), s.certificateAlarms(now)), now)
 }
 
 // reports returns those of the PNs that answer, by address.

@@ -42,7 +42,6 @@ type Config struct {
 
 	Metrics    netip.AddrPort // zero: no port is opened
 	BackupHook string         // the program that copies each backup; "": none
-	MayForward bool           // the operator has allowed that to this ordinary node
 }
 
 // Source is the admin.Source of a PN.
