@@ -76,7 +76,7 @@ func TestAnOlderControllerWithAnEmptyLogStaysOut(t *testing.T) {
 			if c.leader().cfg.Mesh.Refused()["n3"] != "" { // a last poll has met it
 				err = c.leader().checkRejoin(c.ctx(), "n3")
 			}
-			return err != nil && strings.Contains(err.Error(), "n3 has schema 2, the cluster has schema 5; install the version of the other nodes on n3")
+			return err != nil && strings.Contains(err.Error(), "n3 has schema 2, the cluster has schema 6; install the version of the other nodes on n3")
 		})
 
 		c.await(reinstall(state.Version), func(s *state.State) bool { return s.SubscriberCount() == 1 })

@@ -11,7 +11,7 @@ import (
 )
 
 // mixedCluster is three members whose versions a test sets. The setting "new"
-// stands for a command of version 5.
+// stands for a command of version 6.
 type mixedCluster struct {
 	*cluster
 	versions map[string]int
@@ -25,7 +25,7 @@ func newMixedCluster(t *testing.T, versions map[string]int) *mixedCluster {
 		cfg.version, cfg.versionTimeout = versions[cfg.Node], soak.HangTimeout
 		cfg.since = func(cmd state.Command) int {
 			if cmd.Set != nil && cmd.Set.Name == newCommand.Set.Name {
-				return 5
+				return 6
 			}
 			return cmd.Since()
 		}
@@ -75,14 +75,14 @@ func (c *mixedCluster) wantRefused(proposer, reason string) {
 
 func TestNewCommandWaitsForTheLastUpgrade(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 4, "n3": 4})
+		c := newMixedCluster(t, map[string]int{"n1": 6, "n2": 5, "n3": 5})
 		c.lead("n3")
-		c.wantRefused("n1", "but n2 has schema 4 and n3 has schema 4;")
+		c.wantRefused("n1", "but n2 has schema 5 and n3 has schema 5;")
 
-		c.restart("n2", 5)
+		c.restart("n2", 6)
 		leader := c.lead("n1")
-		c.wantRefused("n1", "but n3 has schema 4;")
-		c.wantRefused("n2", "but n3 has schema 4;")
+		c.wantRefused("n1", "but n3 has schema 5;")
+		c.wantRefused("n2", "but n3 has schema 5;")
 		beside := state.Command{Set: &state.Set{Name: "beside", Value: "1"}}
 		if _, err := leader.CommitHere(c.ctx(), []state.Command{beside, newCommand}); !errors.Is(err, ErrUpgradePending) {
 			t.Errorf("CommitHere: got %v, want ErrUpgradePending", err)
@@ -91,7 +91,7 @@ func TestNewCommandWaitsForTheLastUpgrade(t *testing.T) {
 			t.Error("CommitHere committed a part of a refused entry")
 		}
 
-		c.restart("n3", 6)
+		c.restart("n3", 7)
 		c.propose(c.running["n3"], newCommand)
 		for _, m := range c.running {
 			c.await(m, func(s *state.State) bool { _, ok := s.Setting(newCommand.Set.Name); return ok })
@@ -101,16 +101,16 @@ func TestNewCommandWaitsForTheLastUpgrade(t *testing.T) {
 
 func TestNewCommandIsRefusedAfterADowngrade(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 5, "n3": 5})
+		c := newMixedCluster(t, map[string]int{"n1": 6, "n2": 6, "n3": 6})
 		c.propose(c.running["n1"], state.Command{Set: &state.Set{Name: newCommand.Set.Name}}) // passes, and sets nothing
-		c.restart("n3", 4)
-		c.wantRefused("n1", "but n3 has schema 4;")
+		c.restart("n3", 5)
+		c.wantRefused("n1", "but n3 has schema 5;")
 	})
 }
 
 func TestNewCommandWaitsForAControllerThatIsDownUntilItIsRemoved(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		c := newMixedCluster(t, map[string]int{"n1": 5, "n2": 5, "n3": 5})
+		c := newMixedCluster(t, map[string]int{"n1": 6, "n2": 6, "n3": 6})
 		c.kill("n3")
 		c.wantRefused("n1", "but n3 is down;")
 
