@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -16,14 +15,14 @@ import (
 )
 
 const (
-	previousRelease = "07e0b42" // where the rolling upgrades start
-	refusedRelease  = "8ff2034" // the one before, which is refused as a running peer
+	previousRelease = "d82fe44" // where the rolling upgrades start
+	refusedRelease  = "07e0b42" // the one before, which is refused as a running peer
 	workingTree     = ""        // in place of a commit
 )
 
 func init() {
 	fetchReleases = func(dir string) (err error) {
-		for _, commit := range slices.Compact([]string{previousRelease, refusedRelease, chunkRelease}) {
+		for _, commit := range []string{previousRelease, refusedRelease, chunkRelease} {
 			err = errors.Join(err, fetchRelease(commit, filepath.Join(dir, commit)))
 		}
 		return err
@@ -51,7 +50,7 @@ func sourceOf(commit string) string {
 	return filepath.Join(os.Getenv(insideVariable), commit)
 }
 
-// versionOf returns the version of a commit's package, such as 0.2.0.
+// versionOf returns the version of a commit's package, such as 0.3.0.
 func versionOf(t *testing.T, commit string) string {
 	changelog := readFile(t, filepath.Join(sourceOf(commit), "packaging/debian/changelog"))
 	return strings.Trim(strings.Fields(changelog)[1], "()")

@@ -39,6 +39,7 @@ func TestStartsOnTheDataDirectory(t *testing.T) {
 			r.awaitAudioFiles(t, *v, n.DataDir(), n.LogFile())
 			n.wantVoicemail(t, *v)
 		}
+		r.wantRollback(t, n, "saved.yaml")
 	})
 }
 
@@ -46,9 +47,7 @@ func TestRestoresTheBackup(t *testing.T) {
 	eachStored(t, anyRelease, func(t *testing.T, r *release) {
 		n := r.unpack(t)
 		check(t, os.RemoveAll(n.DataDir()))
-		if err := hasFields(n.mustRun(t, "backup verify --key backup.key backup.tar --json"), r.surface.BackupVerify); err != nil {
-			t.Errorf("backup verify: %v", err)
-		}
+		n.mustRun(t, "backup verify --key backup.key backup.tar")
 		n.mustRun(t, "backup restore --key backup.key backup.tar --yes")
 		r.start(t, n)
 		n.wantOutput(t, r.contents.State)
@@ -70,6 +69,9 @@ func (n *node) wantOutput(t *testing.T, want map[string]any) {
 	}
 	for _, line := range slices.Sorted(maps.Keys(want)) {
 		checkSoon(t, line, func() error {
+			if line == "pn subscriber list" {
+				return n.hasIdentities(t, want[line])
+			}
 			out, err := n.run(t, line+" --json")
 			if err != nil {
 				return err
@@ -77,6 +79,21 @@ func (n *node) wantOutput(t *testing.T, want map[string]any) {
 			return hasValues(out, want[line], line == "settings list" || line == "audit" || line == "incident list")
 		})
 	}
+}
+
+// hasIdentities compares the subscribers with the list of their identities, which a PN of 0.2.0 printed.
+func (n *node) hasIdentities(t *testing.T, want any) error {
+	var identities []string
+	convert(t, want, &identities)
+	var subscribers []any
+	for _, uri := range identities {
+		subscribers = append(subscribers, map[string]any{"identities": []any{map[string]any{"uri": uri}}})
+	}
+	out, err := n.run(t, "subscriber list --json")
+	if err != nil {
+		return err
+	}
+	return hasValues(out, subscribers, false)
 }
 
 // wantAuthenticated registers every account, and one with a wrong password.

@@ -3,7 +3,7 @@
 package release
 
 import (
-	"slices"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -44,14 +44,15 @@ func (r *release) validAt(t *testing.T, now time.Time) bool {
 	return now.After(r.recordedAt(t)) && !expired(accesses[0].Until, now)
 }
 
-// dropExpired removes what has expired from the expected contents and fields, and names it.
+// dropExpired removes what has expired from the expected contents, and names it.
 func (r *release) dropExpired(t *testing.T, now time.Time) (dropped []string) {
 	c := &r.contents
 	for i, a := range c.Phones {
 		line := "user show " + a.AOR
 		var user struct{ Expires time.Time }
 		convert(t, c.Registered[line], &user)
-		if a.Port != 0 && expired(user.Expires, now) {
+		// One without a date ends in steady time, which stands while the data is stored.
+		if a.Port != 0 && !user.Expires.IsZero() && expired(user.Expires, now) {
 			delete(c.Registered, line)
 			c.Phones[i].expired = true
 			dropped = append(dropped, "the registration of "+a.AOR)
@@ -59,14 +60,7 @@ func (r *release) dropExpired(t *testing.T, now time.Time) (dropped []string) {
 	}
 	if v := c.Voicemail; v != nil && expired(parseDate(t, v.MessageUntil), now) {
 		v.Message = nil
-		if list, ok := c.NodeOnly["voicemail list"].(map[string]any); ok {
-			for _, mailbox := range list["mailboxes"].([]any) {
-				for _, count := range []string{"messages", "new", "bytes"} {
-					delete(mailbox.(map[string]any), count)
-				}
-			}
-		}
-		r.surface.dropFields(".messages[]", "voicemail show "+v.Mailbox, "GET /v1/voicemail/mailbox")
+		dropMessages(c.NodeOnly)
 		dropped = append(dropped, "the voice message")
 	}
 	if s := c.Services; s != nil && expired(parseDate(t, s.Text.Until), now) {
@@ -77,12 +71,13 @@ func (r *release) dropExpired(t *testing.T, now time.Time) (dropped []string) {
 	if pn := c.PN; pn != nil {
 		if expired(parseDate(t, pn.Voicemail.MessageUntil), now) {
 			pn.Voicemail.Message = nil
+			dropMessages(pn.State)
 			dropped = append(dropped, "the PN's voice message")
 		}
 		var list struct{ Records []struct{ Start time.Time } }
 		convert(t, pn.State["cdr list"], &list)
 		// Records are deleted by the day.
-		if len(list.Records) > 0 && expired(list.Records[0].Start.Truncate(24*time.Hour).Add(pnCDRRetention), now) {
+		if n := len(list.Records); n > 0 && expired(list.Records[n-1].Start.Truncate(24*time.Hour).Add(pnCDRRetention), now) {
 			delete(pn.State, "cdr list")
 			dropped = append(dropped, "the PN's call record")
 		}
@@ -90,19 +85,9 @@ func (r *release) dropExpired(t *testing.T, now time.Time) (dropped []string) {
 	return dropped
 }
 
-// dropFields removes the fields with a prefix from those of a node's command and admin route.
-func (s *surface) dropFields(prefix, command, route string) {
-	matches := func(field string) bool { return strings.HasPrefix(field, prefix) }
-	for i, e := range s.JSON {
-		if e.key == command {
-			s.JSON[i].value = slices.DeleteFunc(e.value, matches)
-		}
-	}
-	for i, e := range s.AdminAPI {
-		if e.key == route {
-			s.AdminAPI[i].value.Fields = slices.DeleteFunc(e.value.Fields, matches)
-		}
-	}
+// dropMessages removes what counts voice messages, and the mailboxes that are set aside.
+func dropMessages(outputs map[string]any) {
+	maps.DeleteFunc(outputs, func(line string, _ any) bool { return line == "voicemail list" || strings.Contains(line, "~") })
 }
 
 func expired(until, now time.Time) bool { return now.Add(expiryMargin).After(until) }
@@ -126,6 +111,7 @@ func TestOnlyWhatHasExpiredIsLeftOut(t *testing.T) {
 		{"nothing before the texts", "07e0b42", "2033-06-07", 0, true},
 		{"the texts and the PN's call record", "07e0b42", "2033-07-01", 2, true},
 		{"everything with the certificates", "07e0b42", "2036-11-11", 6, false},
+		{"no registration in steady time", "d82fe44", "2034-06-02", 4, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r, now := loadRelease(t, tt.release), parseDate(t, tt.date)

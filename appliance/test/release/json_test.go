@@ -3,11 +3,9 @@
 package release
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -15,96 +13,11 @@ import (
 	"time"
 )
 
-// ordered is a JSON object in the order of its file, for commands that build on each other.
-type ordered[T any] []entry[T]
-
-type entry[T any] struct {
-	key   string
-	value T
-}
-
-func (o *ordered[T]) UnmarshalJSON(text []byte) error {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if _, err := decoder.Token(); err != nil {
-		return err
-	}
-	for decoder.More() {
-		key, err := decoder.Token()
-		if err != nil {
-			return err
-		}
-		e := entry[T]{key: fmt.Sprint(key)}
-		if err := decoder.Decode(&e.value); err != nil {
-			return err
-		}
-		*o = append(*o, e)
-	}
-	return nil
-}
-
 func convert(t *testing.T, from, into any) {
 	t.Helper()
 	text, err := json.Marshal(from)
 	check(t, err)
 	check(t, json.Unmarshal(text, into))
-}
-
-// hasFields returns an error unless text, one JSON value or one on each line,
-// has the wanted fields with their types.
-func hasFields(text []byte, want []string) error {
-	got := map[string]bool{}
-	var values []any
-	for decoder := json.NewDecoder(bytes.NewReader(text)); ; {
-		var v any
-		if err := decoder.Decode(&v); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return fmt.Errorf("%w in %.500s", err, text)
-		}
-		values = append(values, v)
-	}
-	// surface.json records several values as the array "(lines)" of an object.
-	if slices.Contains(want, ".(lines): array") {
-		values = []any{map[string]any{"(lines)": values}}
-	}
-	for _, v := range values {
-		addFields(got, "", v)
-	}
-	if err := hasAll(got, want); err != nil {
-		return fmt.Errorf("%w in %.2000s", err, text)
-	}
-	return nil
-}
-
-func addFields(fields map[string]bool, path string, v any) {
-	kind := "null"
-	switch v := v.(type) {
-	case map[string]any:
-		kind = "object"
-		for key, child := range v {
-			addFields(fields, path+"."+key, child)
-		}
-	case []any:
-		kind = "array"
-		for _, child := range v {
-			addFields(fields, path+"[]", child)
-		}
-	case string:
-		kind = "string"
-	case float64:
-		kind = "number"
-	case bool:
-		kind = "boolean"
-	}
-	fields[path+": "+kind] = true
-}
-
-func hasAll(got map[string]bool, want []string) error {
-	if missing := slices.DeleteFunc(slices.Clone(want), func(name string) bool { return got[name] }); len(missing) > 0 {
-		return fmt.Errorf("missing %q", missing)
-	}
-	return nil
 }
 
 // hasValues returns an error unless the JSON in text has the values of want.
@@ -166,14 +79,13 @@ func storedTime(v any) any {
 }
 
 func TestAdditionsPassAndRemovalsFail(t *testing.T) {
-	fields := []string{": object", ".a: array", ".a[].n: number"}
 	var values any
 	check(t, json.Unmarshal([]byte(`{"a": [{"n": 1}]}`), &values))
 	for _, tt := range []struct{ name, text, pass string }{
-		{"the same", `{"a": [{"n": 1}]}`, "fields values growing"},
-		{"a field is added", `{"a": [{"n": 1, "m": 2}], "b": 3}`, "fields values growing"},
-		{"an element is added", `{"a": [{"n": 0}, {"n": 1}]}`, "fields growing"},
-		{"a value differs", `{"a": [{"n": 2}]}`, "fields"},
+		{"the same", `{"a": [{"n": 1}]}`, "values growing"},
+		{"a field is added", `{"a": [{"n": 1, "m": 2}], "b": 3}`, "values growing"},
+		{"an element is added", `{"a": [{"n": 0}, {"n": 1}]}`, "growing"},
+		{"a value differs", `{"a": [{"n": 2}]}`, ""},
 		{"a type differs", `{"a": [{"n": "1"}]}`, ""},
 		{"a field is renamed", `{"a": [{"m": 1}]}`, ""},
 		{"an element is removed", `{"a": []}`, ""},
@@ -182,7 +94,7 @@ func TestAdditionsPassAndRemovalsFail(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			text := []byte(tt.text)
 			for name, err := range map[string]error{
-				"fields": hasFields(text, fields), "values": hasValues(text, values, false), "growing": hasValues(text, values, true),
+				"values": hasValues(text, values, false), "growing": hasValues(text, values, true),
 			} {
 				if want := strings.Contains(tt.pass, name); (err == nil) != want {
 					t.Errorf("%s: got %v, want to pass: %t", name, err, want)

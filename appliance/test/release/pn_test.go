@@ -33,9 +33,7 @@ func TestStartsOnTheDirectoryOfAPN(t *testing.T) {
 			n.wantOutput(t, r.contents.PN.PNOnly)
 		}
 		r.wantRing(t, n, pn)
-		for _, e := range r.surface.PNJSON {
-			n.wantFields(t, e.key, e.value)
-		}
+		r.wantRollback(t, n, "pn-saved.yaml")
 	})
 }
 

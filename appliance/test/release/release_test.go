@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -19,6 +18,8 @@ import (
 	"bellwether/packaging/soak"
 )
 
+const clusterDomain = "release.test"
+
 var localhost = netip.MustParseAddr("127.0.0.1")
 
 // release is a folder of testdata. Its README.md describes the files.
@@ -26,7 +27,6 @@ type release struct {
 	name     string // the commit
 	dir      string // absolute
 	contents contents
-	surface  surface
 	binary   string // runs on the stored data; set by eachStored
 }
 
@@ -44,41 +44,6 @@ type contents struct {
 	PN        *storedPN
 
 	Services *services // since 07e0b42
-}
-
-// surface is surface.json. A list of fields has entries like ".workers[].lag: number".
-type surface struct {
-	Release     string
-	GlobalFlags []string `json:"global_flags"`
-	Commands    map[string]struct{ Flags, Aliases []string }
-	Config      struct {
-		Smallest, Defaults, Keys map[string]any
-		Needs                    map[string]map[string]any
-	}
-	JSON     ordered[[]string]
-	PNJSON   ordered[[]string] `json:"pn_json"`
-	Settings []string
-	Errors   map[string]struct {
-		Exit int
-		Code string
-	}
-	ExportColumns []string       `json:"export_columns"`
-	CDRFile       []string       `json:"cdr_file"`
-	AdminAPI      ordered[route] `json:"admin_api"`
-	HTTP          []string
-	Metrics       []string
-	BackupVerify  []string `json:"backup_verify"`
-	Demo          struct {
-		JSON            ordered[[]string]
-		Metrics, Result []string
-	}
-	Names map[string][]string `json:"names_in_the_program"`
-}
-
-type route struct {
-	Query, Body string
-	Status      int
-	Fields      []string
 }
 
 // releaseNames lists the folders of testdata.
@@ -120,12 +85,21 @@ func loadRelease(t *testing.T, name string) *release {
 	dir, err := filepath.Abs(filepath.Join("testdata", name))
 	check(t, err)
 	r := &release{name: name, dir: dir}
-	for file, into := range map[string]any{"contents.json": &r.contents, "surface.json": &r.surface} {
-		decoder := json.NewDecoder(strings.NewReader(readFile(t, filepath.Join(dir, file))))
-		decoder.DisallowUnknownFields() // a new section needs a test
-		check(t, decoder.Decode(into))
-	}
+	decodeFile(t, filepath.Join(dir, "contents.json"), &r.contents)
 	return r
+}
+
+func decodeFile(t *testing.T, file string, into any) {
+	t.Helper()
+	decoder := json.NewDecoder(strings.NewReader(readFile(t, file)))
+	decoder.DisallowUnknownFields() // a new section needs a test
+	check(t, decoder.Decode(into))
+}
+
+func (r *release) domain(t *testing.T) string {
+	var status struct{ Domain string }
+	convert(t, r.contents.State["status"], &status)
+	return status.Domain
 }
 
 // first reports whether r is the first release, which has no short user names.
@@ -149,9 +123,7 @@ func (r *release) unpack(t *testing.T) *node {
 	t.Helper()
 	var workers []struct{ ID string }
 	convert(t, r.contents.State["worker list"], &workers)
-	var status struct{ Domain string }
-	convert(t, r.contents.State["status"], &status)
-	spec := localSpec(status.Domain, 1)
+	spec := localSpec(r.domain(t), 1)
 	spec.Binary, spec.Bare, spec.Nodes[0].Workers = r.binary, true, nil
 	for _, w := range workers {
 		spec.Nodes[0].Workers = append(spec.Nodes[0].Workers, w.ID)
@@ -199,13 +171,10 @@ func (r *release) start(t *testing.T, n *node) {
 // run runs a command line of words, without quoting, against the node.
 func (n *node) run(t *testing.T, line string) ([]byte, error) {
 	cmd := exec.CommandContext(hangContext(t), n.binary, strings.Fields(line)...)
-	switch {
-	case n.pnDir == "":
+	if n.pnDir == "" {
 		cmd.Args = append(cmd.Args, "-c", n.ConfigFile())
-	case slices.Contains([]string{"pn", "voicemail", "attendant"}, cmd.Args[1]):
+	} else {
 		cmd.Args = append(cmd.Args, "--dir", n.pnDir)
-	default:
-		cmd.Env = append(os.Environ(), "BELLWETHER_PN_DIR="+n.pnDir)
 	}
 	cmd.Dir = n.dir
 	return output(cmd)

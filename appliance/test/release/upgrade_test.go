@@ -303,3 +303,9 @@ func (u *upgrade) afterEach(check func(step string)) {
 	check("the start")
 	u.checks = append(u.checks, check)
 }
+
+func addSubscribers(t *testing.T, admin *api.Client, users []string) {
+	t.Helper()
+	_, err := admin.ImportSubscribers(hangContext(t), crowd.Config{Domain: clusterDomain, Password: e2e.Password, Users: users}.Subscribers())
+	check(t, err)
+}
