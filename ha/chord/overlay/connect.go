@@ -154,7 +154,7 @@ func (o *Overlay) serveInbound(handshake context.Context, end context.CancelFunc
 		end()
 		o.serveGuest(conn)
 		return nil
-	case err == errOldPeer, err == errEarlierPeer: // logged once for each peer
+	case err == errOldPeer: // logged once for each peer
 		return nil
 	case err != nil:
 		return err
