@@ -43,6 +43,7 @@ func (s *server) session(_ *ssh.Server, conn *gossh.ServerConn, opened gossh.New
 	ctx, end := context.WithCancelCause(s.ctx)
 	defer end(nil)
 	v := &visit{Person: who, server: s, guest: g, ctx: ctx, end: end, sizes: make(chan tea.WindowSizeMsg, 1)}
+	go v.endWhenRevoked()
 	var running sync.WaitGroup
 	one := &ssh.Server{
 		// Said in the order of the requests, so that what runs is known when they end.

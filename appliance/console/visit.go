@@ -34,7 +34,12 @@ var (
 	errDone = errors.New("it was done")
 	errLeft = errors.New("the client left")
 	errIdle = errors.New("it was idle")
+
+	errRevoked = errors.New("its key was removed, or has another role")
 )
+
+// keyCheckInterval is how often a session's key is looked up in the file.
+const keyCheckInterval = 250 * time.Millisecond
 
 // visit is a session of a person.
 type visit struct {
@@ -73,11 +78,33 @@ func (v *visit) serve(sess ssh.Session) {
 	switch {
 	case errors.Is(why, errIdle):
 		fmt.Fprintln(say, "bellwether: the session ended: no key was pressed for", v.server.cfg.Idle)
+	case errors.Is(why, errRevoked):
+		fmt.Fprintln(say, "bellwether: the session ended: your key was removed, or has another role")
+		code = cli.Failed
 	case v.server.ctx.Err() != nil:
 		fmt.Fprintln(say, "bellwether: the session ended: the console of this node is stopping; connect again, or to another node")
 	}
 	_ = sess.Exit(code) // the client may be gone
 	log.Info("console session ended", "took", time.Since(began).Round(time.Second), "why", why)
+}
+
+// endWhenRevoked ends the session once the file does not give its key its role. It takes two lookups
+// in a row, since an editor empties the file before it writes it.
+func (v *visit) endWhenRevoked() {
+	tick := time.NewTicker(keyCheckInterval)
+	defer tick.Stop()
+	for misses := 0; misses < 2; {
+		select {
+		case <-v.ctx.Done():
+			return
+		case <-tick.C:
+		}
+		misses++
+		if now, err := v.server.person(v.Key); err == nil && now.Role == v.Role {
+			misses = 0
+		}
+	}
+	v.end(errRevoked)
 }
 
 // hurry closes the connection of a client that does not take the last that it is
