@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -74,7 +75,7 @@ func (a *app) remote(file string) (*api.Client, error) {
 
 func (a *app) accesses() *cobra.Command {
 	return group("access", "Manage remote access to the cluster", []string{"role", "roles", "login"},
-		a.accessGrant(), a.accessRevoke(), a.accessList(), a.accessShow())
+		a.accessGrant(), a.accessRevoke(), a.accessResume(), a.accessList(), a.accessShow())
 }
 
 func (a *app) accessGrant() *cobra.Command {
@@ -193,14 +194,47 @@ func (a *app) accessRevoke() *cobra.Command {
 			fmt.Fprintf(a.out, "remote access of %s is revoked\n", clean(args[0]))
 			return nil
 		}),
-		ValidArgsFunction: a.completed(func(ctx context.Context, c *api.Client, _ string) ([]string, error) {
+		ValidArgsFunction: a.completed(grantees),
+	}
+}
+
+func grantees(ctx context.Context, c *api.Client, _ string) ([]string, error) {
+	all, err := c.Grants(ctx)
+	var names []string
+	for _, g := range all {
+		names = append(names, g.Name)
+	}
+	return names, err
+}
+
+func (a *app) accessResume() *cobra.Command {
+	return &cobra.Command{
+		Use: "resume NAME", Short: "Let an access file work again after a restore", Args: exactly("the NAME of an operator"),
+		Annotations: runs(onNode | bySSH),
+		Long: "A restore on a machine without the cluster's log cannot tell which access was revoked after the\n" +
+			"backup, and suspends all. This lets one operator's file work again.",
+		Example: "  bellwether access resume alice",
+		RunE: a.askWithin(changeIn, func(ctx context.Context, c *api.Client, args []string) error {
 			all, err := c.Grants(ctx)
-			var names []string
-			for _, g := range all {
-				names = append(names, g.Name)
+			if err != nil {
+				return err
 			}
-			return names, err
+			i := slices.IndexFunc(all, func(g api.Grant) bool { return g.Name == args[0] })
+			if i < 0 {
+				return api.Errorf(api.NotFound, "%.70q has no access", args[0]).Advise("make a new file with 'bellwether access grant'")
+			}
+			g := all[i]
+			g.Suspended = false
+			if err := c.Grant(ctx, g); err != nil {
+				return err
+			}
+			if a.json {
+				return a.print(g)
+			}
+			fmt.Fprintf(a.out, "%s may work as %s until %s\n", clean(g.Name), clean(string(g.Role)), stamp(g.Until))
+			return nil
 		}),
+		ValidArgsFunction: a.completed(grantees),
 	}
 }
 
@@ -218,6 +252,10 @@ func (a *app) accessList() *cobra.Command {
 			}
 			t := a.table(a.out, "NAME", "ROLE", "UNTIL")
 			for _, g := range all {
+				if g.Suspended {
+					t.add(g.Name, g.Role, "suspended")
+					continue
+				}
 				t.add(g.Name, g.Role, g.Until)
 			}
 			return t.end()

@@ -331,12 +331,13 @@ func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Conf
 	}
 	if !a.json {
 		a.printItem("Lacks", b.Manifest.Contents.Lacks...)
+		a.printConsoleKeys(b, cfg)
 	}
 	if !f.dry {
 		if err := a.agree(ctx, f); err != nil {
 			return err
 		}
-		if err := cmp.Or(b.SettleMembers(cfg.Node.DataDir), b.Node.Settle(cfg), identity.MarkBegun(cfg.Node.DataDir)); err != nil {
+		if err := cmp.Or(b.SettleMembers(cfg.Node.DataDir), b.Settle(cfg), identity.MarkBegun(cfg.Node.DataDir)); err != nil {
 			return err
 		}
 		fmt.Fprintf(a.err, "done; start it: %s\n", a.starter())
@@ -348,7 +349,7 @@ func (a *app) restoreNode(ctx context.Context, b backup.Backup, cfg *config.Conf
 }
 
 func (a *app) backupRestore() *cobra.Command {
-	var nodeOnly bool
+	var nodeOnly, oldCredentials bool
 	var to newAddresses
 	var key, user string
 	var f consent
@@ -359,6 +360,7 @@ func (a *app) backupRestore() *cobra.Command {
 			"is changed. The node then starts alone with that state; its old log and store are moved aside, and\n" +
 			"their new names are printed. The other controllers rejoin with empty logs; follow the printed steps.\n" +
 			"The node keeps its own voicemail, registrations and call records, and the backup adds what is missing.\n" +
+			"Passwords, SIMs and access that were replaced or revoked after the backup stay so.\n" +
 			"Damaged parts of the file are left out, and named. It may be compressed with gzip.\n" +
 			"A machine without a configuration becomes the node that made the backup.\n" +
 			"In another subnet, the node takes its addresses from the configuration or from the flags.\n\n" + aboutRingRestores,
@@ -371,8 +373,8 @@ func (a *app) backupRestore() *cobra.Command {
 			if nodeOnly && to != (newAddresses{}) {
 				return usagef("--node-only keeps the node's addresses; for a machine at another address, use 'bellwether node replace'")
 			}
-			if cmd.Flags().Changed("user") && (user == "" || nodeOnly || to != newAddresses{}) {
-				return usagef("--user takes one user, and neither --node-only nor addresses")
+			if cmd.Flags().Changed("user") && (user == "" || nodeOnly || oldCredentials || to != newAddresses{}) {
+				return usagef("--user takes one user, and neither --node-only, --old-credentials nor addresses")
 			}
 			b, err := a.openBackup(cmd.Context(), args[0], key)
 			defer b.Close()
@@ -382,6 +384,7 @@ func (a *app) backupRestore() *cobra.Command {
 			if warning := b.Warning(); warning != "" {
 				fmt.Fprintln(a.err, "warning:", clean(warning))
 			}
+			b.OldCredentials = oldCredentials
 			if user != "" {
 				return a.restoreUser(cmd, b, user, f)
 			}
@@ -413,18 +416,19 @@ func (a *app) backupRestore() *cobra.Command {
 				return err
 			}
 			m, controllers := b.Manifest, memberNames(move.Members)
-			users := restoredUsers(b, cfg)
-			if f.dry && a.json {
-				return a.print(restorePlan{m, users})
-			}
 			target := backup.Target{
 				DataDir: cfg.Node.DataDir, RunDir: cfg.Node.RunDir, Node: cfg.Node.Name, ClusterID: m.ClusterID, Controllers: controllers,
-				NewAddresses: len(move.Dropped) > 0, Progress: a.backupProgress(),
+				Members: move.Members, NewAddresses: len(move.Dropped) > 0, Progress: a.backupProgress(),
+			}
+			if f.dry && a.json {
+				return a.print(restorePlan{m, b.Kept(target).Access})
 			}
 			if !a.json {
 				a.printManifest(b)
-				a.printRestorePlan(b, b.Kept(target), cfg)
-				a.printRestoredUsers(users)
+				kept := b.Kept(target)
+				a.printRestorePlan(b, kept, cfg)
+				a.printRestoredAccess(kept.Access, cfg)
+				a.printConsoleKeys(b, cfg)
 				a.printMove(cfg, move)
 			}
 			if f.dry {
@@ -438,7 +442,7 @@ func (a *app) backupRestore() *cobra.Command {
 				return fmt.Errorf("%w; free space there, and restore again", err)
 			}
 			if err == nil && cfg.Node.Name == m.Node {
-				err = b.Node.Settle(cfg)
+				err = b.Settle(cfg)
 			}
 			if err == nil {
 				err = to.save(cfg)
@@ -458,6 +462,7 @@ func (a *app) backupRestore() *cobra.Command {
 	}
 	c.Flags().StringVar(&key, "key", "", keyFlag)
 	c.Flags().StringVar(&user, "user", "", "restore only this `USER`, with services, mailbox and messages, while the cluster or ring runs")
+	c.Flags().BoolVar(&oldCredentials, "old-credentials", false, "also bring back the passwords, SIMs and access that were replaced or revoked after the backup")
 	c.Flags().BoolVar(&nodeOnly, "node-only", false, "restore only the configuration and certificates, to replace a lost machine in a running cluster")
 	to.flags(c)
 	f.flags(c)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,8 +13,6 @@ import (
 	"bellwether/appliance/ops/backup"
 	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
-	"bellwether/controller/consensus"
-	"bellwether/cscf/service/saveduser"
 )
 
 // namedInPlan is how many users or forwardings an item of a plan names. --json has all.
@@ -23,7 +21,7 @@ const namedInPlan = 20
 // restorePlan is the JSON of a restore's plan.
 type restorePlan struct {
 	backup.Manifest
-	Users *api.RestoredUsers `json:"users,omitempty"` // nil: the present ones cannot be read
+	backup.Access
 }
 
 func listedInPlan(names []string) string {
@@ -47,8 +45,16 @@ func (a *app) printRestoredUsers(r *api.RestoredUsers) {
 		return listedInPlan(names)
 	}
 	var returns, forwardings []string
-	if len(r.Returning) > 0 {
-		returns = append(returns, counted(len(r.Returning), "user")+", with the passwords of then: "+users(r.Returning))
+	locked := map[string]bool{}
+	for _, impi := range r.Locked {
+		locked[impi] = true
+	}
+	if open := slices.DeleteFunc(slices.Clone(r.Returning), func(impi string) bool { return locked[impi] }); len(open) > 0 {
+		returns = append(returns, counted(len(open), "user")+", with the passwords of then: "+users(open))
+	}
+	if len(r.Locked) > 0 {
+		returns = append(returns, counted(len(r.Locked), "removed user")+", without password or SIM: "+users(r.Locked),
+			"(--old-credentials brings those back too; afterwards, --user does so for one)")
 	}
 	for _, f := range r.Forwardings {
 		forwardings = append(forwardings, api.ShortName(f.User)+" to "+f.Target)
@@ -60,18 +66,37 @@ func (a *app) printRestoredUsers(r *api.RestoredUsers) {
 		a.printItem("Leaves out", counted(len(r.Displaced), "user")+" whose number has another holder now: "+users(r.Displaced),
 			"their mailboxes are set aside; see 'bellwether voicemail restore'")
 	}
+	if len(r.Replaced) > 0 {
+		a.printItem("Keeps", "the later password, SIM or barring of "+counted(len(r.Replaced), "user")+": "+users(r.Replaced),
+			"(--old-credentials brings back those of the backup)")
+	}
 	if len(r.Lost) > 0 {
 		a.printItem("Removes", counted(len(r.Lost), "user")+" added after the backup: "+users(r.Lost))
 	}
 }
 
-// restoredUsers compares a backup with the log of a stopped node. It is nil if that cannot be read.
-func restoredUsers(b backup.Backup, cfg *config.Config) *api.RestoredUsers {
-	now, err := consensus.Survey(filepath.Join(cfg.Node.DataDir, "raft"), cfg.Node.Name, b.Manifest.ClusterID)
-	if err != nil {
-		return nil
+// printRestoredAccess says what a cluster's restore does to users, administrators and nodes.
+func (a *app) printRestoredAccess(r backup.Access, cfg *config.Config) {
+	a.printRestoredUsers(r.Users)
+	if r.Unknown && !cfg.Standalone {
+		a.printItem("Returns", "every password of then: "+cfg.Node.Name+" has no log that tells which were replaced.",
+			"(If another node has its log, restore there.)")
 	}
-	return new(saveduser.Compare(b.State, now.State))
+	if len(r.Revoked) > 0 {
+		a.printItem("Leaves out", "the revoked access of "+listedInPlan(r.Revoked))
+	}
+	if len(r.Suspended) > 0 {
+		a.printItem("Suspends", "the access of "+listedInPlan(r.Suspended)+", until 'bellwether access resume NAME'")
+	}
+	if len(r.Nodes) > 0 {
+		a.printItem("Refuses", "the machines that were removed or replaced: "+listedInPlan(r.Nodes), "(remove them once more, or join them with new tokens)")
+	}
+}
+
+func (a *app) printConsoleKeys(b backup.Backup, cfg *config.Config) {
+	if b.DisablesConsoleKeys(cfg.Node.DataDir) {
+		a.printItem("Suspends", "the keys of the SSH console, until you uncomment them in authorized_keys")
+	}
 }
 
 // restoreUser restores one user into a running cluster or ring.
@@ -106,7 +131,7 @@ func (a *app) restoreUser(cmd *cobra.Command, b backup.Backup, user string, f co
 			a.printItem("Then", "'bellwether voicemail restore' gives a mailbox that is set aside back")
 		}
 	}
-	return a.runRestore(ctx, f, restorePlan{b.Manifest, &users}, a.repeatable(run))
+	return a.runRestore(ctx, f, restorePlan{b.Manifest, backup.Access{Users: &users}}, a.repeatable(run))
 }
 
 // repeatable adds the last line to a restore that only adds.

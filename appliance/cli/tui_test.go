@@ -16,7 +16,7 @@ import (
 
 // inShell are the commands without a screen. The palette says how to run them.
 var inShell = []string{
-	"access grant", "access list", "access revoke", "access show", "backup create", "backup list", "backup restore", "backup verify", "bench call", "bench front", "bench message", "bench register", "bench router", "bench scale", "bench storm", "bench webcall", "bench webcall-lb",
+	"access grant", "access list", "access resume", "access revoke", "access show", "backup create", "backup list", "backup restore", "backup verify", "bench call", "bench front", "bench message", "bench register", "bench router", "bench scale", "bench storm", "bench webcall", "bench webcall-lb",
 	"check", "cluster init", "cluster issue", "cluster join", "cluster recover", "cluster rejoin", "cluster renew", "cluster renumber", "cluster upgrade",
 	"completion bash", "completion fish", "completion powershell", "completion zsh", "config apply", "config check", "config diff", "config rollback", "console", "debug profile", "demo",
 	"pn found", "pn join", "pn run", "pn srv", "pn token", "pn remove",

@@ -15,6 +15,8 @@ type Grant struct {
 	Role        Role      `json:"role"`
 	Until       time.Time `json:"until"`       // end of the certificate
 	Certificate string    `json:"certificate"` // its SHA-256, in hex
+	// Suspended says that the grant allows nothing: a restore could not tell whether it had been revoked.
+	Suspended bool `json:"suspended,omitempty"`
 }
 
 var (

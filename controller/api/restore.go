@@ -19,6 +19,10 @@ type RestoredUsers struct {
 	Displaced []string `json:"displaced,omitempty"`
 	// Lost are a cluster's users who were added after the backup.
 	Lost []string `json:"lost,omitempty"`
+	// Locked are those of Returning who get no password and no SIM, since they were removed after the backup.
+	Locked []string `json:"locked,omitempty"`
+	// Replaced keep the password, the SIM or the barring that they got after the backup.
+	Replaced []string `json:"replaced,omitempty"`
 }
 
 // Forwarding says where some of a user's calls go.

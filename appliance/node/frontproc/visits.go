@@ -3,9 +3,7 @@ package frontproc
 import (
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"net"
-	"strings"
 	"sync"
 	"time"
 
@@ -23,14 +21,10 @@ const (
 	lookAgain   = 500 * time.Millisecond
 )
 
-// grantSetting begins the names of the settings that hold grants.
-const grantSetting = "access."
-
 // grantOf is what a certificate allows now by the state that this node has.
 func grantOf(st *state.State, name, certificate string) api.Role {
-	var g api.Grant
-	text, ok := st.Setting(grantSetting + name)
-	if !ok || json.Unmarshal([]byte(text), &g) != nil || g.Certificate != certificate || !time.Now().Before(g.Until) {
+	g, ok := access.GrantOf(st, name)
+	if !ok || g.Suspended || g.Certificate != certificate || !time.Now().Before(g.Until) {
 		return ""
 	}
 	return g.Role
@@ -149,22 +143,11 @@ func (s source) Access(ctx context.Context) (api.Access, error) {
 }
 
 func (s source) Grants(context.Context) ([]api.Grant, error) {
-	var out []api.Grant
-	for name, text := range s.p.ctl.State().Settings() {
-		var g api.Grant
-		if strings.HasPrefix(name, grantSetting) && json.Unmarshal([]byte(text), &g) == nil {
-			out = append(out, g)
-		}
-	}
-	return out, nil
+	return access.Grants(s.p.ctl.State()), nil
 }
 
 func (s source) Grant(ctx context.Context, g api.Grant) error {
-	text, err := json.Marshal(g)
-	if err != nil {
-		return err
-	}
-	if err := s.Propose(context.WithoutCancel(ctx), state.Command{Set: &state.Set{Name: grantSetting + g.Name, Value: string(text)}}); err != nil {
+	if err := s.Propose(context.WithoutCancel(ctx), access.Put(g)); err != nil {
 		return err
 	}
 	s.Record(ctx, "access grant", g.Name, string(g.Role)+" until "+g.Until.UTC().Format(time.DateTime))
@@ -172,10 +155,10 @@ func (s source) Grant(ctx context.Context, g api.Grant) error {
 }
 
 func (s source) Revoke(ctx context.Context, name string) error {
-	if _, ok := s.p.ctl.State().Setting(grantSetting + name); !ok {
+	if _, ok := access.GrantOf(s.p.ctl.State(), name); !ok {
 		return api.Errorf(api.NotFound, "%.70q has no access", name).Advise("list the grants with 'bellwether access list'")
 	}
-	if err := s.Propose(context.WithoutCancel(ctx), state.Command{Set: &state.Set{Name: grantSetting + name}}); err != nil {
+	if err := s.Propose(context.WithoutCancel(ctx), access.Revoke(name)); err != nil {
 		return err
 	}
 	s.Record(ctx, "access revoke", name, "")

@@ -17,6 +17,7 @@
 //
 // A file is verified whole before anything is touched, and what a restore replaces is set aside,
 // not removed. The node keeps the voicemail and the registrations of its own journal: see Kept.
+// It also keeps the revocations of its own log: see Access.
 //
 // Failure modes: damage costs the recordings, call records or mailboxes that it touches, and they
 // are named. A file with a damaged manifest, state or node part, of a later version or of another
@@ -174,6 +175,9 @@ type Backup struct {
 	Ring     *Ring        // nil in a cluster's
 	Node     Node
 
+	// OldCredentials lets a restore bring back what was revoked or replaced after the backup; see Access.
+	OldCredentials bool
+
 	Expired    int   // messages whose retention has ended
 	Unresolved error // says what an incremental backup has not found in its folder
 	Damaged    error // says what is wrong with a file that can be restored all the same
@@ -322,6 +326,7 @@ type Target struct {
 	RunDir                   string // may be ""
 	NewAddresses             bool   // the service addresses change, so no registration is of use
 	Controllers              []string
+	Members                  state.Membership // of the configuration, for a backup that has none
 	Disk                     Disk
 	Progress                 Progress
 }
@@ -331,7 +336,7 @@ type Target struct {
 // node's log and its store are set aside.
 func (b Backup) Restore(ctx context.Context, to Target) (Restored, error) {
 	dataDir, node, clusterID := to.DataDir, to.Node, to.ClusterID
-	m, st := b.Manifest, b.State
+	m := b.Manifest
 	out := Restored{Manifest: m, Aside: []string{}}
 	if m.ClusterID != clusterID {
 		return out, fmt.Errorf("restore a backup: %w: it belongs to cluster %s (%s), this node has a certificate of %s", ErrForeign, m.ClusterID, m.Cluster, clusterID)
@@ -364,7 +369,7 @@ func (b Backup) Restore(ctx context.Context, to Target) (Restored, error) {
 	case err != nil:
 		return out, fmt.Errorf("restore a backup: the cluster state is restored, but %s still exists; move it away: %w", store, err)
 	}
-	if err := cmp.Or(os.Rename(next, store), unstage(dataDir, b.stagedName()), identity.SaveMembers(dataDir, st.Membership())); err != nil {
+	if err := cmp.Or(os.Rename(next, store), unstage(dataDir, b.stagedName()), identity.SaveMembers(dataDir, kept.State.Membership())); err != nil {
 		return out, fmt.Errorf("restore a backup: %w", err)
 	}
 	if err := os.RemoveAll(identity.SchemaFile(dataDir)); err != nil { // what a later version wrote is set aside

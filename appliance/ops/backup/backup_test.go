@@ -170,8 +170,8 @@ func TestOnlyTheKeyOpensABackupAndThenItMakesTheNode(t *testing.T) {
 	if _, refused := Verify(t.Context(), path, "another", nil); err != nil || !errors.Is(refused, ErrKey) || bytes.Contains(whole, []byte("alice")) {
 		t.Errorf("it can be read without its key: %v, %v", err, refused)
 	}
-	n, dir := opened(t, path).Node, t.TempDir()
-	n.Files["../outside"] = []byte("x")
+	n, dir := opened(t, path), t.TempDir()
+	n.Node.Files["../outside"] = []byte("x")
 	must(t, os.MkdirAll(dir+"/data/ca", 0o700), os.WriteFile(dir+"/data/ca/ca.key", []byte("its k"), 0o600))
 	must(t, n.Settle(&config.Config{File: dir + "/yaml", Node: config.Node{DataDir: dir + "/data"}}))
 	for file, want := range map[string]string{"yaml": "its file", "data/ca/ca.key": "its key", "outside": ""} {

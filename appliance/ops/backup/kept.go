@@ -30,7 +30,7 @@ const (
 	gapName   = "restored.json"   // in the store: a gap
 )
 
-// Kept is what a restore takes over from the journal of its node.
+// Kept is what a restore takes over from the journal and the log of its node.
 type Kept struct {
 	// State is the cluster state with which the node starts.
 	State *state.State
@@ -42,6 +42,8 @@ type Kept struct {
 	Voicemail voicemailworker.Kept
 	// Later says that the node's voicemail is later than the backup's, and prevails.
 	Later bool
+	// Access is what the node's logs say of the backup's users, administrators and nodes.
+	Access Access
 
 	journal ha.Contents
 	gap     gap
@@ -53,9 +55,10 @@ type gap struct {
 	To   time.Time `json:"to"`
 }
 
-// Kept reads the journal of a node, and changes nothing.
+// Kept reads the journal and the log of a node, and changes nothing.
 func (b Backup) Kept(to Target) Kept {
-	k := Kept{State: unassigned(b.State, to.Node), gap: gap{b.Manifest.Made, time.Now()}}
+	st, access := b.keepRevoked(to)
+	k := Kept{State: unassigned(st, to.Node), Access: access, gap: gap{b.Manifest.Made, time.Now()}}
 	dir, o := filepath.Join(to.DataDir, "store"), to.journal()
 	if _, err := os.Lstat(dir); err != nil { // an interrupted restore has set it aside
 		dir = filepath.Join(to.DataDir, nextStore)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 
@@ -20,9 +21,11 @@ type Node struct {
 	Files  map[string][]byte `json:"files"` // by their names in the data directory
 }
 
+const consoleKeys = "authorized_keys"
+
 // nodeFiles are all that are kept and brought back.
 func nodeFiles() []string {
-	names := []string{"authorized_keys", "sip.pem", "sip.key"}
+	names := []string{consoleKeys, "sip.pem", "sip.key"}
 	for _, name := range []string{pki.CAFile, pki.CAKeyFile, pki.NodeKeyFile, pki.NodeFile, pki.LifetimeFile, pki.ClusterFile} {
 		names = append(names, filepath.Join(identity.CADir(""), name), filepath.Join(identity.Dir(""), name))
 	}
@@ -52,9 +55,21 @@ func readFiles(dir string, names []string) (map[string][]byte, error) {
 	return files, nil
 }
 
+// DisablesConsoleKeys reports whether Settle writes the keys of the SSH console as comments. Nothing
+// tells which of them were removed after the backup.
+func (b Backup) DisablesConsoleKeys(dataDir string) bool {
+	_, err := os.Lstat(filepath.Join(dataDir, consoleKeys))
+	return err != nil && len(b.Node.Files[consoleKeys]) > 0 && !b.OldCredentials
+}
+
 // Settle writes those of the files that are not there, the configuration last: without
 // that the node does not start. Certificates that cannot be read are set aside first.
-func (n Node) Settle(cfg *config.Config) error {
+func (b Backup) Settle(cfg *config.Config) error {
+	n := b.Node
+	if b.DisablesConsoleKeys(cfg.Node.DataDir) {
+		n.Files = maps.Clone(n.Files)
+		n.Files[consoleKeys] = commentedOut(n.Files[consoleKeys])
+	}
 	write := func(file string, b []byte, mode fs.FileMode) error {
 		if _, err := os.Lstat(file); err == nil || b == nil {
 			return nil

@@ -264,6 +264,9 @@ func TestABackupIsRestoredIntoANewRingAndARunningOne(t *testing.T) {
 		must(t, c.RemoveSubscriber(ctx, "alice@"+domain))
 		must(t, c.AddSubscriber(ctx, newSubscriber("bob", "another"), true))
 		must(t, old[1].Restore(ctx, b, nil))
+		newPhone(t, "alice", old[1], false).register(403)
+		b.OldCredentials = true
+		must(t, old[1].Restore(ctx, b, nil))
 		newPhone(t, "alice", old[1], false).register(200)
 		newPhone(t, "bob", old[1], false).register(403)
 

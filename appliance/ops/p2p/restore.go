@@ -52,7 +52,7 @@ func restoreRoutes(source *pnadmin.Source, domain string) []admin.Route {
 }
 
 func (c Client) restoreRing(ctx context.Context, b backup.Backup, user string, dryRun bool) (directory.Restoration, error) {
-	q := ringRestore{b.Ring.Domain, directory.Saved{Users: b.Ring.Users, Shared: b.Ring.Shared, Only: user}, dryRun}
+	q := ringRestore{b.Ring.Domain, directory.Saved{Users: b.Ring.Users, Shared: b.Ring.Shared, Only: user, OldCredentials: b.OldCredentials}, dryRun}
 	r, err := post[directory.Restoration](ctx, c, restoreRingPath, nil, q)
 	if lacksRoute(err) {
 		return r, errors.New("the PN still runs an earlier version; restart it first")

@@ -104,7 +104,7 @@ func TestARestoreGivesTheNextHolderNothing(t *testing.T) {
 		t.Error("a user is restored whose number is taken")
 	}
 	plan, err := c.PlanRestore(ctx, b, "")
-	if got := fmt.Sprint(plan); got != "{[bob@example.org] [{bob@example.org carol}] [ann@example.org] []}" {
+	if got := fmt.Sprint(plan); got != "{[bob@example.org] [{bob@example.org carol}] [ann@example.org] [] [bob@example.org] []}" {
 		t.Errorf("the plan is %s, %v", got, err)
 	}
 	for range 2 {

@@ -20,7 +20,7 @@ func (s *chainStage) backUp() (err error) {
 	return err
 }
 
-// restoreBackup restores one user, or for "" all.
+// restoreBackup restores one user, or for "" all with --old-credentials: the operator takes removals back.
 func (s *chainStage) restoreBackup(user string) error {
 	if user == "" && s.ring == nil {
 		return s.restoreCluster()
@@ -37,6 +37,7 @@ func (s *chainStage) restoreBackup(user string) error {
 	defer b.Close()
 	switch {
 	case user == "":
+		b.OldCredentials = true
 		return errors.Join(s.ring[0].client.Restore(ctx, b, nil), s.welcomeBack(chain.Users...))
 	case s.ring != nil:
 		err = s.ring[0].client.RestoreUser(ctx, b, user, nil)
@@ -85,7 +86,7 @@ func (s *chainStage) restoreCluster() error {
 			phone.RegisterAnew()
 		}
 	}
-	s.all[0].restore(s.backup)
+	s.all[0].restoreWith(s.backup, true)
 	s.all[0].boot()
 	time.Sleep(10 * time.Second)
 	for _, n := range s.all[1:] {

@@ -31,7 +31,9 @@ func (n *node) dropRecords() (dropped map[string][]byte) {
 }
 
 // restore works on real files, which it takes from the simulated disk and puts back.
-func (n *node) restore(made api.Backup) {
+func (n *node) restore(made api.Backup) { n.restoreWith(made, false) }
+
+func (n *node) restoreWith(made api.Backup, oldCredentials bool) {
 	c, store := n.c, filepath.Join(n.cfg.Node.DataDir, "store")
 	for name, data := range n.dropRecords() {
 		c.must(errors.Join(os.MkdirAll(store, 0o700), os.WriteFile(name, data, 0o600)))
@@ -41,7 +43,8 @@ func (n *node) restore(made api.Backup) {
 	b, err := backup.Verify(c.t.Context(), made.File, key, nil)
 	c.must(err)
 	defer b.Close()
-	to := backup.Target{DataDir: n.cfg.Node.DataDir, Node: n.name, ClusterID: n.id.ClusterID}
+	b.OldCredentials = oldCredentials
+	to := backup.Target{DataDir: n.cfg.Node.DataDir, Node: n.name, ClusterID: n.id.ClusterID, Members: n.cfg.InitialMembership()}
 	for _, member := range c.all {
 		to.Controllers = append(to.Controllers, member.name)
 	}
@@ -72,7 +75,7 @@ func TestARestoreKeepsRegistrationsAndLaterMailboxes(t *testing.T) {
 			for _, n := range c.all {
 				n.powerOff()
 			}
-			n.restore(made)
+			n.restoreWith(made, true)
 			n.boot()
 			time.Sleep(10 * time.Second)
 			check := func() {

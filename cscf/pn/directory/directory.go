@@ -101,6 +101,9 @@ func (dir *Directory) Answer(ctx context.Context, q peers.Query) (r peers.Reply,
 		r.PN.SIP = dir.cfg.SIP
 		r.Records, err = dir.Owned(q.Key)
 		r.Incomplete = !dir.peers.Ring.Complete()
+		if q.Name != "" {
+			r.Records, err = dir.ownedNamed(q.Key, q.Name)
+		}
 	case peers.PutOp, peers.SharedOp:
 		var shown listing
 		_ = peers.Decoding.Unmarshal(q.Body, &shown) // most have none

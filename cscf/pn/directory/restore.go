@@ -25,6 +25,8 @@ type Saved struct {
 	Users  []User                 `json:"users"`          // with AOR, Password, Since, Name and Site
 	Shared map[string][]kv.Record `json:"shared"`         // by key
 	Only   string                 `json:"only,omitempty"` // the one user to restore, by any name that LookupUser takes
+	// OldCredentials also gives their passwords to the users who have been removed, as Only does.
+	OldCredentials bool `json:"old_credentials,omitempty"`
 }
 
 // Restoration is what a restore adds to a ring. It overwrites nothing.
@@ -35,8 +37,9 @@ type Restoration struct {
 	Theirs map[string]bool `json:"theirs"`
 	Only   string          `json:"only,omitempty"` // the AOR of Saved.Only
 
-	users   []User
-	records changeSet
+	users    []User
+	unlocked []User // who exist, and get the password that they lack
+	records  changeSet
 }
 
 // PlanRestore compares a backup with the ring. It fails unless all of the ring answers.
@@ -71,7 +74,36 @@ func (dir *Directory) PlanRestore(ctx context.Context, s Saved) (Restoration, er
 	if err := gets.Wait(); err != nil {
 		return Restoration{}, err
 	}
-	return s.plan(dir.cfg.Home.Domain, present, dir.State(), stored)
+	r, err := s.plan(dir.cfg.Home.Domain, present, dir.State(), stored)
+	if err != nil || s.returnsPasswords() {
+		return r, err
+	}
+	return r, dir.lockRemoved(ctx, &r)
+}
+
+func (s Saved) returnsPasswords() bool { return s.Only != "" || s.OldCredentials }
+
+// lockRemoved takes the passwords from those returning users whom this ring has removed.
+func (dir *Directory) lockRemoved(ctx context.Context, r *Restoration) error {
+	var gets errgroup.Group
+	gets.SetLimit(storeWidth)
+	removed := make([]bool, len(r.users))
+	for i, u := range r.users {
+		gets.Go(func() error {
+			reply, _, err := dir.peers.AskOwner(ctx, peers.Query{Op: peers.GetOp, Key: u.AOR, Name: formerName})
+			_, removed[i] = kv.Find(reply.Records, heldName(formerName, u.Since))
+			return err
+		})
+	}
+	err := gets.Wait()
+	for i, u := range r.users {
+		if removed[i] && len(u.Password) > 0 {
+			r.users[i].Password = Password{}
+			r.Locked = append(r.Locked, strings.TrimPrefix(u.AOR, "sip:"))
+		}
+	}
+	slices.Sort(r.Locked)
+	return err
 }
 
 // Restore carries a plan out. After an error it can be planned and done again.
@@ -80,6 +112,9 @@ func (dir *Directory) Restore(ctx context.Context, r Restoration) error {
 	adds.SetLimit(provisionWidth)
 	for _, u := range r.users {
 		adds.Go(func() error { return dir.AddHolder(addCtx, u) })
+	}
+	for _, u := range r.unlocked {
+		adds.Go(func() error { return dir.Put(addCtx, u.AOR, passwordRecord(u.Since, u.Password)) })
 	}
 	if err := adds.Wait(); err != nil {
 		return fmt.Errorf("restore the subscribers: %w", err)
@@ -97,7 +132,9 @@ func (s Saved) plan(domain string, present []User, now *state.State, stored map[
 		return r, saveduser.Missing(s.Only)
 	}
 	held, gone := map[string]bool{}, map[string]bool{} // gone: a user of the backup who stays away
+	locked := map[string]bool{}
 	for _, u := range present {
+		locked[u.AOR] = len(u.Password) == 0 && !u.Cluster
 		was := saved.HolderOf(u.AOR)
 		if held[u.AOR] = true; was == u.Holder() && u.Since != 0 || was != u.Holder() && (was != 0 || !u.Cluster) {
 			r.Theirs[u.AOR] = was == u.Holder()
@@ -114,6 +151,9 @@ func (s Saved) plan(domain string, present []User, now *state.State, stored map[
 			if gone[impi], r.Theirs[u.AOR] = true, false; wanted {
 				r.Displaced = append(r.Displaced, impi)
 			}
+		case locked[u.AOR] && len(u.Password) > 0 && wanted && s.returnsPasswords():
+			r.unlocked = append(r.unlocked, u)
+			r.Returning = append(r.Returning, impi)
 		case held[u.AOR]:
 		case wanted:
 			r.users, r.Returning, r.Theirs[u.AOR] = append(r.users, u), append(r.Returning, impi), true
@@ -222,4 +262,10 @@ func boundRecord(saved *state.State, domain, key string, r kv.Record, gone map[s
 		r.Value, _ = cbor.Marshal(saved.Bind(route)) // its types always encode
 	}
 	return r
+}
+
+// ownedNamed is Owned for the records of one name, of present and former holders.
+func (dir *Directory) ownedNamed(key, name string) ([]kv.Record, error) {
+	stored, err := dir.ofAllHolders(key)
+	return slices.DeleteFunc(plain(stored), func(r kv.Record) bool { return !isNamed(r.Name, name) }), err
 }

@@ -26,7 +26,7 @@ const (
 	ForgetOp // Peer
 	LeaveOp  // with Force
 	PromoteOp
-	GetOp // Key, at its owner
+	GetOp // Key, at its owner; with Name, the records of that name of all its holders
 	PutOp // Records of Key, at its owner; with a name or a site, Body is the sender's listing of the user
 	_
 	TotalOp      // of the checksums of the cluster's users

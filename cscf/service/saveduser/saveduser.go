@@ -3,7 +3,8 @@
 // It is pure, and leaves mailboxes to package voicemail.
 //
 // Invariants: a user returns as the same holder or not at all, and what the user names means the
-// holders of the backup. Into a running system a restore only adds.
+// holders of the backup. Into a running system a restore only adds. A credential that has been
+// revoked returns only to a user whom the operator names.
 //
 // Failure modes: a user whose number has another holder is refused with an *api.Error.
 package saveduser
@@ -90,7 +91,7 @@ func Forwardings(saved, now state.MMTel) (all []api.Forwarding) {
 // Restore returns the commands that add what a state lacks of a user.
 func (u User) Restore(now *state.State) (cmds []state.Command, r api.RestoredUsers, _ error) {
 	sub := u.Subscriber
-	present, exists := now.Subscription(sub.IMPI)
+	present, exists := now.Subscriber(sub.IMPI)
 	if exists && present.Holder() != sub.Holder() {
 		return nil, r, Taken(sub.IMPI)
 	}
@@ -101,6 +102,9 @@ func (u User) Restore(now *state.State) (cmds []state.Command, r api.RestoredUse
 		r.Returning = []string{sub.IMPI}
 		cmds = append(cmds, state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}, New: true, Restore: true}})
 		present = sub
+	} else if hasCredentials(sub) && !hasCredentials(present) && !now.External(sub.IMPI) {
+		r.Returning = []string{sub.IMPI}
+		cmds = append(cmds, state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{withCredentials(present, sub)}}})
 	}
 	if u.Profile != nil && now.Profile(sub.IMPI) == nil && !u.External {
 		cmds = append(cmds, state.Command{PutProfile: &state.PutProfile{Profile: *u.Profile}})

@@ -34,7 +34,7 @@ func apply(t *testing.T, st *state.State, cmds ...state.Command) *state.State {
 func TestAPlanNamesWhoAndWhatReturns(t *testing.T) {
 	saved := apply(t, state.New(), add("21"), add("22"), add("23"), add("24"), forward("23", "+4930123"), forward("24", "21"))
 	now := apply(t, saved, remove("21"), remove("22"), add("22"), forward("23", ""), add("25"))
-	const want = "{[21@example.org 22@example.org] [{23@example.org +4930123}] [] [22@example.org 25@example.org]}"
+	const want = "{[21@example.org 22@example.org] [{23@example.org +4930123}] [] [22@example.org 25@example.org] [] []}"
 	if got := fmt.Sprint(Compare(saved, now)); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

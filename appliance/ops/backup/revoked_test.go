@@ -1,0 +1,138 @@
+package backup
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"bellwether/appliance/trust/access"
+	"bellwether/appliance/trust/sshkey"
+	"bellwether/controller/api"
+	"bellwether/controller/consensus"
+	"bellwether/controller/failover/membership"
+	"bellwether/controller/state"
+)
+
+func withPassword(hash string, barred bool) state.Command {
+	return state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{{
+		IMPI: "alice@x", Realm: "x", HA1: state.HA1{"MD5": strings.Repeat(hash, 16)}, Identities: []state.Identity{{URI: "sip:alice@x", Barred: barred}},
+	}}}}
+}
+
+func withSIM(key byte) state.Command {
+	k := append(make(state.Secret, 15), key)
+	return state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{{
+		IMPI: "sim@x", AKA: &state.AKA{K: k, OPc: k}, Identities: []state.Identity{{URI: "sip:sim@x"}},
+	}}}}
+}
+
+func granted(certificate string) state.Command {
+	return access.Put(api.Grant{Name: "leaver", Role: api.Administrator, Certificate: certificate})
+}
+
+// admitted lists the credentials that a state accepts.
+func admitted(st *state.State) string {
+	var all []string
+	if sub, _ := st.Subscriber("alice@x"); sub.HA1 != nil && !sub.Identities[0].Barred {
+		all = append(all, "password "+sub.HA1["MD5"][:2])
+	}
+	if sub, _ := st.Subscriber("sim@x"); sub.AKA != nil {
+		all = append(all, fmt.Sprint("SIM ", sub.AKA.K[15]))
+	}
+	if g, ok := access.GrantOf(st, "leaver"); ok && !g.Suspended {
+		all = append(all, "file "+g.Certificate)
+	}
+	if st.Membership().Revoked["n2"] == 0 {
+		all = append(all, "node n2")
+	}
+	return strings.Join(all, ", ")
+}
+
+// commit makes audited changes, and gives the node a log that has them.
+func (o *office) commit(cmds ...state.Command) {
+	pass(time.Second)
+	o.st = apply(o.st, append(cmds, state.Command{PutAudit: &state.PutAudit{Entry: state.AuditEntry{At: time.Now().UnixMilli(), Who: "root", What: "change"}}})...)
+	dir := filepath.Join(o.Config.Node.DataDir, "raft")
+	must(o.t, os.RemoveAll(dir))
+	_, err := consensus.Restore(dir, "n1", []string{"n1"}, o.st)
+	must(o.t, err)
+}
+
+//test:long -run /^(removed_user|revoked_file)/
+func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
+	members := membership.Initial([]state.Member{{Name: "n1", Addr: "10.0.0.1:7400"}, {Name: "n2", Addr: "10.0.0.2:7400"}, {Name: "n3", Addr: "10.0.0.3:7400"}})
+	replaced, err := membership.Replace("n2", time.Unix(1000, 0)).Apply(members)
+	must(t, err)
+	remove := state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "alice@x"}}
+	const saved = "password 0a, SIM 1, file first, node n2"
+	for name, tt := range map[string]struct {
+		change []state.Command
+		want   string
+	}{
+		"nothing":       {nil, saved},
+		"new password":  {[]state.Command{withPassword("0b", false)}, "password 0b, SIM 1, file first, node n2"},
+		"barred user":   {[]state.Command{withPassword("0a", true)}, "SIM 1, file first, node n2"},
+		"removed user":  {[]state.Command{remove}, "SIM 1, file first, node n2"},
+		"next holder":   {[]state.Command{remove, withPassword("0c", false)}, "SIM 1, file first, node n2"},
+		"new SIM":       {[]state.Command{withSIM(2)}, "password 0a, SIM 2, file first, node n2"},
+		"revoked file":  {[]state.Command{access.Revoke("leaver")}, "password 0a, SIM 1, node n2"},
+		"new file":      {[]state.Command{granted("second")}, "password 0a, SIM 1, file second, node n2"},
+		"replaced node": {[]state.Command{{PutMembership: &replaced}}, "password 0a, SIM 1, file first"},
+	} {
+		for _, way := range []string{"once", "twice", "after an earlier backup", "with old credentials", "on a new machine"} {
+			t.Run(name+"/"+way, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					o, want := emptyOffice(t), tt.want
+					o.commit(withPassword("09", false))
+					earlier := opened(t, o.backUp())
+					o.commit(withPassword("0a", false), withSIM(1), granted("first"))
+					b := opened(t, o.backUp())
+					o.commit(tt.change...)
+					backups := []Backup{b}
+					switch way {
+					case "twice":
+						backups = []Backup{b, b}
+					case "after an earlier backup":
+						backups = []Backup{earlier, b}
+					case "with old credentials":
+						backups[0].OldCredentials, want = true, saved
+					case "on a new machine":
+						o, want = emptyOffice(t), "password 0a, SIM 1, node n2"
+					}
+					to := o.target()
+					to.Members = members
+					for _, b := range backups {
+						pass(time.Second)
+						_, err := b.Restore(t.Context(), to)
+						must(t, err)
+					}
+					pass(time.Second)
+					st := to.survey("raft")
+					if got := admitted(st); got != want || st.HolderOfIMPI("alice@x") != b.State.HolderOfIMPI("alice@x") {
+						t.Errorf("the restored cluster admits %q, want %q and the backup's holder", got, want)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestRestoredConsoleKeysAdmitNobodyUnasked(t *testing.T) {
+	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA leaver"
+	path, _ := made(t)
+	for old, want := range map[bool]int{false: 0, true: 1} {
+		b, cfg := opened(t, path), node(t)
+		b.OldCredentials = old
+		b.Node.Files[consoleKeys] = []byte(key)
+		must(t, b.Settle(cfg))
+		file := filepath.Join(cfg.Node.DataDir, consoleKeys)
+		people, err := sshkey.Read(file, os.Geteuid())
+		if text, _ := os.ReadFile(file); err != nil || len(people.All) != want || !strings.Contains(string(text), key) {
+			t.Errorf("with old credentials %t, the file admits %d, %v:\n%s", old, len(people.All), err, text)
+		}
+	}
+}
