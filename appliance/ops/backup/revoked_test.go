@@ -85,6 +85,7 @@ func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
 	} {
 		for _, way := range []string{"once", "twice", "after an earlier backup", "with old credentials", "on a new machine"} {
 			t.Run(name+"/"+way, func(t *testing.T) {
+				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
 					o, want := emptyOffice(t), tt.want
 					o.commit(withPassword("09", false))

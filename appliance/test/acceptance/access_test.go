@@ -3,10 +3,12 @@
 package acceptance
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -85,4 +87,58 @@ func TestAViewerFromOutsideChangesNothing(t *testing.T) {
 	if log := does(t, "", "audit", "--access", file); !strings.Contains(log, "access grant") || strings.Contains(log, "vera@") {
 		t.Errorf("by the audit log she did something:\n%s", log)
 	}
+}
+
+func TestARestoreLetsNoRevokedAdministratorBackIn(t *testing.T) {
+	t.Parallel()
+	c := start(t, workersOf{"n1": {"p1", "i1", "s1"}}, nil)
+	n, dir := c.Node("n1"), shortDir(t)
+	atNode := func(args ...string) ran {
+		t.Helper()
+		r := bellwether(t, "", append(args, "-c", n.ConfigFile())...)
+		if r.code != 0 {
+			t.Fatalf("%v: %+v", args, r)
+		}
+		return r
+	}
+	admits := func(want ...string) {
+		t.Helper()
+		var got []string
+		for _, name := range []string{"leaver", "stayer"} {
+			if bellwether(t, "", "status", "--access", filepath.Join(dir, name)).code == 0 {
+				got = append(got, name)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the files of %q work, want %q", got, want)
+		}
+	}
+	file := filepath.Join(dir, "backup.tar")
+	restore := func(plan string, lost ...string) {
+		t.Helper()
+		err := n.Stop()
+		for _, name := range lost {
+			err = errors.Join(err, os.RemoveAll(name))
+		}
+		if r := atNode("backup", "restore", file, "--yes"); !strings.Contains(r.out, plan) {
+			t.Errorf("the plan lacks %q:\n%s", plan, r.out)
+		}
+		if err := errors.Join(err, n.Start()); err != nil {
+			t.Fatal(err)
+		}
+		ready(t, c)
+	}
+	for _, name := range []string{"leaver", "stayer"} {
+		atNode("access", "grant", name, "--role", "administrator", "-o", filepath.Join(dir, name))
+	}
+	atNode("backup", "create", file)
+	atNode("access", "revoke", "leaver")
+	restore("the revoked access of leaver")
+	admits("stayer")
+
+	logs, _ := filepath.Glob(filepath.Join(n.DataDir(), "raft*")) // the pattern is valid
+	restore("the access of leaver, stayer, until", logs...)
+	admits()
+	atNode("access", "resume", "stayer")
+	admits("stayer")
 }
