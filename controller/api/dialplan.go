@@ -192,7 +192,7 @@ type RouteStep struct {
 	Hops []RouteHop `json:"hops,omitempty"` // of Users
 }
 
-// Caller is the class, caller id and limits in force for a subscriber.
+// Caller is the class, caller ids, networks and limits in force for a subscriber.
 type Caller struct {
 	IMPI        string `json:"impi"`
 	Class       string `json:"class"`
@@ -204,6 +204,9 @@ type Caller struct {
 	OwnMaxCalls   bool `json:"own_max_calls"`
 	MaxMinutes    int  `json:"max_minutes"` // of an outside call; 0: no limit
 	OwnMaxMinutes bool `json:"own_max_minutes"`
+
+	EmergencyCallerID string   `json:"emergency_caller_id,omitempty"` // "": emergency calls show CallerID
+	Networks          []string `json:"networks,omitempty"`            // from which the user may register and call; none: all
 }
 
 // CallerChange changes a Caller. An empty field stays, and "default" resets it.
@@ -214,6 +217,9 @@ type CallerChange struct {
 
 	MaxCalls   string `json:"max_calls,omitempty"`   // a number, or "unlimited"
 	MaxMinutes string `json:"max_minutes,omitempty"` // likewise
+
+	EmergencyCallerID string `json:"emergency_caller_id,omitempty"`
+	Networks          string `json:"networks,omitempty"` // as for ParseNetworks
 }
 
 // Routes returns a page of the routes whose match, source or target contains a text.

@@ -15,6 +15,8 @@ const (
 type EmergencyAccess struct {
 	Sites    []EmergencySite    `json:"sites"` // the cluster, or this PN and each that has phones
 	Problems []EmergencyProblem `json:"problems,omitempty"`
+	// OwnCallerIDs is how many users have their own caller id for emergency calls.
+	OwnCallerIDs int `json:"own_caller_ids,omitempty"`
 }
 
 // EmergencySite is the way of one site's phones to the emergency services.

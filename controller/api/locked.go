@@ -32,6 +32,17 @@ func LockedCredentials() Credentials { return Credentials{MD5: lockedHex(32), SH
 // Locked reports whether c has a hash of LockedCredentials.
 func (c Credentials) Locked() bool { return isLockedHex(c.MD5) || isLockedHex(c.SHA256) }
 
+// PendingCredentials returns locked credentials that mark a user whose import is not finished.
+func PendingCredentials() Credentials {
+	sha := lockedHex(64)
+	return Credentials{MD5: checksum(sha)[:32], SHA256: sha}
+}
+
+// Pending reports whether c has the form of PendingCredentials.
+func (c Credentials) Pending() bool {
+	return len(c.SHA256) == 64 && c.MD5 == checksum(c.SHA256)[:32]
+}
+
 // LockedAKA returns keys that no SIM has. They mark a user whose SIM is not stored yet.
 func LockedAKA() *AKA {
 	keys := lockedHex(64)

@@ -40,6 +40,10 @@ type UpdateOptions struct {
 	// Details are stored after the subscriber.
 	Details UserDetails `json:"details,omitzero"`
 	Intent  Intent      `json:"intent,omitempty"` // "": the row of an import
+	// Overwrite names the ImportSettings that the row of an import replaces for an existing user.
+	Overwrite []string `json:"overwrite,omitempty"`
+	// Staged has the node store a new user with PendingCredentials in place of the secrets.
+	Staged bool `json:"-"`
 }
 
 // DefaultAMF has the separation bit set (TS 33.102 Annex H).
@@ -51,6 +55,9 @@ func (u SubscriberUpdate) Check() error {
 		if err := (Identity{URI: number}).check(); err != nil {
 			return err
 		}
+	}
+	if err := checkOverwrite(u.Overwrite); err != nil {
+		return err
 	}
 	if len(u.Numbers) > maxIdentities {
 		return Errorf(Invalid, "there are %d numbers", len(u.Numbers)).Advise(fmt.Sprintf("give at most %d", maxIdentities))
@@ -89,6 +96,12 @@ type MergeResult struct {
 
 	Details      DetailCounts  `json:"details,omitzero"`
 	AddedWorkers []AddedWorker `json:"added_workers,omitempty"` // for the first mailbox
+	Kept         KeptSettings  `json:"kept,omitempty"`
+
+	// Staged has the IMPIs of the users who are stored with PendingCredentials, and Incomplete
+	// of those whose restrictions could not all be stored. Neither leaves the node.
+	Staged     []string `json:"-"`
+	Incomplete []string `json:"-"`
 
 	DryRun   bool           `json:"dry_run,omitempty"`
 	Changes  []MergeChange  `json:"changes,omitempty"` // of a dry run: the first MaxMergeChanges

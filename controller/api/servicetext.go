@@ -40,6 +40,17 @@ func (u UserServices) Texts() (all []ServiceText) {
 	return all
 }
 
+// LocationTexts describes the emergency caller id and the networks, if they are set.
+func (c Caller) LocationTexts() (all []ServiceText) {
+	if c.EmergencyCallerID != "" {
+		all = append(all, ServiceText{Name: "Emergency id", Value: c.EmergencyCallerID})
+	}
+	if len(c.Networks) > 0 {
+		all = append(all, ServiceText{Name: "Networks", Value: strings.Join(c.Networks, ", ")})
+	}
+	return all
+}
+
 // String describes the services in one line.
 func (u UserServices) String() string {
 	var parts []string

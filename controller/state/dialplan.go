@@ -75,7 +75,7 @@ type DialPlanChange struct {
 	BaseExtension *Extension `cbor:"eb,omitempty"`
 }
 
-// Caller is what a subscriber may call, and shows to the callee.
+// Caller is what a subscriber may call and from where, and shows to the callee.
 type Caller struct {
 	IMPI   string `cbor:"i"`
 	Class  string `cbor:"c,omitempty"` // "": ClassSetting
@@ -83,11 +83,17 @@ type Caller struct {
 
 	MaxCalls   int `cbor:"m,omitempty"` // or Unlimited; 0: MaxCallsSetting
 	MaxMinutes int `cbor:"d,omitempty"` // or Unlimited; 0: MaxMinutesSetting
+
+	EmergencyNumber string   `cbor:"e,omitempty"` // caller id of emergency calls, +E.164; "": as for other calls
+	Networks        Networks `cbor:"w,omitempty"`
 }
 
 func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
 
 func (d *DialPlanChange) since() int {
+	if c := d.PutCaller; c != nil && (c.EmergencyNumber != "" || c.Networks != "") {
+		return NetworksVersion
+	}
 	if slices.ContainsFunc(d.PutRoutes, Route.hasHolders) || slices.ContainsFunc(d.RemoveRoutes, Route.hasHolders) {
 		return HolderVersion
 	}
@@ -140,6 +146,7 @@ func (d *DialPlanChange) validate() error {
 	}
 	if c := d.PutCaller; c != nil {
 		errs = append(errs, checkText("IMPI", c.IMPI, maxName), checkClass(c.Class), checkE164(c.Number),
+			checkE164(c.EmergencyNumber), c.Networks.validate(),
 			checkRange("the limit of calls", c.MaxCalls, Unlimited, maxCallLimit),
 			checkRange("the limit of minutes", c.MaxMinutes, Unlimited, maxCallLimit))
 	}

@@ -99,3 +99,7 @@ func (p AuthParams) Value(name string) (string, bool) {
 // WrongCredentials is the reason phrase of the 403 that answers wrong credentials in
 // a request other than REGISTER. Fronts count such responses as guessing.
 const WrongCredentials = "Wrong Credentials"
+
+// NetworkNotAllowed is the reason phrase of the 403 that answers the right credentials from
+// outside the user's networks.
+const NetworkNotAllowed = "Network Not Allowed"

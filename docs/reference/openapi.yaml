@@ -2990,6 +2990,8 @@ components:
             type: string
           nullable: true
           type: array
+        all_keys:
+          type: boolean
         calls_per_agent:
           format: int64
           type: integer
@@ -3048,6 +3050,8 @@ components:
             type: string
           nullable: true
           type: array
+        all_keys:
+          type: boolean
         calls_per_agent:
           format: int64
           type: integer
@@ -3733,6 +3737,8 @@ components:
           type: string
         class:
           type: string
+        emergency_caller_id:
+          type: string
         impi:
           type: string
         max_calls:
@@ -3741,6 +3747,10 @@ components:
         max_minutes:
           format: int64
           type: integer
+        networks:
+          items:
+            type: string
+          type: array
         own_caller_id:
           type: boolean
         own_class:
@@ -3769,9 +3779,13 @@ components:
         class:
           description: 'One of: default, internal, national, international, premium.'
           type: string
+        emergency_caller_id:
+          type: string
         max_calls:
           type: string
         max_minutes:
+          type: string
+        networks:
           type: string
         user:
           type: string
@@ -3848,6 +3862,8 @@ components:
           items:
             type: string
           type: array
+        all_keys:
+          type: boolean
         calls_per_agent:
           format: int64
           type: integer
@@ -3898,6 +3914,8 @@ components:
           items:
             type: string
           type: array
+        all_keys:
+          type: boolean
         calls_per_agent:
           format: int64
           type: integer
@@ -5057,6 +5075,9 @@ components:
       type: object
     EmergencyAccess:
       properties:
+        own_caller_ids:
+          format: int64
+          type: integer
         problems:
           items:
             $ref: '#/components/schemas/EmergencyProblem'
@@ -5537,6 +5558,8 @@ components:
             - operator
             - administrator
           type: string
+        suspended:
+          type: boolean
         until:
           format: date-time
           type: string
@@ -5560,6 +5583,8 @@ components:
             - operator
             - administrator
           type: string
+        suspended:
+          type: boolean
         until:
           format: date-time
           type: string
@@ -6125,6 +6150,23 @@ components:
           format: int64
           type: integer
       type: object
+    KeptSetting:
+      properties:
+        count:
+          format: int64
+          type: integer
+        setting:
+          type: string
+        users:
+          items:
+            type: string
+          nullable: true
+          type: array
+      required:
+        - setting
+        - count
+        - users
+      type: object
     Mailbox:
       properties:
         added_workers:
@@ -6335,6 +6377,10 @@ components:
         identities_removed:
           format: int64
           type: integer
+        kept:
+          items:
+            $ref: '#/components/schemas/KeptSetting'
+          type: array
         passwords_changed:
           format: int64
           type: integer
@@ -8098,6 +8144,10 @@ components:
           type: boolean
         numbers:
           description: tel URIs to add to the first registration set.
+          items:
+            type: string
+          type: array
+        overwrite:
           items:
             type: string
           type: array

@@ -46,6 +46,10 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 	var changed []api.NewSubscriber
 	for _, u := range batch {
 		old, exists := lookup(store, u)
+		if exists && u.Intent == "" && (u.HasPassword() || u.AKA != nil) && old.HA1.Pending() {
+			old.HA1, old.AKA = api.Credentials{}, nil
+			exists = false // an import has begun to add the user, and this one goes on with that
+		}
 		next, err := apply(old, u)
 		if err = cmp.Or(checkIntent(old, exists, u), err); err == nil {
 			err = cmp.Or(m.claim(next), checkFree(store, old, next))
@@ -55,11 +59,27 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 		} else if err != nil {
 			return nil, err
 		}
+		if u.Staged && !exists {
+			next = m.stage(next)
+		}
 		if m.record(old, next, exists) {
 			changed = append(changed, next)
 		}
 	}
 	return changed, nil
+}
+
+// stage returns a new subscriber with secrets that nobody knows, so that no phone registers
+// before the user's restrictions are stored.
+func (m *Import) stage(s api.NewSubscriber) api.NewSubscriber {
+	s.HA1, s.ShortHA1 = api.PendingCredentials(), api.Credentials{}
+	if s.AKA != nil {
+		locked := api.LockedAKA()
+		locked.AMF = s.AKA.AMF
+		s.AKA = locked
+	}
+	m.Result.Staged = append(m.Result.Staged, s.IMPI)
+	return s
 }
 
 // lookup finds the subscriber that u means. A stored IMPI may have capitals in its

@@ -24,6 +24,7 @@ const (
 	divertedHeader = prefix + "Diverted"
 	transitHeader  = prefix + "Transit"
 	routeHeader    = prefix + "Route"
+	outsideHeader  = prefix + "Outside"
 )
 
 // Keep says which headers Strip leaves, for a reader behind the border.
@@ -42,7 +43,7 @@ func Strip(m *sipmsg.Message, keep Keep) {
 	if !hasAny(m) {
 		return
 	}
-	for _, name := range [...]string{trunkHeader, divertedHeader, transitHeader, routeHeader} {
+	for _, name := range [...]string{trunkHeader, divertedHeader, transitHeader, routeHeader, outsideHeader} {
 		m.RemoveNamed(name)
 	}
 	if keep != ForALG {

@@ -43,6 +43,7 @@ var values = map[string][]any{
 
 	"CallerChange.User": nil, "CallerChange.Class": {"international", "premium", "internal"}, "CallerChange.CallerID": {"+49305550199"},
 	"CallerChange.MaxCalls": {"2", "unlimited"}, "CallerChange.MaxMinutes": {"90", "unlimited"},
+	"CallerChange.EmergencyCallerID": nil, "CallerChange.Networks": nil,
 
 	"ServicesChange.User": nil, "ServicesChange.Unblock": nil, "ServicesChange.Forward": targets, "ServicesChange.ForwardBusy": targets,
 	"ServicesChange.ForwardNoAnswer": targets, "ServicesChange.ForwardUnreachable": targets, "ServicesChange.AlsoRing": targets,

@@ -1,0 +1,62 @@
+package state
+
+import (
+	"net/netip"
+	"strings"
+)
+
+// NetworksVersion is the first Version that has Caller.Networks and Caller.EmergencyNumber.
+const NetworksVersion = 6
+
+// Networks are those from which a user may register and call: prefixes or PrivateNetworks,
+// separated by commas. The zero value is all. It is a text, so that a Caller is comparable.
+type Networks string
+
+// PrivateNetworks stands for every address that IsPrivate.
+const PrivateNetworks = "private"
+
+const maxNetworks = 32
+
+// List returns the entries; none for all networks.
+func (n Networks) List() []string {
+	if n == "" {
+		return nil
+	}
+	return strings.Split(string(n), ",")
+}
+
+// Contains reports whether an address is in one of the networks. Only the zero value
+// contains an unknown address.
+func (n Networks) Contains(a netip.Addr) bool {
+	if n == "" {
+		return true
+	}
+	a = a.Unmap().WithZone("")
+	for entry := range strings.SplitSeq(string(n), ",") {
+		if entry == PrivateNetworks && a.IsValid() && IsPrivate(a) {
+			return true
+		}
+		if prefix, err := netip.ParsePrefix(entry); err == nil && prefix.Contains(a) {
+			return true
+		}
+	}
+	return false
+}
+
+func (n Networks) validate() error {
+	entries := n.List()
+	if len(entries) > maxNetworks {
+		return invalid("there are %d networks, more than %d", len(entries), maxNetworks)
+	}
+	for _, entry := range entries {
+		if _, err := netip.ParsePrefix(entry); err != nil && entry != PrivateNetworks {
+			return invalid("%.60q is not a network such as 192.0.2.0/24", entry)
+		}
+	}
+	return nil
+}
+
+// Admits reports whether a subscriber may register and call from an address.
+func (s *State) Admits(impi string, source netip.Addr) bool {
+	return s.Caller(impi).Networks.Contains(source)
+}
