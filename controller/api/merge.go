@@ -42,6 +42,8 @@ type UpdateOptions struct {
 	Intent  Intent      `json:"intent,omitempty"` // "": the row of an import
 	// Overwrite names the ImportSettings that the row of an import replaces for an existing user.
 	Overwrite []string `json:"overwrite,omitempty"`
+	// KeepPassword has a user keep the password if the row has one that it has replaced.
+	KeepPassword bool `json:"-"`
 	// Staged has the node store a new user with PendingCredentials in place of the secrets.
 	Staged bool `json:"-"`
 }

@@ -12,10 +12,11 @@ import (
 // OverwriteAll stands for all ImportSettings.
 const OverwriteAll = "all"
 
-// ImportSettings names the details that an import can overwrite, as its columns do.
+// ImportSettings names the details that an import can overwrite, as its columns do. A password
+// needs that only if it is one that the user has had before.
 func ImportSettings() []string {
 	return []string{
-		"mailbox", "pin", "email", "email_only", "number", "class", "caller_id", "emergency_caller_id", "networks", "max_calls", "max_minutes",
+		"password", "mailbox", "pin", "email", "email_only", "number", "class", "caller_id", "emergency_caller_id", "networks", "max_calls", "max_minutes",
 		"forward", "forward_busy", "forward_no_answer", "forward_unreachable", "also_ring", "pickup_group", "ring", "dnd", "call_waiting", "withhold",
 	}
 }

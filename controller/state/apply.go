@@ -498,6 +498,7 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 		if !ok {
 			continue
 		}
+		c.noteFormerPassword(old, subs[i])
 		subs[i].Since, subs[i].Former, subs[i].Name = old.Since, old.Former, cmp.Or(subs[i].Name, old.Name)
 		if subs[i].AKA.sameSIM(old.AKA) && subs[i].AKA.Offset == 0 {
 			subs[i].AKA.Offset = old.AKA.Offset

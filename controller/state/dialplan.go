@@ -55,6 +55,8 @@ type dialPlan struct {
 	callers            tree[Caller]    // by IMPI
 	mmtel              tree[MMTel]     // by IMPI
 	extensions         tree[Extension] // by number
+
+	former tree[FormerPasswords] // by IMPI
 }
 
 // DialPlanChange is a command, and a record of a snapshot. Its fields take effect in
@@ -69,6 +71,8 @@ type DialPlanChange struct {
 	PutCaller    *Caller         `cbor:"c,omitempty"` // with only an IMPI: removes the record
 	PutMMTel     *MMTel          `cbor:"m,omitempty"` // likewise
 	PutExtension *Extension      `cbor:"e,omitempty"` // removes an Empty one
+
+	PutFormer *UserFormerPasswords `cbor:"f,omitempty"`
 
 	// What the proposer has edited, for Merge.
 	BaseMMTel     *MMTel     `cbor:"mb,omitempty"`
@@ -91,6 +95,9 @@ type Caller struct {
 func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
 
 func (d *DialPlanChange) since() int {
+	if d.PutFormer != nil {
+		return FormerPasswordsVersion
+	}
 	if c := d.PutCaller; c != nil && (c.EmergencyNumber != "" || c.Networks != "") {
 		return NetworksVersion
 	}
@@ -149,6 +156,9 @@ func (d *DialPlanChange) validate() error {
 			checkE164(c.EmergencyNumber), c.Networks.validate(),
 			checkRange("the limit of calls", c.MaxCalls, Unlimited, maxCallLimit),
 			checkRange("the limit of minutes", c.MaxMinutes, Unlimited, maxCallLimit))
+	}
+	if d.PutFormer != nil {
+		errs = append(errs, d.PutFormer.validate())
 	}
 	if d.PutMMTel != nil {
 		errs = append(errs, d.PutMMTel.Validate())
@@ -246,6 +256,9 @@ func (p *dialPlan) apply(d *DialPlanChange) (err *Error) {
 	if d.PutCaller != nil {
 		next.putCaller(*d.PutCaller)
 	}
+	if d.PutFormer != nil {
+		next.putFormer(*d.PutFormer)
+	}
 	*p = next
 	return nil
 }
@@ -280,6 +293,9 @@ func (p *dialPlan) changes(yield func(*DialPlanChange) bool) {
 	}
 	for c := range valuesOf(p.callers) {
 		ok = ok && yield(&DialPlanChange{PutCaller: &c})
+	}
+	for impi, f := range entriesOf(p.former) {
+		ok = ok && yield(&DialPlanChange{PutFormer: &UserFormerPasswords{impi, f}})
 	}
 	for u := range valuesOf(p.mmtel) {
 		ok = ok && yield(&DialPlanChange{PutMMTel: &u})
