@@ -1,6 +1,7 @@
 package ibcf
 
 import (
+	"encoding/json"
 	"net/netip"
 	"testing"
 	"time"
@@ -8,12 +9,14 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"bellwether/cscf/encoding/cborenc/cbortest"
+	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha"
 )
 
 func TestRecordsOfReleasesLoadWhole(t *testing.T) {
-	cbortest.Released[call](t, "call.cbor", cbor.Marshal)
+	cbortest.Released[call](t, "call.cbor", cbor.Marshal, "Wideband", "AMR")
+	cbortest.Released[trunkstatus.Callback](t, "callback.json", json.Marshal)
 	cbortest.Released[lookup](t, "lookup.cbor", cbor.Marshal)
 }
 

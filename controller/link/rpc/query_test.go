@@ -22,7 +22,7 @@ func (failingPeer) Call(c *link.Conn, _ string, payload []byte) ([]byte, error) 
 	return nil, errors.New(string(m.Query))
 }
 
-// The texts are those of release 0.2.0.
+// The texts are those of release 0.3.0.
 func TestAnErrorFromALinkSaysWhetherTheQueryMayHaveRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()

@@ -19,5 +19,7 @@ func TestRecordsOfReleasesLoadWhole(t *testing.T) {
 	cbortest.Released[state.Extension](t, "extension.cbor", cbor.Marshal)
 	cbortest.Released[state.Owner](t, "owner.cbor", cbor.Marshal)
 	cbortest.Released[listing](t, "listing.cbor", cbor.Marshal)
+	cbortest.Released[storedFormer](t, "former.cbor", cbor.Marshal)
+	cbortest.Released[edits](t, "edits.cbor", deterministic.Marshal)
 	cbortest.Released[clusterPlan](t, "cluster-plan.cbor", cbor.Marshal)
 }

@@ -17,8 +17,8 @@ func (w *network) link(from, to *host, ahead time.Duration) *tls.Conn {
 	raw, err := w.dial(w.t.Context(), from, to)
 	must(w.t, err)
 	conn := tls.Client(raw, from.tlsConfig())
-	id := identity{Instance: 1, Session: uint64(time.Now().UnixNano())}
-	must(w.t, writeFrame(conn, hello{Self: from.name[:len(from.name)-1], Clock: time.Now().Add(ahead).Unix(), identity: id, Revision: revision, To: to.name}))
+	id := identity{Instance: 1, Revision: revision, Session: uint64(time.Now().UnixNano())}
+	must(w.t, writeFrame(conn, hello{Self: from.name[:len(from.name)-1], Clock: time.Now().Add(ahead).Unix(), identity: id, To: to.name}))
 	must(w.t, readFrame(conn, new(hello)))
 	return conn
 }
