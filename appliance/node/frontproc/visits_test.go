@@ -142,7 +142,7 @@ func TestTheAuditLogNamesWhoCameFromOutside(t *testing.T) {
 	}
 	all, err := c.Settings(t.Context())
 	for _, s := range all {
-		if strings.HasPrefix(s.Name, grantSetting) {
+		if strings.HasPrefix(s.Name, "access.") {
 			t.Errorf("%s is among the settings", s.Name)
 		}
 	}
