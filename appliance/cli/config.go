@@ -163,7 +163,7 @@ func (a *app) configDiff() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			p, err := planConfig(ctx, c, file, api.ConfigRequest{Config: file.Config, Prune: prune})
+			p, err := planConfig(ctx, c, file, api.ConfigRequest{Config: file.Config, Prune: prune, Exported: file.Exported})
 			if none := "no differences"; err == nil {
 				if len(p.Extra) > 0 {
 					none += " in the objects of the file"
@@ -213,7 +213,7 @@ func (a *app) configApply() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.applyConfig(ctx, c, file, api.ConfigRequest{Config: file.Config, Prune: prune}, f)
+			return a.applyConfig(ctx, c, file, api.ConfigRequest{Config: file.Config, Prune: prune, Exported: file.Exported}, f)
 		}),
 	}
 	f.add(c)

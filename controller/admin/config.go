@@ -16,6 +16,10 @@ func (h *handler) configRoutes() []Route {
 			return h.src.Configuration().Config(r.Context(), r.URL.Query().Get("saved") == "true")
 		},
 	}, {
+		ID: "listConfigDoubts", Method: "GET", Path: api.PathConfigDoubts, Role: api.Administrator,
+		Summary: "List the first 100 stored values that would be refused as new ones", Response: []api.ConfigDoubt{},
+		answer: func(r *http.Request) (any, error) { return h.src.Configuration().ConfigDoubts(r.Context()) },
+	}, {
 		ID: "planConfig", Method: "POST", Path: api.PathConfigPlan, Role: api.Administrator,
 		Summary: "Check a whole configuration, and list what applying it would change",
 		Request: api.ConfigRequest{}, Example: example, Response: api.ConfigPlan{},

@@ -13,9 +13,10 @@ import (
 
 // The paths of the whole configuration.
 const (
-	PathConfig      = "/v1/config"       // GET ?saved=: a Config
-	PathConfigPlan  = "/v1/config/plan"  // POST a ConfigRequest: a ConfigPlan
-	PathConfigApply = "/v1/config/apply" // POST a ConfigRequest: one ConfigApplyLine a line
+	PathConfig       = "/v1/config"        // GET ?saved=: a Config
+	PathConfigPlan   = "/v1/config/plan"   // POST a ConfigRequest: a ConfigPlan
+	PathConfigApply  = "/v1/config/apply"  // POST a ConfigRequest: one ConfigApplyLine a line
+	PathConfigDoubts = "/v1/config/doubts" // GET: a list of ConfigDoubt
 )
 
 // MaxConfigBytes limits a Config in JSON, with its audio.
@@ -26,6 +27,7 @@ type ConfigSource interface {
 	Config(ctx context.Context, saved bool) (Config, error)
 	PlanConfig(ctx context.Context, r ConfigRequest) (ConfigPlan, error)
 	ApplyConfig(ctx context.Context, r ConfigRequest, progress func(ConfigProgress)) (ConfigPlan, error)
+	ConfigDoubts(ctx context.Context) ([]ConfigDoubt, error)
 }
 
 var _ ConfigSource = (*Client)(nil)
@@ -36,6 +38,8 @@ type ConfigRequest struct {
 	Prune  bool   `json:"prune,omitempty"` // remove the objects that Config lacks
 	// Rollback takes the Config that the last apply at this node has saved, and prunes.
 	Rollback bool `json:"rollback,omitempty"`
+	// Exported says that Config is from an export. An empty system then takes the values that a newer check would refuse.
+	Exported bool `json:"exported,omitempty"`
 	// Basis is that of the plan that is applied. It is a Conflict if the configuration has changed since.
 	Basis string `json:"basis,omitempty"`
 }
@@ -64,6 +68,13 @@ type ConfigProblem struct {
 	// Word, if not "", is a name that does not exist, and Known those that do.
 	Word  string   `json:"word,omitempty"`
 	Known []string `json:"known,omitempty"`
+}
+
+// ConfigDoubt is a stored value that would be refused as a new one.
+type ConfigDoubt struct {
+	Object   string `json:"object"`
+	Text     string `json:"text"`
+	WhatToDo string `json:"what_to_do"`
 }
 
 // The actions of a ConfigChange.
@@ -119,6 +130,11 @@ func (c *Client) Config(ctx context.Context, saved bool) (Config, error) {
 		return Config{}, err
 	}
 	return decodeUpTo[Config](resp, MaxConfigBytes)
+}
+
+// ConfigDoubts returns the first 100 stored values that are probably wrong.
+func (c *Client) ConfigDoubts(ctx context.Context) ([]ConfigDoubt, error) {
+	return get[[]ConfigDoubt](ctx, c, PathConfigDoubts, nil)
 }
 
 // PlanConfig checks a whole configuration, and changes nothing.

@@ -128,6 +128,8 @@ type PNSettings struct {
 	Site              *string `json:"site,omitempty"`
 	AreaCode          *string `json:"area_code,omitempty"`
 	EmergencyCallerID *string `json:"emergency_caller_id,omitempty"`
+	// Restoring says that a system had stored these values, so that a newer check does not refuse them.
+	Restoring bool `json:"restoring,omitempty"`
 }
 
 // TrafficText returns Traffic as an operator reads it, or "".

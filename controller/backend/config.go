@@ -8,6 +8,7 @@ import (
 	"bellwether/controller/backend/configure"
 	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/vet"
 )
 
 // Configuration is that of admin.Source.
@@ -23,20 +24,21 @@ func (s *Backend) newConfiguration() *configure.System {
 		},
 		Cluster: &configure.Cluster{
 			WebCallSource: s, Ready: s.checkUpgraded, Profiles: s.profiles, FetchUser: s.fetchFilesUser, CheckAgentGroup: s.checkFilesAgentGroup,
-			Exclusively: s.exclusively, NoteApply: s.noteApply, LastApply: func() configure.LastApply { return applying(s.cfg.Controller.State()).Last },
+			StoreAgentGroup: s.putAgentGroup,
+			Exclusively:     s.exclusively, NoteApply: s.noteApply, LastApply: func() configure.LastApply { return applying(s.cfg.Controller.State()).Last },
 		},
 	}
 }
 
 // checkFilesAgentGroup lets a file name the extensions of a PBX as the commands do.
-func (s *Backend) checkFilesAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
+func (s *Backend) checkFilesAgentGroup(g api.AgentGroup, rule vet.Rule) (api.AgentGroup, state.Command, error) {
 	if complete := s.cfg.AtPBX; complete != nil {
 		g.Agents, g.Voicemail = slices.Clone(g.Agents), complete(g.Voicemail)
 		for i, agent := range g.Agents {
 			g.Agents[i] = complete(agent)
 		}
 	}
-	return checkAgentGroup(g)
+	return checkAgentGroup(s.cfg.Controller.State(), g, rule)
 }
 
 func (s *Backend) fetchFilesUser(ctx context.Context, name string) (string, error) {

@@ -9,6 +9,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/service/hours"
+	"bellwether/cscf/service/vet"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver/email"
 )
@@ -56,7 +57,11 @@ func (s *Backend) AgentGroup(_ context.Context, name string) (api.AgentGroup, er
 // PutAgentGroup stores a group, and returns when the proxies have the group. The check
 // for an existing group is not atomic with the write: of two concurrent adds the later wins.
 func (s *Backend) PutAgentGroup(ctx context.Context, g api.AgentGroup, replace bool) error {
-	g, _, err := checkAgentGroup(g)
+	return s.putAgentGroup(ctx, g, replace, vet.Rule{})
+}
+
+func (s *Backend) putAgentGroup(ctx context.Context, g api.AgentGroup, replace bool, rule vet.Rule) error {
+	g, _, err := checkAgentGroup(s.cfg.Controller.State(), g, rule)
 	if err != nil {
 		return err
 	}
@@ -106,7 +111,7 @@ func (s *Backend) RemoveAgentGroup(ctx context.Context, name string) error {
 }
 
 // checkAgentGroup returns g with complete URIs, and the command that stores the group.
-func checkAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
+func checkAgentGroup(st *state.State, g api.AgentGroup, rule vet.Rule) (api.AgentGroup, state.Command, error) {
 	agents := make([]string, len(g.Agents))
 	for i, text := range g.Agents {
 		var err error
@@ -133,7 +138,8 @@ func checkAgentGroup(g api.AgentGroup) (api.AgentGroup, state.Command, error) {
 	if _, err := hours.Parse(g.Hours, g.Timezone, g.ClosedDays); err != nil {
 		return g, state.Command{}, api.Errorf(api.Invalid, "%v", err)
 	}
-	if err := hours.CheckZone(g.Timezone); err != nil {
+	old, _ := st.AgentGroup(g.Name)
+	if err := rule.Check(hours.CheckZone(g.Timezone), old.Timezone); err != nil {
 		return g, state.Command{}, api.Errorf(api.Invalid, "%v", err)
 	}
 	put, err := state.AgentGroup(g).Put()

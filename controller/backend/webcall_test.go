@@ -9,6 +9,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/vet"
 )
 
 func TestTheAPIAndTheStateAgreeOnAgentGroups(t *testing.T) {
@@ -52,7 +53,7 @@ func TestAgentsAreSIPURIs(t *testing.T) {
 }
 
 func TestAnAgentIsOneHoweverWritten(t *testing.T) {
-	_, _, err := checkAgentGroup(api.NewAgentGroup("sales", "1001@pbx", "sip:1001@pbx"))
+	_, _, err := checkAgentGroup(state.New(), api.NewAgentGroup("sales", "1001@pbx", "sip:1001@pbx"), vet.Rule{})
 	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != api.Invalid || !strings.Contains(e.Message, "listed twice") {
 		t.Errorf("got %v, want invalid: listed twice", err)
 	}

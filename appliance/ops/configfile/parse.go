@@ -43,6 +43,8 @@ type File struct {
 	Config api.Config
 	// Unterminated says that the last line has no end, as where a file is cut.
 	Unterminated bool
+	// Exported says that the file has the first and the last line of an export.
+	Exported bool
 
 	fieldLines map[fieldAt]int // of the fields that are not on the first line of their object
 	problems   config.Problems
@@ -67,6 +69,7 @@ func Parse(name string, data []byte) (*File, error) {
 			"export or copy it again; if you have cut it yourself, remove the line "+strconv.Quote(configtext.FirstLine))
 		return nil, f.problems
 	}
+	f.Exported = exported
 	f.Unterminated = !exported && !strings.HasSuffix(text, "\n")
 	d := decoder{File: f, sections: map[string]int{}}
 	for p := range pieces(text) {

@@ -18,6 +18,10 @@ func (configuration) Config(context.Context, bool) (api.Config, error) {
 	}, nil
 }
 
+func (configuration) ConfigDoubts(context.Context) ([]api.ConfigDoubt, error) {
+	return []api.ConfigDoubt{}, nil
+}
+
 func (configuration) PlanConfig(_ context.Context, r api.ConfigRequest) (api.ConfigPlan, error) {
 	p := api.ConfigPlan{Changes: []api.ConfigChange{}}
 	for _, room := range r.Config.Rooms {

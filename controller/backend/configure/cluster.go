@@ -66,11 +66,11 @@ func (t *trial) putAgentGroup(name string, c *api.ConfigAgentGroup) error {
 		WrapUpSeconds: int(*cmp.Or(c.WrapUp, new(api.Seconds(standard.WrapUpSeconds)))), MaxQueue: *cmp.Or(c.MaxQueue, &standard.MaxQueue),
 		WaitSeconds: cmp.Or(int(c.MaxWait), standard.WaitSeconds), Voicemail: uri(c.Voicemail), Email: c.Email, Hours: c.Hours, Timezone: c.Timezone, ClosedDays: c.ClosedDays,
 		AllKeys: c.AllKeys,
-	})
+	}, t.plan.Rule)
 	if err != nil {
 		return err
 	}
-	t.add(name, func(ctx context.Context) error { return t.sys.Cluster.PutAgentGroup(ctx, g, true) })
+	t.add(name, func(ctx context.Context) error { return t.sys.Cluster.StoreAgentGroup(ctx, g, true, t.plan.Rule) })
 	return t.plan.Stage(put)
 }
 

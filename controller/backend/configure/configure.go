@@ -23,6 +23,7 @@ import (
 	"bellwether/controller/backend/trunking"
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/vet"
 )
 
 // Source is the part of an admin.Source that a configuration needs, and its audit log.
@@ -67,7 +68,8 @@ type Cluster struct {
 	// FetchUser has the outside HSS's profile of a user stored, unless it is, and returns the IMPI.
 	FetchUser func(ctx context.Context, name string) (string, error)
 	// CheckAgentGroup returns a group as it would be stored, and the command that stores it.
-	CheckAgentGroup func(api.AgentGroup) (api.AgentGroup, state.Command, error)
+	CheckAgentGroup func(api.AgentGroup, vet.Rule) (api.AgentGroup, state.Command, error)
+	StoreAgentGroup func(ctx context.Context, g api.AgentGroup, replace bool, rule vet.Rule) error
 
 	// Exclusively runs an apply while no other node does.
 	Exclusively func(ctx context.Context, apply func(context.Context) error) error

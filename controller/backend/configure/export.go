@@ -117,7 +117,7 @@ func (e *export) secret(missing bool, kind, name, field string) {
 	}
 }
 
-// fold moves each mailbox to its user or group, and each plain route to its user.
+// fold moves each mailbox to its user or group, and each plain route of a public number to its user.
 func fold(c api.Config) api.Config {
 	users, groups := make(map[string]*api.ConfigUser, len(c.Users)), map[string]*api.ConfigGroup{}
 	for i := range c.Users {
@@ -136,7 +136,7 @@ func fold(c api.Config) api.Config {
 		return u != nil || g != nil
 	})
 	c.Routes = slices.DeleteFunc(c.Routes, func(r api.ConfigRoute) bool {
-		plain := isPlain(r) && users[r.User[0]] != nil
+		plain := isPlain(r) && strings.HasPrefix(r.Match, "+") && users[r.User[0]] != nil
 		if plain {
 			u := users[r.User[0]]
 			u.Number = append(u.Number, r.Match)

@@ -155,6 +155,7 @@ func (t *trial) setPN(address string, pn *api.ConfigPN) (err error) {
 		return new(unless(api.ConfigNone, text))
 	}
 	s := api.PNSettings{Name: named(pn.Name), Site: named(pn.Site), AreaCode: named(pn.AreaCode), EmergencyCallerID: named(pn.EmergencyCallerID)}
+	s.Restoring = t.plan.Rule.Restoring
 	was := ring.Sites
 	if ring.Sites, err = t.sys.Ring.WithPN(t.plan.State, was, address, s); err != nil {
 		return err

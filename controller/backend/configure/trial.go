@@ -27,6 +27,7 @@ type trial struct {
 	earlier *trunking.Admin // the dial plan of before
 
 	numbered   []string // the users whose public numbers the file names
+	ownRoutes  int      // how many routes the file has as such; those of its users' numbers follow them
 	handedOver bool     // a user has lost an identity
 
 	vacant  []reference         // those that have ended in pruned, and whose numbers nothing has there
@@ -81,6 +82,7 @@ func (s *System) tryFile(ctx context.Context, r api.ConfigRequest) (*trial, erro
 		tried: map[string]bool{}, revived: map[string][]string{}, unseen: map[string][]api.FieldChange{},
 	}
 	t.pruned, t.named = t.before, make(map[string]reflect.Value, len(t.before.objects))
+	t.plan.Rule.Restoring, t.ownRoutes = t.restores(), len(r.Config.Routes)
 	t.numbered = unfold(&t.request.Config)
 	t.run()
 	if len(t.result.Problems) == 0 {
@@ -237,7 +239,9 @@ func (t *trial) dial(name, field string, change func(context.Context, *trunking.
 	}))
 	if !failed {
 		t.add(name, func(ctx context.Context) error {
-			_, err := change(ctx, t.sys.Plan())
+			plan := t.sys.Plan()
+			plan.Rule = t.plan.Rule
+			_, err := change(ctx, plan)
 			return err
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"bellwether/controller/provisioning/configtext"
 	"bellwether/controller/state"
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/vet"
 )
 
 func (d *draft) exportTrunks(e *export) {
@@ -169,7 +170,7 @@ func (t *trial) tryRoutes(incoming bool) {
 			t.name(name, c)
 			continue
 		}
-		r, err := t.checkRoute(c)
+		r, err := t.checkRoute(c, i >= t.ownRoutes)
 		if failed := t.fail(name, "", err, reflect.ValueOf(c).Elem()); failed {
 			continue
 		}
@@ -233,7 +234,10 @@ func storeRoutes(ctx context.Context, plan func() *trunking.Admin, stale, change
 		_, err = plan().DropRoutes(ctx, stale)
 	}
 	if len(changed) > 0 && err == nil {
-		_, err = plan().PutRoutes(ctx, api.RouteChange{Routes: changed})
+		put := plan()
+		defer func(rule vet.Rule) { put.Rule = rule }(put.Rule)
+		put.Rule.Restoring = true // they were checked while the stale ones were stored
+		_, err = put.PutRoutes(ctx, api.RouteChange{Routes: changed})
 	}
 	return err
 }
@@ -244,8 +248,12 @@ func slotOf(r api.Route) string {
 	return fmt.Sprint(r.Match, " ", r.FromTrunk, " ", *r.Priority)
 }
 
-func (t *trial) checkRoute(c *api.ConfigRoute) (api.Route, error) {
-	r, err := t.plan.CheckRoute(api.Route{
+func (t *trial) checkRoute(c *api.ConfigRoute, public bool) (api.Route, error) {
+	check := t.plan.CheckRoute
+	if public {
+		check = t.plan.CheckPublicRoute
+	}
+	r, err := check(api.Route{
 		Match: c.Match, Incoming: c.Incoming, FromTrunk: c.FromTrunk, Trunk: c.Trunk, Users: c.User, Voicemail: c.Voicemail, Subscribers: c.Subscribers, Block: c.Block,
 		Priority: c.Priority, Weight: c.Weight, RingSeconds: int(c.Ring), Strip: c.Strip, Prepend: c.Prepend, Class: c.Class,
 	})

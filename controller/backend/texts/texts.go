@@ -32,8 +32,6 @@ type Admin struct {
 	Record   func(ctx context.Context, what, target, detail string)
 }
 
-var withoutSeparators = strings.NewReplacer("tel:", "", " ", "", "-", "", "(", "", ")", "")
-
 func (a Admin) user(name string) (sms.Recipient, bool) {
 	identity, _ := a.Identity(name) // a malformed one is nobody's
 	return a.User(identity)
@@ -41,7 +39,7 @@ func (a Admin) user(name string) (sms.Recipient, bool) {
 
 func (a Admin) recipient(name string) (sms.Recipient, error) {
 	to, ok := a.user(name)
-	if number := withoutSeparators.Replace(name); !ok && pdu.IsNumber(number) {
+	if number := dialplan.Ungrouped(name); !ok && pdu.IsNumber(number) {
 		to, ok = a.Dialled(number)
 	}
 	if !ok {

@@ -62,9 +62,11 @@ func (a *Admin) SetCaller(ctx context.Context, change api.CallerChange) (result 
 	if change.CallerID == reset {
 		own.Number = ""
 	} else if change.CallerID != "" {
-		if own.Number, err = dialplan.ParseNumber(a.State, change.CallerID); err != nil {
+		number, err := dialplan.ParseNumber(a.State, change.CallerID)
+		if err := a.Rule.Check(err, own.Number); err != nil {
 			return result, apiError(err)
 		}
+		own.Number = number
 	}
 	if err := cmp.Or(setLimit(&own.MaxCalls, "calls", change.MaxCalls), setLimit(&own.MaxMinutes, "minutes", change.MaxMinutes)); err != nil {
 		return result, err

@@ -88,6 +88,18 @@ func (a *Admin) CheckRoute(in api.Route) (api.Route, error) {
 	return apiRoute(&r), nil
 }
 
+// CheckPublicRoute is CheckRoute for a user's public number, or a prefix of such.
+func (a *Admin) CheckPublicRoute(in api.Route) (api.Route, error) {
+	r, err := a.parseRoute(in)
+	if err == nil && !isPublic(r.Match) {
+		err = a.checkMatch(dialplan.CheckPublic(a.State, r.Match), &r)
+	}
+	if err != nil {
+		return in, apiError(err)
+	}
+	return a.CheckRoute(in)
+}
+
 // StoredRoutes returns each route as it is stored, and without the users that have ended.
 // The second has no target if all have.
 func (a *Admin) StoredRoutes() iter.Seq2[api.Route, api.Route] {

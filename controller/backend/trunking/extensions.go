@@ -77,9 +77,21 @@ func (a *Admin) extension(text string) state.Extension {
 	return e
 }
 
+// readExtension is extension for one that is to be stored.
+func (a *Admin) readExtension(text string) (state.Extension, error) {
+	if e, ok := a.State.Extension(text); ok {
+		return e, nil
+	}
+	_, err := a.readNumber(text)
+	return a.extension(text), err
+}
+
 // claim returns the extension of a number that is a group or a room, or may become one.
 func (a *Admin) claim(number string, name *string) (state.Extension, error) {
-	e := a.extension(number)
+	e, err := a.readExtension(number)
+	if err != nil {
+		return e, err
+	}
 	assign(&e.Name, name)
 	e.Name = strings.TrimSpace(e.Name)
 	if err := e.Validate(); err != nil {
@@ -142,7 +154,11 @@ func (a *Admin) members(group string, before []state.Target, texts []string) (al
 	for _, text := range texts {
 		member, gone := a.goneTarget(a.identityOf(group), text)
 		if !gone {
-			member = state.Target(a.number(text))
+			number, err := a.readNumber(text, before...)
+			if err != nil {
+				return nil, err
+			}
+			member = state.Target(number)
 			a.name(member)
 		}
 		if all = append(all, member); gone || member == "" || slices.Contains(before, member) { // the state refuses an empty one

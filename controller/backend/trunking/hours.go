@@ -45,12 +45,16 @@ func errNoHours(e state.Extension) error {
 
 // SetHours adds or changes the opening hours of a number.
 func (a *Admin) SetHours(ctx context.Context, c api.HoursChange) (result api.DialPlanResult, err error) {
-	e := a.extension(c.Number)
+	e, err := a.readExtension(c.Number)
+	if err != nil {
+		return result, err
+	}
 	if e.Empty() && a.hoursProblem(e.Number) == noSuchTarget {
 		return result, api.Errorf(api.NotFound, "%.60q does not exist", c.Number).Advise("give a user, a group, a room, an attendant or a public number")
 	}
 	h, added := state.OpeningHours{NightBy: a.initialNightRight()}, e.Hours == nil
 	assign(&h, e.Hours)
+	storedZone := h.Timezone
 	assign(&h.Week, c.Hours)
 	assign(&h.Timezone, c.Timezone)
 	assign(&h.ClosedDays, c.ClosedDays)
@@ -58,7 +62,7 @@ func (a *Admin) SetHours(ctx context.Context, c api.HoursChange) (result api.Dia
 	if _, err := hours.Parse(h.Week, h.Timezone, h.ClosedDays); err != nil {
 		return result, apiError(err)
 	}
-	if err := hours.CheckZone(h.Timezone); err != nil && c.Timezone != nil {
+	if err := a.Rule.Check(hours.CheckZone(h.Timezone), storedZone); err != nil {
 		return result, apiError(err)
 	}
 	if err := a.setTarget(&h.Closed, a.identityOf(e.Number), c.Closed); err != nil {

@@ -102,7 +102,8 @@ func (a *Admin) CheckFree(ctx context.Context, identity string) error {
 
 // routesOf returns a public number in international form, and the incoming routes of exactly that number.
 func (a *Admin) routesOf(text string) (number string, routes []*state.Route, err error) {
-	if number, err = dialplan.ParseNumber(a.State, text); err != nil {
+	number, err = dialplan.ParseNumber(a.State, text)
+	if err := a.Rule.Check(err, a.storedMatches(true, number)...); err != nil {
 		return "", nil, apiError(err)
 	}
 	routes = slices.Concat(a.State.MatchRoutes(nil, true, number)...)

@@ -108,7 +108,25 @@ func (a *Admin) newRoute(in api.Route) (state.Route, error) {
 			return r, err
 		}
 	}
-	return a.State.Bind(r), cmp.Or(r.Validate(), a.checkUsers(&r))
+	return a.State.Bind(r), cmp.Or(r.Validate(), a.checkMatch(dialplan.CheckRoute(a.State, &r), &r), a.checkUsers(&r))
+}
+
+// checkMatch returns the result of a check of a route's match, unless it only doubts a match that is stored.
+func (a *Admin) checkMatch(err error, r *state.Route) error {
+	if err == nil {
+		return nil
+	}
+	return a.Rule.Check(err, a.storedMatches(r.Incoming, r.Match)...)
+}
+
+// storedMatches returns those of the routes of a match and of its prefixes.
+func (a *Admin) storedMatches(incoming bool, match string) (all []string) {
+	for _, routes := range a.State.MatchRoutes(nil, incoming, strings.TrimSuffix(match, "*")) {
+		for _, r := range routes {
+			all = append(all, r.Match)
+		}
+	}
+	return all
 }
 
 func (a *Admin) checkUsers(r *state.Route) error {

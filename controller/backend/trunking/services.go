@@ -130,9 +130,13 @@ func (a *Admin) setBlocked(u *state.MMTel, unblock, block []string) error {
 	if max(len(unblock), len(block)) > state.MaxBlocked {
 		return api.Errorf(api.TooLarge, "a user can block at most %d callers", state.MaxBlocked).Advise("block a prefix, such as +49900*")
 	}
+	stored := make([]state.Target, len(u.Blocked))
+	for i, caller := range u.Blocked {
+		stored[i] = state.Target(caller)
+	}
 	u.Blocked = slices.Clone(u.Blocked)
 	for _, text := range unblock {
-		caller, _ := a.blockedCaller(text) // one that has been removed since is found by its text
+		caller, _ := a.blockedCaller(text, stored) // one that has been removed since is found by its text
 		switch i := slices.IndexFunc(u.Blocked, func(b string) bool { return b == caller || b == text }); {
 		case i >= 0:
 			u.Blocked = slices.Delete(u.Blocked, i, i+1)
@@ -143,7 +147,7 @@ func (a *Admin) setBlocked(u *state.MMTel, unblock, block []string) error {
 		}
 	}
 	for _, text := range block {
-		caller, err := a.blockedCaller(text)
+		caller, err := a.blockedCaller(text, stored)
 		if err != nil {
 			return err
 		}
@@ -155,13 +159,17 @@ func (a *Admin) setBlocked(u *state.MMTel, unblock, block []string) error {
 }
 
 // blockedCaller returns a caller, or a prefix, in the form in which calls show it.
-func (a *Admin) blockedCaller(text string) (caller string, err error) {
+func (a *Admin) blockedCaller(text string, stored []state.Target) (caller string, err error) {
 	if caller = strings.TrimSpace(text); !strings.HasSuffix(caller, "*") {
-		if caller = a.number(text); dialplan.Identity(a.State, a.Home.Domain, caller) != "" {
+		caller, err = a.readNumber(text, stored...)
+		if err != nil {
+			return "", err
+		}
+		if dialplan.Identity(a.State, a.Home.Domain, caller) != "" {
 			return caller, nil
 		}
 	}
-	if strings.Contains(caller, ";") || !strings.ContainsAny(caller, "+0123456789") {
+	if !strings.ContainsAny(caller, "+0123456789") {
 		return "", api.Errorf(api.Invalid, "%.60q is not a user, a number or a prefix", text).Advise("write one such as +4930123456 or +49900*, or see --block-anonymous")
 	}
 	if caller, err = dialplan.ParseMatch(a.State, caller, true); err != nil {

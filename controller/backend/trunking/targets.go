@@ -11,7 +11,6 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/reach"
-	"bellwether/cscf/sipmsg"
 )
 
 // The problems of a target that have an advice of their own.
@@ -30,34 +29,47 @@ func (a *Admin) identityOf(user string) string {
 	return cmp.Or(dialplan.Identity(a.State, a.Home.Domain, user), "sip:"+user+"@"+a.Home.Domain)
 }
 
-// userPart returns what a phone would dial for a user or a number as an operator writes it.
-func (a *Admin) userPart(text string) string {
+// userText returns the user part of an existing identity, or else a text without the home domain.
+func (a *Admin) userText(text string) (user string, exists bool) {
 	text = strings.TrimSpace(text)
 	if identity, err := a.Identity(text); err == nil && dialplan.Exists(a.State, identity) {
 		if user := dialplan.UserOf(identity); a.sameParty(a.identityOf(user), identity) {
-			return user
+			return user, true
 		}
 	}
-	text = strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(text, "tel:"), "sip:"), "@"+a.Home.Domain)
-	if strings.Contains(text, ";") { // a list, whose first number must not pass for the whole
-		return text
-	}
-	return dialplan.Dialled(sipmsg.URI{User: text})
+	return strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(text, "tel:"), "sip:"), "@"+a.Home.Domain), false
 }
 
-// number is userPart with a public number in international form.
-func (a *Admin) number(text string) string {
-	user := a.userPart(text)
-	if strings.Contains(user, ";") || dialplan.Identity(a.State, a.Home.Domain, user) != "" {
+// userPart returns what a phone would dial for a user or a number, to find what is stored.
+func (a *Admin) userPart(text string) string {
+	user, exists := a.userText(text)
+	if exists {
 		return user
 	}
-	if public, err := dialplan.ParseNumber(a.State, user); err == nil {
-		return public
+	return dialplan.Ungrouped(user)
+}
+
+// readNumber returns the stored form of a user or a number as an operator writes it. stored is what the field has now.
+func (a *Admin) readNumber(text string, stored ...state.Target) (string, error) {
+	user, exists := a.userText(text)
+	if exists {
+		return user, nil
 	}
-	if local := a.call().Resolve("", state.Target(user)).Decision.Number; isPublic(local) {
-		return local
+	number, err := dialplan.ParseTarget(a.State, a.Home.Domain, user)
+	names := make([]string, len(stored))
+	for i, target := range stored {
+		names[i] = string(target)
 	}
-	return user
+	if err := a.Rule.Check(err, names...); err != nil {
+		return user, apiError(err)
+	}
+	return number, nil
+}
+
+// number is readNumber for finding what is stored. A text that it refuses finds nothing.
+func (a *Admin) number(text string) string {
+	number, _ := a.readNumber(text)
+	return number
 }
 
 func isPublic(number string) bool { return strings.HasPrefix(number, "+") }
@@ -68,16 +80,22 @@ func (a *Admin) sameParty(first, second string) bool {
 	return first == second || ok && impi == other
 }
 
-// readTarget returns the stored form of a target of the identity owner.
-func (a *Admin) readTarget(owner, text string) state.Target {
+// readTarget returns the stored form of a target of the identity owner, which replaces the one that is stored.
+func (a *Admin) readTarget(owner, text string, stored state.Target) (state.Target, error) {
 	text = strings.TrimSpace(text)
-	switch word, user, _ := strings.Cut(text, ":"); {
-	case text == "" || strings.EqualFold(text, api.TargetOff):
-		return ""
-	case strings.EqualFold(word, api.TargetMailbox):
-		return state.Target(state.MailboxPrefix + a.userPart(cmp.Or(user, owner)))
+	word, user := text, ""
+	if i := strings.IndexAny(text, ": "); i >= 0 { // a menu writes mailbox 21
+		word, user = text[:i], text[i+1:]
 	}
-	return state.Target(a.number(text))
+	switch {
+	case text == "" || strings.EqualFold(text, api.TargetOff):
+		return "", nil
+	case strings.EqualFold(word, api.TargetMailbox):
+		_, err := a.readNumber(user)
+		return state.Target(state.MailboxPrefix + a.userPart(cmp.Or(user, owner))), err
+	}
+	number, err := a.readNumber(text, stored)
+	return state.Target(number), err
 }
 
 // setTarget stores a target of the identity owner, unless text is nil.
@@ -89,7 +107,12 @@ func (a *Admin) setTarget(field *state.Target, owner string, text *string) error
 		*field = target
 		return nil
 	}
-	if *field = a.readTarget(owner, *text); *field == "" {
+	target, err := a.readTarget(owner, *text, *field)
+	if err != nil {
+		return err
+	}
+	*field = target
+	if target == "" {
 		return nil
 	}
 	a.name(*field)

@@ -17,6 +17,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service/vet"
 )
 
 // Admin implements api.DialPlanSource for one request.
@@ -32,6 +33,8 @@ type Admin struct {
 	EndCalls func(ctx context.Context, trunk string) (int, error)
 	// Ring, if not nil, takes the place of Propose.
 	Ring *Ring
+	// Rule lets the values pass that are stored already.
+	Rule vet.Rule
 
 	staged    []state.Command
 	named     []string                    // the users among the targets that are given; see name

@@ -114,7 +114,8 @@ func (a *Admin) parseTrunk(s api.TrunkSettings) (t state.Trunk, err error) {
 	if s.Number != "" {
 		t.Number, err = dialplan.ParseNumber(a.State, s.Number)
 	}
-	return t, err
+	old, _ := a.State.Trunk(s.Name)
+	return t, a.Rule.Check(err, cmp.Or(old, new(state.Trunk)).Number)
 }
 
 // parseServers gives both URIs the same transport. One that is written in a URI wins.

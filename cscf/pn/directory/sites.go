@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/pn/peers"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/vet"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/kv"
 )
@@ -119,11 +120,13 @@ func locationChanges(st *state.State, sites dialplan.Sites, members []string, pn
 	if s.AreaCode != nil {
 		area, err = dialplan.ParseSetting(st, state.AreaCodeSetting, *s.AreaCode)
 	}
+	stored := callerID
 	if s.EmergencyCallerID != nil {
 		callerID = *s.EmergencyCallerID
 	}
 	if callerID != "" && err == nil {
 		callerID, err = dialplan.ParseNumber(st, callerID)
+		err = vet.Rule{Restoring: s.Restoring}.Check(err, stored)
 	}
 	if err != nil {
 		return nil, api.Errorf(api.Invalid, "%v", err)

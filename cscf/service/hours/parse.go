@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 	_ "time/tzdata" // a minimal system has no time zones
+
+	"bellwether/cscf/service/vet"
 )
 
 const (
@@ -71,14 +73,13 @@ func loadZone(name string) (_ *time.Location, ok bool) {
 	return zone, true
 }
 
-// CheckZone refuses a zone that is known, but lacks the summer time of those who name it. It is
-// for new hours: stored ones keep their zone.
+// CheckZone doubts a zone that is known, but lacks the summer time of those who name it.
 func CheckZone(name string) error {
 	name = strings.TrimSpace(name)
 	if cities, ok := map[string]string{
 		"EST": "America/New_York or America/Panama", "MST": "America/Denver or America/Phoenix", "GMT": "Europe/London or UTC",
 	}[name]; ok {
-		return fmt.Errorf("the time zone %s has no summer time; write a name such as %s", name, cities)
+		return vet.Doubtf(name, "the time zone %s has no summer time; write a name such as %s", name, cities)
 	}
 	return nil
 }
@@ -102,14 +103,14 @@ func ParseWeek(text string) (Week, error) {
 	if len(text) > MaxText {
 		return nil, fmt.Errorf("the opening hours have %d bytes, more than %d", len(text), MaxText)
 	}
+	rules, err := Rules(text)
+	if err != nil {
+		return nil, err
+	}
 	var week Week
-	for _, rule := range items(typography.Replace(text), ";\n") {
-		parts := rulePattern.FindStringSubmatch(rule)
-		if parts == nil {
-			return nil, fmt.Errorf("%.60q is not days with their hours; write such as mon-fri 09:00-17:00", rule)
-		}
+	for _, rule := range rules {
 		var periods []Period
-		for _, item := range items(parts[2], ",") {
+		for _, item := range items(rule.Periods, ",") {
 			if strings.EqualFold(item, "closed") {
 				continue
 			}
@@ -124,11 +125,26 @@ func ParseWeek(text string) (Week, error) {
 		if week == nil {
 			week = Week{}
 		}
-		if err := week.Add(parts[1], periods); err != nil {
+		if err := week.Add(rule.Days, periods); err != nil {
 			return nil, err
 		}
 	}
 	return week, nil
+}
+
+// Rule is a part of the text of a week, such as "mon-fri" and "09:00-12:00, 13:00-17:00".
+type Rule struct{ Days, Periods string }
+
+// Rules splits the text of a week.
+func Rules(text string) (all []Rule, _ error) {
+	for _, rule := range items(typography.Replace(text), ";\n") {
+		parts := rulePattern.FindStringSubmatch(rule)
+		if parts == nil {
+			return nil, fmt.Errorf("%.60q is not days with their hours; write such as mon-fri 09:00-17:00", rule)
+		}
+		all = append(all, Rule{Days: parts[1], Periods: parts[2]})
+	}
+	return all, nil
 }
 
 // Add gives periods to days, which are written as "mon", "mon-fri" or "sat, sun".

@@ -1,6 +1,7 @@
 package attendant
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -26,6 +27,9 @@ func (r *reader) zone(n *yaml.Node) *time.Location {
 }
 
 func (r *reader) week(n *yaml.Node) hours.Week {
+	if n.Kind == yaml.ScalarNode && n.Tag != "!!null" {
+		r.weekAsMapping(n)
+	}
 	week := hours.Week{}
 	r.mapping(n, "hours", func(key, value *yaml.Node) {
 		var periods []hours.Period
@@ -41,6 +45,17 @@ func (r *reader) week(n *yaml.Node) hours.Week {
 	return week
 }
 
+// weekAsMapping rewrites hours that are one text, as 'hours set' takes them.
+func (r *reader) weekAsMapping(n *yaml.Node) {
+	rules, err := hours.Rules(n.Value)
+	r.check(n, err)
+	*n = yaml.Node{Kind: yaml.MappingNode, Line: n.Line}
+	for _, rule := range rules {
+		n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Line: n.Line, Value: rule.Days}, &yaml.Node{Kind: yaml.ScalarNode, Line: n.Line, Value: rule.Periods})
+	}
+	r.respelt = true
+}
+
 func (r *reader) dates(n *yaml.Node) (dates []string) {
 	for _, item := range r.list(n, "closed_days") {
 		days, isRange, err := hours.ParseDates(item.Value)
@@ -52,10 +67,10 @@ func (r *reader) dates(n *yaml.Node) (dates []string) {
 	return dates
 }
 
-// withoutRanges returns the file with each closed day written out. That is all that a
+// withoutRanges returns the file with each closed day written out, and in the one notation of menus. That is all that a
 // node of an earlier release reads, and it may take over the attendant during an upgrade.
 func (p *Plan) withoutRanges() ([]byte, error) {
-	file := []byte(strings.NewReplacer(p.ranges...).Replace(p.Text))
+	file := []byte(strings.NewReplacer(p.ranges...).Replace(cmp.Or(p.respelt, p.Text)))
 	if written, err := Parse(file); err != nil || len(written.ranges) > 0 {
 		return nil, fmt.Errorf("the ranges of closed_days cannot be stored; write each on one line, and keep the menu within %d kB at 11 bytes a day", MaxSize>>10)
 	}

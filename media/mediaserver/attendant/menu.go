@@ -36,10 +36,12 @@ const (
 
 // Plan is the content of a menu file.
 type Plan struct {
-	Text   string // the file as UTF-8
-	menus  map[string]*menu
-	hours  hours.Schedule
-	ranges []string // of closed days: each as it is written, then as a list
+	Text    string // the file as UTF-8
+	menus   map[string]*menu
+	hours   hours.Schedule
+	ranges  []string // of closed days: each as it is written, then as a list
+	respelt string   // Text in the notation that every release reads; "": it has no other
+	loss    error    // of a part of a value to YAML
 }
 
 type menu struct {

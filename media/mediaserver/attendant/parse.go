@@ -16,6 +16,8 @@ import (
 	encoding "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"bellwether/cscf/service/vet"
+	"bellwether/cscf/service/vet/yamlvalue"
 	"bellwether/cscf/sipmsg"
 	"bellwether/media/mediaserver/ivr"
 )
@@ -33,14 +35,20 @@ func Parse(file []byte) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	loss, lost := yamlvalue.FirstLoss(root, strings.Split(text, "\n"))
 	p, err := ParseNode(root)
-	if err == nil {
-		p.Text = text
+	if err != nil {
+		return nil, err
 	}
-	return p, err
+	p.Text = text
+	if lost {
+		p.loss = vet.Doubtf(text, "line %d: %s; %s", loss.Line, loss.What, loss.Write)
+	}
+	return p, nil
 }
 
-// ParseNode is Parse for a menu within another file. The plan has no Text.
+// ParseNode is Parse for a menu within another file. The plan has no Text. It rewrites the nodes
+// that have the notation of the configuration file's other sections.
 func ParseNode(root *yaml.Node) (*Plan, error) {
 	r := &reader{}
 	p := r.plan(root)
@@ -48,6 +56,13 @@ func ParseNode(root *yaml.Node) (*Plan, error) {
 		return nil, r.err
 	}
 	p.ranges = r.ranges
+	if r.respelt {
+		text, err := yaml.Marshal(root)
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", root.Line, err)
+		}
+		p.respelt = string(text)
+	}
 	return p, nil
 }
 
@@ -59,6 +74,7 @@ var mistakes = []struct {
 	{regexp.MustCompile(`^ *\t`), "this line is indented with a tab; indent it with spaces"},
 	{regexp.MustCompile(`^ +[*#] *: `), `the keys * and # need quotes; write "*": or "#":`},
 	{regexp.MustCompile(`^ *[A-Za-z0-9_-]+:[A-Za-z]`), "the colon is not followed by a space; write key: value"},
+	{regexp.MustCompile(`^ *[^#\s]+: +mailbox: +[^\s#]`), "a colon and a space follow mailbox; write such as mailbox 21"},
 }
 
 // decode returns a file as UTF-8 with line feeds, and without what editors add.
@@ -121,15 +137,22 @@ func document(text string) (root *yaml.Node, _ error) {
 
 // reader walks a document and keeps the first error.
 type reader struct {
-	err    error
-	jumps  []action // to menus
-	ranges []string
+	err     error
+	jumps   []action // to menus
+	ranges  []string
+	respelt bool // a node has been rewritten
 }
 
 func (r *reader) fail(n *yaml.Node, format string, args ...any) {
 	if r.err == nil {
 		r.err = fmt.Errorf("line %d: %s", n.Line, fmt.Sprintf(format, args...))
 	}
+}
+
+// respell gives a node the text that every release reads.
+func (r *reader) respell(n *yaml.Node, text string) {
+	r.respelt = r.respelt || n.Value != text
+	n.Value = text
 }
 
 func quote(s string) string { return fmt.Sprintf("%.60q", s) }
@@ -197,7 +220,11 @@ func (r *reader) plan(root *yaml.Node) *Plan {
 			p.hours.Zone = r.zone(value)
 		case "hours":
 			p.hours.Week, needsZone = r.week(value), key
-		case "closed_days":
+		case "closed_days", "closed-days":
+			if p.hours.ClosedDays != nil {
+				r.fail(key, "closed_days is written twice; write it once")
+			}
+			r.respell(key, "closed_days")
 			p.hours.ClosedDays, needsZone = r.dates(value), key
 		default:
 			r.fail(key, "unknown key %s; the top level has menus, timezone, hours and closed_days", quote(key.Value))
@@ -264,6 +291,9 @@ func (r *reader) menu(name string, n *yaml.Node) *menu {
 func (r *reader) action(n *yaml.Node) action {
 	const forms = "transfer USER, mailbox USER, menu NAME, repeat or hangup"
 	r.is(n, yaml.ScalarNode, "an action", forms)
+	if word, user, ok := strings.Cut(n.Value, ":"); ok && strings.EqualFold(word, mailbox) {
+		r.respell(n, mailbox+" "+user)
+	}
 	verb, target, _ := strings.Cut(strings.Join(strings.Fields(n.Value), " "), " ")
 	a := action{verb: strings.ToLower(verb), target: target, line: n.Line}
 	switch {

@@ -109,7 +109,7 @@ func NewDraft(menu []byte, files map[string][]byte) (*Draft, error) {
 		return nil, err
 	}
 	d, samples := &Draft{menu: menu, audio: map[string][]byte{}, targets: plan.targets(transfer, mailbox)}, 0
-	if len(plan.ranges) > 0 {
+	if len(plan.ranges) > 0 || plan.respelt != "" {
 		d.written = plan.Text
 		if d.menu, err = plan.withoutRanges(); err != nil {
 			return nil, err
