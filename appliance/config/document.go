@@ -16,12 +16,14 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"bellwether/cscf/service/vet/yamlvalue"
 )
 
 // Document parses a YAML file that a person wrote, the configuration or the answers
 // of setup, and returns its root node: nil if the file has no content. It accepts
 // UTF-8 and UTF-16, a Markdown code fence around the text, and no-break spaces in
-// place of the spaces that YAML's syntax needs.
+// place of the spaces that YAML's syntax needs. It refuses a value of which YAML drops a part.
 //
 // The error is Problems. They quote no value, since the file may hold a secret.
 func Document(name string, data []byte) (*yaml.Node, error) {
@@ -51,6 +53,9 @@ func Document(name string, data []byte) (*yaml.Node, error) {
 			fallthrough
 		default:
 			root = doc.Content[0]
+			if loss, lost := yamlvalue.FirstLoss(root, lines); lost {
+				return fail(Problem{Line: loss.Line, What: loss.What, Write: loss.Write})
+			}
 		}
 	}
 }
@@ -143,6 +148,8 @@ var mistakes = []struct {
 	{regexp.MustCompile(`^ *(- +)?[A-Za-z][\w.]* *：`), "the key is followed by a full-width colon", "write key: value with an ASCII colon"},
 	{regexp.MustCompile(`^\[[A-Za-z]+\] *$`), "this is a section of an INI file", "write section: and indent its keys below it"},
 	{regexp.MustCompile(`^ *(//|;)`), "a comment begins with // or ;", "begin it with #"},
+	{regexp.MustCompile(`^[^#]*\b(overflow|closed|forward[a-z-]*|also-ring|on_[a-z]+): +mailbox: +[^\s#]`), "a colon and a space follow mailbox", "write it without the space, such as mailbox:21"},
+	{regexp.MustCompile(`^[^#"']*\{[^#}"']*\S #\S[^#]*\}`), "a value has a # after a space, and YAML drops the rest as a comment", "put the value in quotes"},
 }
 
 // mistake looks a line up in mistakes; the Problem has no place yet.

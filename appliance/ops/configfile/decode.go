@@ -110,6 +110,8 @@ func (d *decoder) object(object reflect.Value, n *yaml.Node, what string) {
 	switch o := object.Addr().Interface().(type) {
 	case *api.ConfigSetting:
 		switch {
+		case isEmpty(n):
+			d.problem(n.Line, what+" has no value", `write one, or "" for the default`)
 		case o.Name == api.WebhookSetting:
 			o.Secret = d.secret(n, what)
 		case n.Kind == yaml.SequenceNode:
@@ -170,11 +172,16 @@ func (d *decoder) fields(object reflect.Value, n *yaml.Node, what string) {
 	}
 	for pair := range slices.Chunk(n.Content, 2) {
 		key := pair[0]
+		if key.Value == "closed_days" { // as a menu spells it
+			key.Value = "closed-days"
+		}
 		switch i := slices.IndexFunc(all, func(f configtext.Field) bool { return f.Name == key.Value && !f.Key }); {
 		case i < 0:
 			d.unknown(key, what, object.Type())
 		case seen[i] != 0:
 			d.problem(key.Line, fmt.Sprintf("%s has %s twice, first on line %d", what, key.Value, seen[i]), "write it once")
+		case isEmpty(pair[1]) && key.Value != "mailbox":
+			d.noValue(key, what, object.Field(all[i].Index))
 		default:
 			if seen[i] = key.Line; key.Line != line {
 				d.fieldLines[fieldAt{line, all[i].Name}], d.held = key.Line, d.held+nodeSize/2
@@ -182,6 +189,16 @@ func (d *decoder) fields(object reflect.Value, n *yaml.Node, what string) {
 			d.value(object.Field(all[i].Index), pair[1], all[i], key.Value+" of "+what)
 		}
 	}
+}
+
+// noValue refuses a key that stands alone, as a flag would. Its default may be the opposite of what is meant.
+func (d *decoder) noValue(key *yaml.Node, what string, field reflect.Value) {
+	write := "write one after a colon, or remove the key"
+	switch field.Interface().(type) {
+	case bool, api.Switch:
+		write = fmt.Sprintf("write %s: on, or %[1]s: off", key.Value)
+	}
+	d.problem(key.Line, fmt.Sprintf("%s of %s has no value", key.Value, what), write)
 }
 
 // shown returns a key for a message. What follows a colon, an equals sign or one of some other
@@ -254,11 +271,8 @@ func (d *decoder) value(v reflect.Value, n *yaml.Node, f configtext.Field, what 
 	}
 }
 
-// single reads a field that is no list. One without a value has its default.
+// single reads a field that is no list.
 func (d *decoder) single(v reflect.Value, n *yaml.Node, f configtext.Field, what string) {
-	if isEmpty(n) {
-		return
-	}
 	zeroCounts := v.Kind() == reflect.Pointer
 	if zeroCounts {
 		v.Set(reflect.New(v.Type().Elem()))
@@ -276,8 +290,25 @@ func (d *decoder) single(v reflect.Value, n *yaml.Node, f configtext.Field, what
 	case *api.Seconds:
 		*field = d.seconds(n, what)
 	case *string:
-		*field = d.word(n, what, f.Words)
+		*field = d.word(d.hoursAsText(n, f.Name, what), what, f.Words)
 	}
+}
+
+// hoursAsText returns opening hours or closed days that are written as in a menu as one value, and any other node as it is.
+func (d *decoder) hoursAsText(n *yaml.Node, key, what string) *yaml.Node {
+	var parts []string
+	separator := "; "
+	switch {
+	case key == "hours" && n.Kind == yaml.MappingNode:
+		for pair := range slices.Chunk(n.Content, 2) {
+			parts = append(parts, d.text(pair[0], "a day of "+what)+" "+strings.Join(d.list(pair[1], what, true), ", "))
+		}
+	case key == "closed-days" && n.Kind == yaml.SequenceNode:
+		parts, separator = d.list(n, what, true), ", "
+	default:
+		return n
+	}
+	return &yaml.Node{Kind: yaml.ScalarNode, Line: n.Line, Value: strings.Join(parts, separator)}
 }
 
 func (d *decoder) text(n *yaml.Node, what string) string {

@@ -102,25 +102,52 @@ func TestAliasesAndMergesStandForTheirValues(t *testing.T) {
 	}
 }
 
+func TestOpeningHoursHaveBothNotationsInBothPlaces(t *testing.T) {
+	const (
+		asText    = "timezone: UTC, hours: 'mon-fri 09:00-12:00, 13:00-17:00; sat 10:00-14:00', closed-days: '12-25, 01-01'"
+		asMapping = "timezone: UTC, hours: {mon-fri: [09:00-12:00, 13:00-17:00], sat: 10:00-14:00}, closed_days: [12-25, 01-01]"
+	)
+	for _, section := range []string{"hours", "agent-groups"} {
+		got, want := parsed(t, section+": {21: {"+asMapping+"}}"), parsed(t, section+": {21: {"+asText+"}}")
+		if d := cmp.Diff(want.Config, got.Config); d != "" {
+			t.Error(d)
+		}
+	}
+	menu := parsed(t, "attendants: {50: {"+asText+", menus: {main: {keys: {1: mailbox:21}}}}}").Config.Attendants[0].Menu
+	for _, want := range []string{`{mon-fri: "09:00-12:00, 13:00-17:00", sat: 10:00-14:00}`, "closed_days", "mailbox 21"} {
+		if !strings.Contains(menu, want) {
+			t.Errorf("%s lacks %s", menu, want)
+		}
+	}
+}
+
 func TestAMistakeHasItsLineAndItsRemedy(t *testing.T) {
 	bomb := "x-0: &a0 [x, x, x, x, x, x, x, x]\n"
 	for i := range 12 {
 		bomb += fmt.Sprintf("x-%d: &a%[1]d [*a%d%s]\n", i+1, i, strings.Repeat(fmt.Sprint(", *a", i), 7))
 	}
 	for text, want := range map[string]string{
-		"":                                 "f:1: the file is empty",
-		"# only a comment\n":               "f:1: the file is empty",
-		"user:\n  21: {}\n":                `f:1: the file has the unknown key "user"; write users`,
-		"users:\n  21:\n    nmae: Anna\n":  `f:3: user 21 has the unknown key "nmae"; write name`,
-		"users:\n  21: {caller_id: 1}\n":   "write caller-id",
-		"users:\n  21: {email: a@b.c}\n":   "write it as mailbox: {email: …}",
-		"users:\n  21: {class: natonal}\n": `f:2: class of user 21 is "natonal"; write national`,
-		"users:\n  21: {dnd: of}\n":        "write off",
-		"users:\n  21: {ring: 20}\n":       "has no unit; write 20s",
-		"users:\n  21: {ring: -1s}\n":      "write a time in whole seconds",
-		"users:\n  21: Anna\n":             "f:2: user 21 is one value; write keys with values, such as {name: …}",
-		"users:\n  - 21\n":                 "f:2: users is a list",
-		"users:\n  21: {}\n  22: {}\n  23: {}\n 24: {}\n  25: {}\n": "f:5: this is not YAML",
+		"":                                                                     "f:1: the file is empty",
+		"# only a comment\n":                                                   "f:1: the file is empty",
+		"user:\n  21: {}\n":                                                    `f:1: the file has the unknown key "user"; write users`,
+		"users:\n  21:\n    nmae: Anna\n":                                      `f:3: user 21 has the unknown key "nmae"; write name`,
+		"users:\n  21: {caller_id: 1}\n":                                       "write caller-id",
+		"users:\n  21: {email: a@b.c}\n":                                       "write it as mailbox: {email: …}",
+		"users:\n  21: {class: natonal}\n":                                     `f:2: class of user 21 is "natonal"; write national`,
+		"users:\n  21: {dnd: of}\n":                                            "write off",
+		"users:\n  21: {ring: 20}\n":                                           "has no unit; write 20s",
+		"users:\n  21: {ring: -1s}\n":                                          "write a time in whole seconds",
+		"users:\n  21: Anna\n":                                                 "f:2: user 21 is one value; write keys with values, such as {name: …}",
+		"trunks:\n  a: {user: 1, register}\n":                                  "f:2: register of trunk a has no value; write register: on, or register: off",
+		"users:\n  21:\n    dnd:\n":                                            "f:3: dnd of user 21 has no value",
+		"rooms:\n  70: {pin}\n":                                                "pin of room 70 has no value",
+		"settings:\n  ipsec.mode:\n":                                           "setting ipsec.mode has no value",
+		"rooms:\n  70:\n    name: Room #2\n":                                   "f:3: a value has a # after a space",
+		"rooms:\n  70: {name: Room #2}\n":                                      "f:2: a value has a # after a space",
+		"users:\n  21:\n    identities: !a +4915550001\n":                      "f:3: a value begins with !",
+		"groups:\n  60:\n    overflow: mailbox: 21\n":                          "f:3: a colon and a space follow mailbox; write it without the space, such as mailbox:21",
+		"users:\n  - 21\n":                                                     "f:2: users is a list",
+		"users:\n  21: {}\n  22: {}\n  23: {}\n 24: {}\n  25: {}\n":            "f:5: this is not YAML",
 		"users:\n\t21: {}\n":                                                   "f:2: this line is indented with a tab",
 		"users: {}\nusers: {}\n":                                               "f:2: the section users is written twice, first on line 1",
 		"users:\n  21: {name: a, name: b}":                                     "has name twice",
