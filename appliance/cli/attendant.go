@@ -143,6 +143,9 @@ func (a *app) attendantRemove() *cobra.Command {
 		if err != nil {
 			return at, err
 		}
+		at.Warnings = deadEnds(ctx, s, api.NumberQuery{WithoutAttendant: at.Number}).Warnings()
 		return at, s.RemoveAttendant(ctx, args[0])
-	}, func(at api.Attendant) error { return a.printLine("the attendant of %s is removed", clean(at.Number)) })
+	}, func(at api.Attendant) error {
+		return a.printWithWarnings(at.Warnings, "the attendant of "+at.Number+" is removed")
+	})
 }

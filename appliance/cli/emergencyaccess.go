@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"bellwether/appliance/ops/p2p"
 	"bellwether/controller/api"
@@ -33,7 +34,11 @@ func (r ringCatalog) SetAttendant(ctx context.Context, number string, change api
 	if u, err := r.pn.LookupUser(ctx, number); err == nil {
 		warnings = ringClashes(ctx, r.pn, u.AOR)
 	}
+	before := deadEnds(ctx, r, api.NumberQuery{})
 	at, err := r.MediaCatalog.SetAttendant(ctx, number, change)
-	at.Warnings = warnings
+	after := deadEnds(ctx, r, api.NumberQuery{})
+	after.DeadEnds = slices.DeleteFunc(after.DeadEnds, func(d api.DeadEnd) bool { return slices.Contains(before.DeadEnds, d) })
+	after.More = max(0, after.More-before.More)
+	at.Warnings = append(warnings, after.Warnings()...)
 	return at, err
 }

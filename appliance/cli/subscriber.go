@@ -277,7 +277,8 @@ func (a *app) subscriberRemove() *cobra.Command {
 				return a.print(struct {
 					api.Subscriber
 					References []api.Reference `json:"references,omitempty"`
-				}{s, references.All})
+					DeadEnds   []api.DeadEnd   `json:"dead_ends,omitempty"`
+				}{s, references.All, references.CutOff.DeadEnds})
 			}
 			if f.dry || asked {
 				now := "not registered now"
@@ -305,7 +306,8 @@ func (a *app) subscriberRemove() *cobra.Command {
 					Removed    string          `json:"removed"`
 					SetAside   []string        `json:"mailboxes_set_aside,omitempty"`
 					References []api.Reference `json:"references,omitempty"`
-				}{s.IMPI, s.Mailboxes, references.All})
+					DeadEnds   []api.DeadEnd   `json:"dead_ends,omitempty"`
+				}{s.IMPI, s.Mailboxes, references.All, references.CutOff.DeadEnds})
 			}
 			fmt.Fprintf(a.out, "%s is removed, with %s\n%s", who, clean(provisioning.Notation(s.Identities)), mailbox+targets)
 			return nil

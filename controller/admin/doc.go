@@ -42,6 +42,8 @@ type Source interface {
 	Media(ctx context.Context, q api.MediaQuery) (any, error)
 	// DialPlan returns the trunks, routes and callers, for one request.
 	DialPlan() api.DialPlanSource
+	// Numbers says which public numbers lead nowhere, for one request.
+	Numbers() NumberSource
 	// Configuration returns all that an operator sets, as a whole.
 	Configuration() api.ConfigSource
 

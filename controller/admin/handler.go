@@ -28,7 +28,7 @@ func Handler(src Source, more ...Route) http.Handler {
 			if h.needs[r.Pattern()] = r.Role; r.stream != nil {
 				h.mux.Handle(r.Pattern(), r.stream)
 			} else {
-				h.answer(r.Pattern(), r.answer)
+				h.answer(r.Pattern(), h.warningOfDeadEnds(r))
 			}
 		}
 	}

@@ -26,10 +26,11 @@ func (h *handler) mergeSubscribers(w http.ResponseWriter, r *http.Request) {
 	}
 	// A failed write needs no handling: a client that has gone cancels the context.
 	out, clashes := lines{w: w}, h.clashes(r.Context(), all...)
+	cutOff := h.src.Numbers().BeginChange(r.Context(), false)
 	res, err := h.merge(r.Context(), all, dryRun, func(p api.MergeProgress) { _ = out.send(api.MergeLine{Progress: &p}) })
 	switch {
 	case err == nil:
-		res.Warnings = res.Warnings.With(clashes)
+		res.Warnings = res.Warnings.With(clashes).With(cutOff().ImportWarnings())
 		_ = out.send(api.MergeLine{Result: &res})
 	case out.begun:
 		_ = out.send(api.MergeLine{Failed: told(err)})

@@ -69,7 +69,7 @@ func (h *handler) sections() []Section {
 		{"missed web calls", resource(h, missedRoutes, errWebCalls)},
 		{"SMS", resource(h, smsRoutes, errSMS)},
 		{"filter criteria", resource(h, ifcRoutes, errCriteria)},
-		{"dial plan", slices.Concat(h.dialPlanRoutes(), h.emergencyAccessRoutes())},
+		{"dial plan", slices.Concat(h.dialPlanRoutes(), h.emergencyAccessRoutes(), h.publicNumberRoutes())},
 		{"call services", h.serviceRoutes()},
 		{"voicemail", h.voicemailRoutes()},
 		{"ring", h.ringRoutes()},

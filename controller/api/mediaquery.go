@@ -75,6 +75,9 @@ func (q MediaQuery) Ask(ctx context.Context, s MediaSource) (any, error) {
 	case RemoveAttendant:
 		return struct{}{}, s.RemoveAttendant(ctx, q.User)
 	}
+	if m, ok := s.(MenuSource); ok && q.Op == ListChoices {
+		return m.Choices(ctx, q.User)
+	}
 	return q.askCatalog(ctx, s)
 }
 

@@ -12,6 +12,7 @@ import (
 	"bellwether/controller/failover/plan"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine/cadence"
+	"bellwether/controller/monitor"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 	"bellwether/ha/lease"
@@ -142,11 +143,11 @@ func (e planner) ServeAlone(ctx context.Context, worker string, on bool) error {
 	return e.p.alone.put(ctx, worker, e.who, on)
 }
 
-// Alarms returns an alarm for each worker of this node that serves alone.
+// Alarms returns an alarm for each worker of this node that serves alone, and those of public numbers.
 func (s *Backend) Alarms() (out []api.Alarm) {
 	for id, m := range s.alone.list() {
 		text := fmt.Sprintf("worker %s serves without quorum and standby, as requested by %s", id, m.by)
 		out = append(out, alarm.ServingAlone.Alarm(id, s.cfg.Node, text))
 	}
-	return out
+	return append(out, monitor.NumberAlarms(s.numbers.Last().Report())...)
 }

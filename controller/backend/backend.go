@@ -28,6 +28,7 @@ import (
 	"bellwether/controller/hub"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor"
+	"bellwether/cscf/service/deadend"
 )
 
 // Config is what a Backend uses.
@@ -72,6 +73,7 @@ type Backend struct {
 	traceReaders  traceReaders
 	missed        *missed.List
 	configuration *configure.System
+	numbers       *deadend.Watch
 }
 
 // New returns a Backend that answers other controllers through cfg.Controller
@@ -80,6 +82,7 @@ func New(cfg Config) *Backend {
 	s := &Backend{cfg: cfg, board: newBoard(), granting: make(chan struct{}, 1)}
 	s.missed, s.configuration = s.newMissedList(), s.newConfiguration()
 	s.alone = newAlone(s)
+	s.numbers = s.newNumberWatch()
 	s.trials = &trials{ctl: cfg.Controller, log: cfg.Log, busy: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	runs.serve(s)
 	changes.serve(s)
@@ -102,6 +105,7 @@ func (s *Backend) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.alone.run(ctx) })
+	wg.Go(func() { s.numbers.Run(ctx) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.trials.lead) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.finishUpgrade) })
 	wg.Go(func() { s.cfg.Controller.WhileLeading(ctx, s.finishRemovals) })

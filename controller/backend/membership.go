@@ -66,6 +66,7 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 	made, err := plan.Make(v, r)
 	if err == nil {
 		made.Effects.Reconnect = s.connectedPhones(ctx, made.Effects.Addresses)
+		s.warnOfDeadEnds(ctx, made)
 	}
 	return made, err
 }

@@ -88,7 +88,8 @@ func deleteMessage(c *view.Context, box api.Mailbox, m api.VoiceMessage) view.Op
 func removeMailbox(source api.VoicemailSource, box api.Mailbox) view.Open {
 	return modal(form.Spec{
 		Title: "remove a mailbox", Verb: "remove", Changes: api.Administrator,
-		Note: fmt.Sprintf("The mailbox of %s is removed with its messages (%d).\nThis cannot be undone.", draw.Clean(box.User), len(box.Messages)),
+		Note:  fmt.Sprintf("The mailbox of %s is removed with its messages (%d).\nThis cannot be undone.", draw.Clean(box.User), len(box.Messages)),
+		About: cutOff(api.NumberQuery{WithoutMailbox: box.User}),
 		Send: func(ctx context.Context, _ *api.Client, _ form.Values) (any, error) {
 			return "the mailbox is removed", source.RemoveMailbox(ctx, box.User)
 		},
@@ -173,7 +174,8 @@ func removeAttendant(c *view.Context, number string) view.Open {
 	source := c.Voicemail
 	return modal(form.Spec{
 		Title: "remove an attendant", Verb: "remove", Changes: api.Administrator,
-		Note: "The attendant " + draw.Clean(number) + " is removed with its prompts.\nThis cannot be undone.",
+		Note:  "The attendant " + draw.Clean(number) + " is removed with its prompts.\nThis cannot be undone.",
+		About: cutOff(api.NumberQuery{WithoutAttendant: number}),
 		Send: func(ctx context.Context, _ *api.Client, _ form.Values) (any, error) {
 			return "the attendant is removed", source.RemoveAttendant(ctx, number)
 		},

@@ -25,5 +25,5 @@ func pnDialPlan(ctx context.Context, pn p2p.Client) []Finding {
 
 // dialPlan reports what only a running node or PN can tell of its dial plan.
 func dialPlan(ctx context.Context, c *api.Client) []Finding {
-	return append(emergency(ctx, c), nightSwitches(ctx, c)...)
+	return append(emergency(ctx, c), append(PublicNumbers(ctx, c), nightSwitches(ctx, c)...)...)
 }

@@ -99,6 +99,7 @@ var Calls = []struct {
 	{api.Operator, "DELETE /v1/emergency/callbacks", "{}"},
 	{api.Viewer, "GET /v1/emergency/access", ""},
 	{api.Viewer, "POST /v1/emergency/clashes", "[]"},
+	{api.Viewer, "GET /v1/numbers/check", ""},
 	{api.Viewer, "GET /v1/callers", ""},
 	{api.Administrator, "PUT /v1/callers", "{}"},
 	{api.Viewer, "GET /v1/services", ""},

@@ -84,6 +84,8 @@ type Call struct {
 	State  *state.State
 	Domain string
 	Now    time.Time
+	// ClosedIf, if not nil, takes the place of Now and the night switch for a number that has hours.
+	ClosedIf func(state.Extension) bool
 
 	EmergencyNumbers []string // of the configuration, beside those of the dial plan
 
@@ -132,10 +134,22 @@ func IsClosed(h *state.OpeningHours, now time.Time) bool {
 
 // Closed replaces the routes of a call from a trunk while its number is closed.
 func Closed(st *state.State, domain string, d dialplan.Decision, now time.Time) dialplan.Decision {
-	if e, _ := st.Extension(d.Number); len(d.Steps) > 0 && !d.Emergency && IsClosed(e.Hours, now) {
-		d.Steps = []dialplan.Step{{Users: []string{uriOf(e.Number, domain)}, Route: d.Steps[0].Route}}
+	return Call{State: st, Domain: domain, Now: now}.ApplyHours(d)
+}
+
+// ApplyHours is the function Closed for this call.
+func (c Call) ApplyHours(d dialplan.Decision) dialplan.Decision {
+	if e, _ := c.State.Extension(d.Number); len(d.Steps) > 0 && !d.Emergency && c.isClosed(e) {
+		d.Steps = []dialplan.Step{{Users: []string{uriOf(e.Number, c.Domain)}, Route: d.Steps[0].Route}}
 	}
 	return d
+}
+
+func (c Call) isClosed(e state.Extension) bool {
+	if c.ClosedIf != nil && e.Hours != nil {
+		return c.ClosedIf(e)
+	}
+	return IsClosed(e.Hours, c.Now)
 }
 
 // PlanFor returns the plan of a canonical identity; false if the call is left to its phones and its mailbox.
@@ -153,7 +167,7 @@ func (c Call) PlanFor(identity string) (Plan, bool) {
 		c.divert(&p, Step{Reason: Unconditional}, box)
 	case c.OnePhone && !e.Answers():
 		return p, false
-	case IsClosed(e.Hours, c.Now):
+	case c.isClosed(e):
 		if !c.Member {
 			c.divert(&p, Step{Reason: TimeOfDay}, e.Hours.Closed)
 			c.endAtMailbox(&p)

@@ -131,6 +131,7 @@ func (s *Source) surveyRing(ctx context.Context, wanted bool) api.Status {
 	phones, conditions := withPhones(ring.PNs, reports), monitor.RingAlarms(ring, complete, ahead)
 	s.phones.Store(&phones)
 	conditions = append(conditions, s.accessAlarms(phones, slices.Concat(st.Alarms, conditions))...)
+	conditions = append(conditions, monitor.NumberAlarms(s.numbers.Last().Report())...)
 	if s.cfg.ExposedCA != nil {
 		conditions = append(conditions, monitor.CAAlarms(s.cfg.ExposedCA())...)
 	}

@@ -27,6 +27,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/pn"
 	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/service/deadend"
 )
 
 // Config describes the PN of a Source.
@@ -54,6 +55,7 @@ type Source struct {
 	sending       sending
 	backups       *backup.Keeper
 	configuration *configure.System
+	numbers       *deadend.Watch
 	telling       sync.WaitGroup // see tellChange
 
 	phones atomic.Pointer[map[string]bool] // whether each PN of the last survey has any
@@ -70,6 +72,7 @@ func New(p *pn.PN, cfg Config) *Source {
 		alarms: alarms{own: monitor.NewAlarmList(), ring: monitor.NewAlarmList(), acks: map[string]string{}},
 	}
 	s.backups, s.configuration = s.newKeeper(), s.newConfiguration()
+	s.numbers = s.newNumberWatch()
 	p.Peers.Handle(reportService, s.answerReport)
 	p.Peers.Handle(changeService, s.receiveChange)
 	return s
@@ -82,6 +85,7 @@ func (s *Source) Run(ctx context.Context) {
 	defer s.telling.Wait()
 	wg.Go(func() { s.backups.Run(ctx) })
 	wg.Go(func() { s.sendAlarms(ctx) })
+	wg.Go(func() { s.numbers.Run(ctx) })
 	if s.cfg.Metrics.IsValid() {
 		wg.Go(func() { s.serveMetrics(ctx) })
 	}

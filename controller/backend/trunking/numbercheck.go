@@ -1,0 +1,120 @@
+package trunking
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/hss"
+	"bellwether/cscf/service/deadend"
+	"bellwether/cscf/service/dialplan"
+)
+
+// NumberCheck implements admin.NumberSource, for a cluster or a ring.
+type NumberCheck struct {
+	Plan  *Admin
+	Watch *deadend.Watch
+}
+
+// PublicNumbers returns the dead ends, or those that a removal would add.
+func (n NumberCheck) PublicNumbers(ctx context.Context, q api.NumberQuery) (api.NumberReport, error) {
+	now := n.Watch.Current(ctx, true)
+	if q == (api.NumberQuery{}) {
+		return now.Report(), nil
+	}
+	draft := n.Plan.Draft()
+	err := errors.Join(draft.stageWithoutUser(q.WithoutUser), draft.StageWithoutMailbox(q.WithoutMailbox), draft.stageWithoutAttendant(q.WithoutAttendant))
+	if err != nil {
+		return api.NumberReport{}, apiError(err)
+	}
+	return now.Update(draft.facts(now)).Since(now), nil
+}
+
+// BeginChange is that of admin.NumberSource.
+func (n NumberCheck) BeginChange(ctx context.Context, menus bool) func() api.NumberReport {
+	before := n.Watch.Current(ctx, menus)
+	return func() api.NumberReport { return n.Watch.Current(ctx, menus).Since(before) }
+}
+
+// NewDeadEnds returns the public numbers that lead nowhere in the staged dial plan, and not in the
+// stored one. menus has the attendants that would get another.
+func (n NumberCheck) NewDeadEnds(ctx context.Context, menus map[string]api.MenuChoices) api.NumberReport {
+	if n.Watch == nil {
+		return api.NumberReport{}
+	}
+	now := n.Watch.Current(ctx, true)
+	f := n.Plan.facts(now)
+	f.Menus = maps.Clone(f.Menus)
+	maps.Copy(f.Menus, menus)
+	return now.Update(f).Since(now)
+}
+
+// facts returns those of a result, with the staged dial plan.
+func (a *Admin) facts(of *deadend.Result) deadend.Facts {
+	f := of.Facts()
+	f.State, f.Network = a.State, a.Network()
+	return f
+}
+
+// Network returns the cluster, or the ring without its PNs.
+func (a *Admin) Network() dialplan.Network {
+	if a.Ring == nil {
+		return dialplan.Network{Domain: a.Home.Domain}
+	}
+	return a.Ring.Network
+}
+
+// stageWithoutUser removes a subscriber from a Draft, unless the name is "".
+func (a *Admin) stageWithoutUser(name string) error {
+	if name == "" {
+		return nil
+	}
+	sub, ok := a.State.Subscription(name)
+	if !ok {
+		var err error
+		if sub, err = a.subscriber(name); err != nil {
+			return err
+		}
+	}
+	return a.Stage(state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: sub.IMPI}})
+}
+
+// StageWithoutMailbox removes the mailbox of a user or a group from State alone, unless the name is "".
+func (a *Admin) StageWithoutMailbox(name string) error {
+	if name == "" {
+		return nil
+	}
+	identity, err := a.Identity(name)
+	if err != nil {
+		return err
+	}
+	if shared := hss.MailboxOf(a.State, identity); shared != "" {
+		identity = shared
+	}
+	return a.stageServices(identity, state.UserServices{Attendant: a.State.UserServices(identity).Attendant})
+}
+
+// stageWithoutAttendant removes that of a number from a Draft, unless the number is "".
+func (a *Admin) stageWithoutAttendant(number string) error {
+	if number == "" {
+		return nil
+	}
+	identity, err := a.Identity(number)
+	if err != nil {
+		return err
+	}
+	services := a.State.UserServices(identity)
+	services.Attendant = false
+	return a.stageServices(identity, services)
+}
+
+func (a *Admin) stageServices(identity string, services state.UserServices) error {
+	put := &state.PutServices{Users: []state.IdentityServices{{Identity: identity, Services: services}}}
+	if err := a.Stage(state.Command{PutServices: put}); err != nil {
+		return fmt.Errorf("try the removal: %w", err)
+	}
+	return nil
+}
