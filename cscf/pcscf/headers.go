@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"bellwether/cscf/service/reach"
+	"bellwether/cscf/service/remotecontrol"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 )
@@ -174,6 +175,7 @@ func (c *CSCF) cleanResponseFromPhone(m *sipmsg.Message, answered string) {
 		m.RemoveNamed(name)
 	}
 	private.Strip(m, private.ForALG)
+	remotecontrol.Strip(m)
 	withoutNetworkProvided(m)
 	withLength(m)
 	if s := m.Status(); answered != "" && s > 100 && s < 300 {

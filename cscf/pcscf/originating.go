@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service/emergency"
+	"bellwether/cscf/service/remotecontrol"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -153,6 +154,7 @@ func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, regist
 // cleanRequestOf is cleanRequestFromPhone that also removes the user's credentials.
 func (c *CSCF) cleanRequestOf(b *binding, m *sipmsg.Message) {
 	cleanRequestFromPhone(m)
+	stripRemoteControl(b, m)
 	for _, h := range [...]sipmsg.Header{sipmsg.ProxyAuthorization, sipmsg.Authorization} {
 		if _, ok := m.Value(h); ok {
 			withoutRealm(m, h, c.realm(b.AOR))
@@ -219,6 +221,7 @@ func (c *CSCF) refuse(r *transaction.Request, status int) {
 	if r.Recovered() {
 		m := r.Message.Clone()
 		cleanRequestFromPhone(m)
+		remotecontrol.Strip(m)
 		m.Remove(sipmsg.Route)
 		c.forwardFromPhone(r, m, nil, "")
 		return
@@ -373,6 +376,10 @@ func (c *CSCF) toSCSCF(m *sipmsg.Message) (transaction.Peer, error) {
 // forwardFromPhone sends a phone's request on; what comes back is cleaned. path
 // is the phone's Path, for an initial request. b is nil only for a recovered request.
 func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *binding, path string) {
+	if c.commandsPhone(m) {
+		r.Reply(403, "", nil)
+		return
+	}
 	if !c.passMedia(r, m, alg.FromAccess, b, r.From.Flow) {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/routing/home"
 	"bellwether/cscf/service/notifier"
 	"bellwether/cscf/service/reach"
+	"bellwether/cscf/service/remotecontrol"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua"
@@ -31,7 +32,7 @@ func (u user) Request(r *transaction.Request) {
 			r.ReplyStateless(status, "", edit)
 			return
 		}
-		if !u.admit(m, r.From.Flow) {
+		if transport.IsPhone(r.From) && remotecontrol.IsCommand(m) || !u.admit(m, r.From.Flow) {
 			r.ReplyStateless(403, "", nil)
 			return
 		}

@@ -3,6 +3,7 @@ package pn
 import (
 	"strconv"
 
+	"bellwether/cscf/service/remotecontrol"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
@@ -21,6 +22,7 @@ func (p *PN) fromSocket(m *sipmsg.Message, raw []byte, f sipmsg.Flow, ofTrunk bo
 	}
 	m.Remove(sipmsg.PAssertedIdentity) // no phone is trusted (RFC 3325 §5)
 	m.RemoveNamed("Remote-Party-ID")
+	remotecontrol.Strip(m)
 	p.sipMu.Lock()
 	defer p.sipMu.Unlock()
 	p.layer.Receive(m, transaction.Peer{Flow: f})

@@ -122,9 +122,13 @@ func ways() []way {
 			r.refer(r.connect(), "Refer-To: "+replacing(r.address(), other))
 			return 0 // it may be led to that call's party
 		}},
-		{name: "REFER outside a dialog", byUser: true, local: true, perform: func(r row) int {
+		{name: "REFER outside a dialog", byUser: true, odd: true, perform: func(r row) int {
 			d := r.author.New(rand.Text(), "", r.recipient.AOR())
-			return r.author.ask(&d, "REFER", "Refer-To: "+r.address()).Status()
+			status := r.author.ask(&d, "REFER", "Refer-To: "+r.address()).Status()
+			if status != 403 {
+				r.t.Errorf("%v: the REFER gets %d, want 403 whatever its target", r, status)
+			}
+			return status
 		}},
 		{name: "a second Contact", odd: true, perform: func(r row) int { return r.redirect(300, "<sip:nobody@elsewhere.test>", r.address()) }},
 		{name: "a feature code", bare: true, byUser: true, local: true, perform: func(r row) int {

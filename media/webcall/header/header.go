@@ -4,7 +4,7 @@
 // or the parameter in which its placeholder stands.
 //
 // A template that cannot keep that promise is refused. A header that would be empty, malformed
-// or longer than MaxValue is left out.
+// or longer than MaxValue is left out, and so is one by which a visitor could have a phone answer.
 package header
 
 import (
@@ -16,6 +16,7 @@ import (
 	"strings"
 	"unicode"
 
+	"bellwether/cscf/service/remotecontrol"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua/dialog"
 )
@@ -32,6 +33,7 @@ const (
 var (
 	identities   = []string{"P-Asserted-Identity", "P-Preferred-Identity", "Remote-Party-ID", "Diversion"}
 	others       = []string{"Alert-Info", "Call-Info", "Organization", "Priority", "Privacy", "User-to-User"}
+	alerts       = []string{"Alert-Info", "Call-Info"} // by which a phone can be asked to answer by itself
 	extension    = regexp.MustCompile(`^[Xx]-[A-Za-z0-9_.-]{1,62}$`)
 	placeholders = []string{"name", "subject", "page", "group", "call", "media", "visitor"}
 )
@@ -117,15 +119,19 @@ func (t Template) split() (parts []part, err error) {
 
 // Fill returns the header's value, or "" if the header is to be left out.
 func (t Template) Fill(lookup func(placeholder string) string) string {
-	var b strings.Builder
+	var b, filled strings.Builder
 	parts, _ := t.split() // Parse has checked it
 	for _, p := range parts {
 		if p.escape != nil {
 			p.text = p.escape(dialog.Text(lookup(p.text), MaxValue))
+			filled.WriteString(p.text)
 		}
 		b.WriteString(p.text)
 	}
 	if b.Len() > MaxValue || t.oneOf(identities) && !isAddresses(b.String()) {
+		return ""
+	}
+	if t.oneOf(alerts) && remotecontrol.MentionsAnswer(filled.String()) {
 		return ""
 	}
 	return strings.TrimSpace(b.String())

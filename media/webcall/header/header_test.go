@@ -16,6 +16,9 @@ func TestWhatAVisitorTypesStaysInItsPlace(t *testing.T) {
 		{"X-Subject", "{subject}", "Zoë;\r\nVia: x", "Zoë; Via: x"},
 		{"X-CRM", "name={name};vip=no", "a;vip=yes", "name=a%3Bvip%3Dyes;vip=no"},
 		{"call-info", "<https://crm.test/?q={name}>", "a&b>, <c+", "<https://crm.test/?q=a%26b%3E%2C%20%3Cc%2B>"},
+		{"Alert-Info", "<http://x>;info={subject}", "alert-autoANSWER", ""},
+		{"Call-Info", `<sip:x>;q="{name}"`, "answer-after=0", ""},
+		{"Alert-Info", "<http://x>;info=alert-autoanswer;group={group}", "sales", "<http://x>;info=alert-autoanswer;group=sales"},
 		{"X-Long", "a={name}", strings.Repeat("é", 256), ""},
 	} {
 		template, err := Parse(tt.name, tt.template)
