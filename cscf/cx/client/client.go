@@ -7,8 +7,8 @@
 // Invariants:
 //   - A question about a local subscriber is answered at once by the embedded HSS.
 //   - A profile enters the cluster state, as an external subscriber, only through an SAR.
-//     Secrets never do. It stays after the registration, and only a profile or an RTR from
-//     the HSS takes anything from it.
+//     Secrets never do. It stays after the registration, and only a profile from the HSS takes
+//     anything from it. It goes if the HSS does not know the user after an RTR.
 //   - Questions in progress, and the secrets of unregistered users, are bounded.
 //
 // Failure modes: while the HSS is unavailable, a registered user is served from the

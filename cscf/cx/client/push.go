@@ -58,8 +58,12 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 	if err := c.deregister(ctx, impi, permanent); err != nil {
 		return err
 	}
-	remove := &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi), Permanent: permanent, Keep: !permanent && !st.Transient(impi)}
+	remove := &state.RemoveExternal{IMPI: impi, Revision: st.ExternalRevision(impi), Keep: !st.Transient(impi)}
+	remove.Permanent = permanent && !remove.Keep
 	err := c.commit(state.Command{RemoveExternal: remove})
+	if err == nil && permanent {
+		c.forgetIfUnknown(impi, remove.Revision, forgetDelays)
+	}
 	if refusal, ok := errors.AsType[*state.Error](err); ok && refusal.Code == state.Unsupported {
 		// The profile must go, also while a controller that is down holds up the schema.
 		return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: remove.Revision}})
