@@ -81,6 +81,7 @@ func (c Config) admit(st *state.State, from *conn, m protocol.Message, ticket *c
 	}
 	t := c.targetOf(st, g, time.Now())
 	a.Group, a.Agent, a.Voicemail, a.Confirm, a.Closed = t.Name, agent, t.Voicemail, t.Confirm, t.closed
+	a.AllKeys = t.AllKeys
 	a.Cluster, a.Hunts = t.cluster, t.hunts && !a.TextOnly // a chat cannot go to a mailbox
 	a.Ring, a.MaxWait = time.Duration(t.RingSeconds)*time.Second, time.Duration(t.WaitSeconds)*time.Second
 	return a, nil

@@ -46,6 +46,13 @@ exten => _110X,1,Dial(PJSIP/100${EXTEN:3},8)
 exten => _120X,1,Dial(PJSIP/100${EXTEN:3},8)
  %[2]s
  same => n,Goto(mailbox,1)
+exten => 701,1,Answer()
+ same => n,Read(choice,menu,4,n)
+ same => n,Goto(${choice},1)
+exten => 702,1,Answer()
+ same => n,Read(choice,menu,,n,1,60)
+ same => n,Goto(${choice},1)
+exten => _00X.,1,NoOp(a call abroad)
 exten => mailbox,1,VoiceMail(1001,s)
 `
 
@@ -56,15 +63,18 @@ const (
 	answeringQueue = "601"
 	namedQueue     = "602" // answers as Sales
 	earlyMenu      = "700" // asks for an extension
+	answeringMenu  = "701" // likewise, after its answer
+	hashMenu       = "702" // likewise, and waits for #
 	echoTest       = "800"
 )
 
 // asteriskSetup is how an office differs from the guide.
 type asteriskSetup struct {
-	noPAI  bool     // send_pai has its default
-	direct bool     // no feature codes, and so direct media
-	web    []string // further options of the proxy's endpoint
-	phones []string // further lines of baresip's configuration
+	noPAI           bool     // send_pai has its default
+	direct          bool     // no feature codes, and so direct media
+	callerTransfers bool     // Dial and Queue have the options of FreePBX
+	web             []string // further options of the proxy's endpoint
+	phones          []string // further lines of baresip's configuration
 }
 
 // asteriskOffice is an Asterisk with Alice (1001) and Bob (1002) in the company's LAN.
@@ -95,6 +105,9 @@ func startAsterisk(t *testing.T, s asteriskSetup) *asteriskOffice {
 	features := "t"
 	if s.direct {
 		features = ""
+	}
+	if s.callerTransfers {
+		features = "HhTt"
 	}
 	endpoints := web + strings.Join(s.web, "\n") + "\n"
 	for i, name := range []string{"Alice", "Bob", "Carol", "Dave"} {

@@ -93,6 +93,7 @@ type Bridge struct {
 	streams [len(kinds)]track
 	reports *time.Timer // nil until there is a transport or a port
 	sending eventSender
+	tones   toneGuard
 	events  stream.Events
 	prompt  *prompter // nil unless it plays
 	frames  uint16    // the sequence number of the page's last frame

@@ -55,6 +55,13 @@ func (b *Bridge) SendDTMF(digit byte, d time.Duration) bool {
 	return true
 }
 
+// DropDTMF forgets the events that are not sent yet, so that the next peer does not get them.
+func (b *Bridge) DropDTMF() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.sending.clear()
+}
+
 func (b *Bridge) sendsEvents() bool {
 	p := &b.sip.media[audio].peer
 	return !b.closed && len(p.codecs) > 0 && len(p.events) > 0 && p.direction.Receives()

@@ -190,6 +190,9 @@ func (b *Bridge) forwardToSIP(k int, p packet, r route, now time.Time) {
 		return
 	}
 	b.silence.page.Heard(p.pt, now)
+	if len(b.sip.media[audio].peer.events) == 0 {
+		b.tones.filter(r.name, p.payload)
+	}
 	if open := b.sendsToSIP(k) && !b.sending.active; b.transcoding.active() {
 		b.transcode(&s.up, &b.transcoding.up, p, r, open, now)
 	} else if s.up.pass(k, &p, r, open, now) {

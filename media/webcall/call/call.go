@@ -93,6 +93,7 @@ type Media interface {
 	Prompt(on bool)
 	PeerSSRC() uint32
 	SendDTMF(digit byte, d time.Duration) bool
+	DropDTMF()
 	State() []byte
 	Establish(voicemail bool)
 	PageLost()

@@ -440,11 +440,11 @@ func TestTheAgentsReinvite(t *testing.T) {
 func TestChatAndDigitsKeepTheirOrder(t *testing.T) {
 	w := established(t)
 	w.send(protocol.Message{Type: protocol.Text, Seq: 7, Text: "one"})
-	w.send(protocol.Message{Type: protocol.DTMF, Digit: '#'})
+	w.send(protocol.Message{Type: protocol.DTMF, Digit: '9'})
 	w.want("MESSAGE alice")
 	w.respond("MESSAGE", alice, 415, "")
 	w.want("page Error 502", "INFO alice")
-	if ref, body := w.page[len(w.page)-1].Ref, w.last("INFO", alice).Body(); ref != 7 || !strings.HasPrefix(string(body), "Signal=#\r\n") {
+	if ref, body := w.page[len(w.page)-1].Ref, w.last("INFO", alice).Body(); ref != 7 || !strings.HasPrefix(string(body), "Signal=9\r\n") {
 		t.Errorf("the Error is for %d, and the INFO has %q", ref, body)
 	}
 	for range maxOutbox {

@@ -34,6 +34,9 @@ type media struct {
 	activity
 	talking, early, noPorts, stale, prompting bool
 	peer                                      string
+
+	events bool   // the peer has telephone-event
+	queued string // the keys for it
 }
 
 func (m *media) SetPage(p bridge.Page) (bool, error) {
@@ -66,17 +69,24 @@ func (m *media) Answer(sdp []byte, from bridge.Source) ([]byte, error) {
 func (m *media) AnswerDuringOffer(sdp []byte, from bridge.Source) ([]byte, error) {
 	return m.Answer(sdp, from)
 }
-func (m *media) PageAnswer() string                { return "answer for " + m.peer }
-func (m *media) NeedsOffer() bool                  { return m.stale }
-func (m *media) OtherProfile([]byte) []byte        { return []byte("other offer") }
-func (m *media) Widen([]byte) []byte               { return nil }
-func (m *media) Detach()                           { m.peer, m.prompting = "", false }
-func (m *media) TalkEarly()                        { m.early = true }
-func (m *media) Prompt(on bool)                    { m.prompting = on }
-func (m *media) PeerSSRC() uint32                  { return m.ssrc }
-func (m *media) Talk()                             { m.talking = true }
-func (m *media) SendDTMF(byte, time.Duration) bool { return false }
-func (m *media) State() []byte                     { return []byte(m.peer) }
+func (m *media) PageAnswer() string         { return "answer for " + m.peer }
+func (m *media) NeedsOffer() bool           { return m.stale }
+func (m *media) OtherProfile([]byte) []byte { return []byte("other offer") }
+func (m *media) Widen([]byte) []byte        { return nil }
+func (m *media) Detach()                    { m.peer, m.prompting = "", false }
+func (m *media) TalkEarly()                 { m.early = true }
+func (m *media) Prompt(on bool)             { m.prompting = on }
+func (m *media) PeerSSRC() uint32           { return m.ssrc }
+func (m *media) Talk()                      { m.talking = true }
+func (m *media) DropDTMF()                  { m.queued = "" }
+func (m *media) State() []byte              { return []byte(m.peer) }
+
+func (m *media) SendDTMF(key byte, _ time.Duration) bool {
+	if m.events {
+		m.queued += string(key)
+	}
+	return m.events
+}
 
 // sent is a request of the call.
 type sent struct {
@@ -112,6 +122,7 @@ type world struct {
 
 	answersFirst bool
 	actor        string // in the Contact of each 2xx
+	host         string // of that Contact
 }
 
 func newWorld(t *testing.T) *world { return &world{T: t, media: &media{}, now: time.Unix(1e9, 0)} }
@@ -285,7 +296,7 @@ func (w *world) respondAs(user string, r sent, status int, sdp string, headers .
 	m := r.Response(status, "", user+"-tag")
 	addHeaders(m, sdp, headers)
 	if status < 300 {
-		m.Add(sipmsg.Contact, "<sip:"+user+"@192.0.2.9>"+w.actor)
+		m.Add(sipmsg.Contact, "<sip:"+user+"@"+cmp.Or(w.host, "192.0.2.9")+">"+w.actor)
 		m.Add(sipmsg.RecordRoute, "<sip:far.test;lr>, <sip:near.test;lr>")
 	}
 	if r.respond != nil {

@@ -71,6 +71,10 @@ func (c *Call) sendText(m protocol.Message) {
 }
 
 func (c *Call) sendDTMF(m protocol.Message) {
+	if !c.mayPress(m.Digit) {
+		c.sendError(m, 403, "only digits are passed on, since the agent group lacks --all-keys")
+		return
+	}
 	d := min(max(cmp.Or(time.Duration(m.MS)*time.Millisecond, defaultDigit), 40*time.Millisecond), 5*time.Second)
 	if !c.media.SendDTMF(m.Digit, d) {
 		c.post(m, fmt.Sprintf("Signal=%c\r\nDuration=%d\r\n", m.Digit, d.Milliseconds()))

@@ -41,6 +41,7 @@ type Params struct {
 	Cluster bool       `cbor:"18,keyasint,omitempty"` // the agents are the cluster's own, whose mailboxes and menus say what they are
 	Hunts   bool       `cbor:"19,keyasint,omitempty"` // the agent is its ring group, which may end at a mailbox
 	Address netip.Addr `cbor:"20,keyasint,omitzero"`  // of the visitor
+	AllKeys bool       `cbor:"21,keyasint,omitempty"` // see mayPress
 }
 
 // leg is the SIP side of a call towards one agent.

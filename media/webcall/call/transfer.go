@@ -30,6 +30,7 @@ func (c *Call) receiveRefer(by *leg, r ua.Referral) int {
 	if by.Refer = &r.CSeq; r.Replaces == "" {
 		c.Target = r.Target
 	}
+	c.media.DropDTMF() // they are for the transferor
 	c.invite(description, &r, r.Target)
 	c.ring.Start(c.env, transferTimeout, c.ringTimeout)
 	if c.awaitsTarget() {
@@ -83,6 +84,7 @@ func (c *Call) reportToLeftTransferor(target *leg, status int) {
 // transferred continues the call with the target, and ends the transferor's dialog.
 func (c *Call) transferred(target *leg) {
 	transferor := c.leave()
+	c.media.DropDTMF()
 	c.Leg = target
 	target.session.Acknowledge()
 	if referral := target.referral; referral != nil {

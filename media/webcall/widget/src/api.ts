@@ -124,4 +124,4 @@ export type Phrase =
   | "chatEnded" | "moved" | "busy" | "nobody" | "forbidden" | "unverified" | "unknown" | "tooMany" | "noMedia" | "unavailable"
   | "timeout" | "unreachable" | "lost" | "noNetwork" | "failed" | "retrySeconds" | "retryMinutes" | "micRefused" | "micPolicy"
   | "micMissing" | "micBusy" | "insecure" | "unsupported" | "soundBlocked" | "noAudio" | "noCamera" | "noFarVideo" | "audioOnly"
-  | "deviceFailed";
+  | "deviceFailed" | "digitsOnly";

@@ -74,6 +74,7 @@ class World extends FakeClock implements Platform {
       text: note("text"),
       undelivered: note("undelivered"),
       dtmf: note("dtmf"),
+      keyRefused: () => note("key")("refused"),
       changed() {},
     });
   }
@@ -514,6 +515,13 @@ test("digits and frames are sent in early media, and not while a phone only ring
     w.client.sendFrame("AAAA", 0);
     assert.deepEqual([a.all("DTMF").length, a.all("Media").length], [sent, sent]);
   }
+});
+
+test("a key that the proxy refuses is reported, and the call goes on", async () => {
+  const [w, a] = await connected();
+  w.client.sendDigit("*");
+  a.say("Error", { code: 403, ref: a.all("DTMF")[0]?.attrs.seq ?? "" });
+  assert.deepEqual([w.log[w.log.length - 1], w.client.state], ["key refused", "connected"]);
 });
 
 test("a page that goes away closes with 4001, and does not hang up", async () => {

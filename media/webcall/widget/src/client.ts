@@ -78,6 +78,8 @@ export interface ClientEvents {
   text(text: string, id?: string): void;
   undelivered(id: string): void;
   dtmf(digit: string): void;
+  /** The proxy passes only digits on, and has refused another key. */
+  keyRefused(): void;
   changed(): void;
 }
 
@@ -447,6 +449,7 @@ export class Client {
       case "Error": {
         const id = this.texts.get(Number(attrs.ref));
         if (id) this.events.undelivered(id);
+        else if (code === 403) this.events.keyRefused();
         return;
       }
       case "EndCall":
