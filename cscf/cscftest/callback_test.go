@@ -54,6 +54,14 @@ func TestEveryEmergencyCallLeavesAndIsCalledBack(t *testing.T) {
 			CallIn: func(number string, headers ...string) (*sipmsg.Message, func()) {
 				return connect(provider, phone, "sip:"+number+"@127.0.0.1", headers)
 			},
+			CallPast: func(uri string, refusals int) (invites []*sipmsg.Message, hangUp func()) {
+				sent := phone.Call("INVITE", uri)
+				for range refusals {
+					invites = append(invites, rejects(provider, 404))
+				}
+				k := answers(phone, provider, sent)
+				return append(invites, k.got), func() { k.end(phone, provider) }
+			},
 			Refused: func(number string, headers ...string) {
 				invite := provider.Call("INVITE", "sip:"+number+"@127.0.0.1", headers...)
 				c.Sleep(time.Second)
@@ -117,9 +125,10 @@ func TestTheCallbackAfterAnEmergencyCall(t *testing.T) {
 		o.Sleep(29 * time.Minute)
 		o.rings(o.caller)
 	})
-	runCallback(t, "it follows a call that failed", func(_ *testing.T, o callbackOffice) {
+	runCallback(t, "it follows a call that failed", func(t *testing.T, o callbackOffice) {
 		invite := o.caller.Call("INVITE", "sip:112@ims.test")
 		rejects(o.provider, 486)
+		wantText(t, rejects(o.provider, 486), "INVITE sip:110@")
 		isRefused(o.caller, invite, 486)
 		o.rings(o.caller)
 	})

@@ -76,6 +76,7 @@ func TestEachEmergencyCallIsReportedAndRecorded(t *testing.T) {
 		registered(alice)
 		invite := alice.Call("INVITE", sos)
 		rejects(provider, 404)
+		wantText(t, rejects(provider, 404), "INVITE sip:110@")
 		isRefused(alice, invite, 404)
 		c.wantEmergency(t, alice.AOR, "[0 404] [404]")
 		invite, ringing := alice.Call("INVITE", sos), provider.Expect(0, "INVITE")

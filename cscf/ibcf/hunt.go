@@ -296,8 +296,11 @@ func (h *hunt) advance(m *sipmsg.Message) bool {
 		return false
 	case h.outgoing():
 		// Another server of the trunk would refuse alike (RFC 3263 §4.3).
-		for code < 500 && code != 408 && next < len(c.Attempts) && c.Attempts[next].Trunk == a.Trunk {
+		for code < 500 && code != 408 && next < len(c.Attempts) && c.Attempts[next].Trunk == a.Trunk && c.Attempts[next].Number == a.Number {
 			next++
+		}
+		if c.Emergency && mayRefuseNumber(code) {
+			h.addOtherNumber(a)
 		}
 		c.Required, c.MinSE = options{}, 0
 		h.callFailed(a.Trunk, code)

@@ -191,6 +191,8 @@ func TestAnEmergencyCallInARingIsSent(t *testing.T) {
 		provider.respond(invite, 180)
 		w.hears(2*time.Second, "raised emergency_call:")
 		provider.respond(invite, 486)
+		provider.expect("ACK")
+		provider.refusesAll(486, "110")
 		time.Sleep(2 * time.Second)
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -74,6 +74,14 @@ func TestEveryEmergencyCallOfARingLeavesAndIsCalledBack(t *testing.T) {
 				provider.callIn(number, headers...)
 				return connected(provider, desk)
 			},
+			CallPast: func(uri string, refusals int) (invites []*sipmsg.Message, hangUp func()) {
+				desk.dial(uri)
+				for range refusals {
+					invites = append(invites, provider.refuses(404))
+				}
+				answered, hangUp := connected(desk, provider)
+				return append(invites, answered), hangUp
+			},
 			Refused: func(number string, headers ...string) { provider.isRefused(provider.callIn(number, headers...)) },
 		}.Run(t)
 	})

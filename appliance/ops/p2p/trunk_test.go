@@ -277,16 +277,14 @@ func TestWhichBranchsTrunkACallTakes(t *testing.T) {
 		own.refuses(404)
 		bob.expect(404)
 		bob = dial(number("112"))
-		own.refuses(404)
+		own.refusesAll(404, "112", "110")
 		bob.expect(404)
 
 		north.change("first", func(s *api.TrunkSettings) { s.Share, s.ShareEmergency = false, true })
 		south.explains(api.RouteQuery{Number: "112"}, `\|trunk own as 112.*\|trunk first at PN`)
 		bob = dial("urn:service:sos")
-		own.refuses(404)
-		if invite := first.refuses(486); !strings.HasPrefix(invite.RequestURI(), "sip:112@") {
-			t.Errorf("the provider gets\n%s", invite.Bytes())
-		}
+		own.refusesAll(404, "112", "110")
+		first.refusesAll(486, "112", "110")
 		bob.expect(486)
 
 		north.set("dial.emergency_corrections", "help=1221,marine=124124")
@@ -294,12 +292,12 @@ func TestWhichBranchsTrunkACallTakes(t *testing.T) {
 		if all, err := south.ListEmergencyNumbers(t.Context()); err != nil || !strings.Contains(fmt.Sprint(all), "{1221 [help]  true}") {
 			t.Errorf("the numbers are %v, %v", all, err)
 		}
-		for uri, sent := range map[string]string{"urn:service:sos.police": "110", "urn:service:sos.marine": "124124", number("1221"): "1221"} {
+		for uri, sent := range map[string][]string{
+			"urn:service:sos.police": {"110", "112"}, "urn:service:sos.marine": {"124124", "112", "110"}, number("1221"): {"1221"},
+		} {
 			bob = dial(uri)
-			own.refuses(503)
-			if invite := first.refuses(486); !strings.HasPrefix(invite.RequestURI(), "sip:"+sent+"@") {
-				t.Errorf("for %s the provider gets\n%s", uri, invite.Bytes())
-			}
+			own.refusesAll(503, sent...)
+			first.refusesAll(486, sent...)
 			bob.expect(486)
 		}
 
@@ -430,4 +428,14 @@ func selfSigned(t *testing.T, host netip.Addr) (tls.Certificate, string) {
 	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
 	must(t, err)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+}
+
+// refusesAll refuses an INVITE to each number, in this order.
+func (p *phone) refusesAll(status int, numbers ...string) {
+	p.t.Helper()
+	for _, number := range numbers {
+		if invite := p.refuses(status); !strings.HasPrefix(invite.RequestURI(), "sip:"+number+"@") {
+			p.t.Errorf("want a call to %s, got\n%s", number, invite.Bytes())
+		}
+	}
 }

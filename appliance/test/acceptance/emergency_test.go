@@ -74,6 +74,7 @@ func TestEachEmergencyCallReachesTheAlarmTargets(t *testing.T) {
 	provider.answer(ringing, 180)
 	told(1, "not answered yet")
 	provider.answer(ringing, 486)
+	provider.answer(provider.requested("INVITE"), 486) // to 112
 	caller.refused(invite, 486)
 	told(1, "failed with 486 Busy Here over trunk acme")
 

@@ -48,7 +48,7 @@ func TestEveryRegionReachesItsEmergencyNumbers(t *testing.T) {
 			expect(t, st, map[string]string{"urn:service:sos": "SOS a " + c.sos})
 			for _, number := range numbers {
 				sent := cmp.Or(aliases[region][number], number)
-				if number == "112" && c.emergency.matches(number) {
+				if number == "112" && c.emergency.matches(number) && !slices.Contains(c.services[:], number) {
 					sent = c.sos
 				}
 				for _, prefix := range []string{"", "9", c.national, "9" + c.national, c.code} {

@@ -30,9 +30,18 @@ var supplement = map[string]string{
 	"TT": "811", "UA": "104", "UY": "104 105 106", "UZ": "101 102 103 104 112", "VU": "111 113", "YT": france,
 }
 
-// generalNumbers has the regions whose example in the library is the number of a single service.
+// generalNumbers has the regions whose general number the library does not tell. It lists what
+// handsets recognise. Where no number serves all, that of the police stands in. It is model-compiled.
 var generalNumbers = map[string]string{
 	"AM": "112", "BL": "112", "GF": "112", "GP": "112", "KG": "112", "MF": "112", "NC": "112", "OM": "9999", "PF": "112", "PM": "112", "UZ": "112",
+
+	// 112 is not known to work from every fixed line.
+	"AE": "999", "BQ": "911", "BR": "190", "BW": "999", "CO": "123", "CR": "911", "CW": "911", "DZ": "17", "EC": "911", "ER": "113",
+	"HK": "999", "ID": "110", "IL": "100", "IR": "110", "JO": "911", "KP": "119", "LK": "119", "LS": "123", "MY": "999", "NP": "100",
+	"PH": "911", "PK": "15", "RS": "192", "SA": "999", "TW": "110", "VE": "911", "ZA": "10111", "ZM": "999", "ZW": "999",
+
+	// 112 is the number of the ambulance or the fire brigade.
+	"AO": "113", "BI": "117", "BJ": "117", "BT": "113", "NR": "110",
 }
 
 // aliases has the numbers of the supplement that only mobile networks know, and what a trunk gets for them.
@@ -42,7 +51,7 @@ var aliases = map[string]map[string]string{
 
 // sentAs returns what a trunk gets for an emergency number. An alias that the operator has named is sent as it is.
 func (c *country) sentAs(st *state.State, number string) string {
-	if number == "112" && c.emergency.matches(number) {
+	if number == "112" && c.emergency.matches(number) && !slices.Contains(c.services[:], number) {
 		return c.sos
 	}
 	if slices.Contains(listed(st), number) || slices.Contains(c.services[:], number) {

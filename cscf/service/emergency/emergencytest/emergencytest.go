@@ -44,6 +44,8 @@ type Network struct {
 	CallIn func(number string, headers ...string) (invite *sipmsg.Message, hangUp func())
 	// Refused has the provider call a number. It fails unless the call is refused and no phone rings.
 	Refused func(number string, headers ...string)
+	// CallPast is CallOut for a provider that first refuses some INVITEs with 404. It returns them all.
+	CallPast func(uri string, refusals int) (invites []*sipmsg.Message, hangUp func())
 }
 
 // way is one to dial an emergency number. DOMAIN stands for that of the Network.
@@ -132,6 +134,27 @@ func (n Network) Run(t *testing.T) {
 		for _, f := range undo {
 			f()
 		}
+	}
+	n.tryOtherNumbers(t)
+}
+
+// tryOtherNumbers has the provider know only the last of the country's numbers that a call tries.
+func (n Network) tryOtherNumbers(t *testing.T) {
+	for uri, want := range map[string][]string{
+		"urn:service:sos":      {"112", "113", "110"},
+		"urn:service:sos.fire": {"110", "112"},
+		"sip:9113@" + n.Domain: {"113", "112", "110"},
+		"sip:7777@" + n.Domain: {"7777", "112"},
+	} {
+		invites, hangUp := n.CallPast(uri, len(want)-1)
+		for i, invite := range invites {
+			asserted, _ := invite.Value(sipmsg.PAssertedIdentity)
+			if !strings.HasPrefix(invite.RequestURI(), "sip:"+want[i]+"@") || !strings.Contains(asserted, "sip:"+MainNumber+"@") {
+				t.Errorf("%s: want attempt %d to call %s and to show %s, got\n%s", uri, i+1, want[i], MainNumber, invite.Bytes())
+			}
+		}
+		hangUp()
+		succeeds(t)(n.Admin().EndCallback(t.Context(), api.CallbackEnd{Number: MainNumber}))
 	}
 }
 
