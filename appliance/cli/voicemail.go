@@ -66,8 +66,8 @@ func (a *app) voicemailSet() *cobra.Command {
 	f.BoolVar(&askPIN, "pin", false, "ask for a new PIN of 4 to 12 digits")
 	f.BoolVar(&pinStdin, "pin-stdin", false, "read the new PIN from standard input")
 	f.DurationVar(&ring, "ring", 0, "`TIME` that the phones ring before the mailbox answers (initially 20s)")
-	f.IntVar(&change.MaxMessages, "max-messages", 0, "`NUMBER` of messages at which the mailbox is full (initially 20)")
-	f.IntVar(&change.RetentionDays, "keep-days", 0, "`DAYS` after which a new message is deleted (initially 30)")
+	f.IntVar(&change.MaxMessages, "max-messages", 0, "`NUMBER` of messages from which a heard or mailed one makes room (initially 20)")
+	f.IntVar(&change.RetentionDays, "keep-days", 0, "`DAYS` after which a heard or mailed message is deleted (initially 30)")
 	f.StringVar(&greeting, "greeting", "", "WAV, MP3 or M4A `FILE` that callers hear")
 	f.BoolVar(&change.StockGreeting, "stock-greeting", false, "restore the stock greeting")
 	recipientFlags(c, &change)
@@ -122,8 +122,12 @@ func (a *app) printMailbox(b api.Mailbox) error {
 	if b.TrivialPIN {
 		pin += ", but too simple to hear the messages from outside"
 	}
-	err := a.printLine("Mailbox    %s\nRing       %s\nPIN        %s\nGreeting   %s\nKeep days  %d\nMessages   %d of %d",
-		name, flagTime(b.RingSeconds), pin, greetingKind(b.OwnGreeting), b.RetentionDays, len(b.Messages), b.MaxMessages)
+	use := fmt.Sprint(len(b.Messages), " of ", b.MaxMessages)
+	if b.Full {
+		use += ", full: callers are turned away until one is heard or mailed"
+	}
+	err := a.printLine("Mailbox    %s\nRing       %s\nPIN        %s\nGreeting   %s\nKeep days  %d\nMessages   %s",
+		name, flagTime(b.RingSeconds), pin, greetingKind(b.OwnGreeting), b.RetentionDays, use)
 	if err = cmp.Or(err, a.printRecipients(b)); err != nil || len(b.Messages) == 0 {
 		return err
 	}

@@ -47,7 +47,7 @@ type CallRecord struct {
 	TrunkOutFrom string `json:"trunk_out_from,omitempty"`
 	TrunkOutTo   string `json:"trunk_out_to,omitempty"`
 
-	AnsweredBy string `json:"answered_by,omitempty"` // mailbox or attendant
+	AnsweredBy string `json:"answered_by,omitempty"` // mailbox, mailbox full or attendant
 	Transfer   bool   `json:"transfer,omitempty"`    // the leg to the target of an outside party's transfer
 	Member     bool   `json:"member,omitempty"`      // the leg from a ring group, its caller, to a member who did not answer
 

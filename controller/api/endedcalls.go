@@ -34,7 +34,18 @@ func (r CallRecord) Called() string {
 }
 
 // Result returns the outcome, or the machine that has answered.
-func (r CallRecord) Result() string { return cmp.Or(r.AnsweredBy, r.Outcome) }
+func (r CallRecord) Result() string { return cmp.Or(r.machine(), r.Outcome) }
+
+// MessageNotSaved is the Reason (RFC 3326) of a call whose mailbox could not store a message.
+const MessageNotSaved = `Q.850;cause=47;text="message not saved"`
+
+// machine is AnsweredBy, and tells a mailbox that has failed from one that may have a message.
+func (r CallRecord) machine() string {
+	if r.Reason == MessageNotSaved {
+		return "mailbox failed"
+	}
+	return r.AnsweredBy
+}
 
 // Result returns the outcome of the whole call.
 func (c EndedCall) Result() string {
@@ -42,7 +53,7 @@ func (c EndedCall) Result() string {
 	case c.InProgress:
 		return "in progress"
 	case c.Missed:
-		return strings.TrimSuffix("missed, "+c.AnsweredBy, ", ")
+		return strings.TrimSuffix("missed, "+c.machine(), ", ")
 	case c.TakenBy != "" && c.Outcome == "answered":
 		return "answered by " + c.TakenBy
 	}

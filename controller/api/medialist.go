@@ -66,6 +66,9 @@ type MailboxSummary struct {
 	HasPIN        bool      `json:"has_pin"`
 	OwnGreeting   bool      `json:"own_greeting"`
 	SetAsideUntil time.Time `json:"set_aside_until,omitzero"`
+
+	Full       bool `json:"full,omitempty"`        // a caller is turned away: it is at its limit, and no message is heard or mailed
+	NearlyFull bool `json:"nearly_full,omitempty"` // it is full, or a few more callers will fill it
 }
 
 // AttendantPage lists attendants by number.

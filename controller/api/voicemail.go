@@ -30,6 +30,8 @@ type Mailbox struct {
 	OwnGreeting   bool           `json:"own_greeting"`
 	Messages      []VoiceMessage `json:"messages"` // the newest first
 
+	Full bool `json:"full,omitempty"` // a caller is turned away: it is at its limit, and no message is heard or mailed
+
 	Name      string   `json:"name,omitempty"`       // of the user
 	Email     []string `json:"email,omitempty"`      // addresses that get each message
 	EmailOnly bool     `json:"email_only,omitempty"` // a message is deleted once it is mailed
@@ -73,6 +75,7 @@ type VoiceMessage struct {
 	Seconds  float64   `json:"seconds"`
 	Heard    bool      `json:"heard"`
 
+	Mailed       bool   `json:"mailed,omitempty"`        // a mail server has accepted it, with its recording
 	EmailPending bool   `json:"email_pending,omitempty"` // it is yet to be mailed
 	EmailError   string `json:"email_error,omitempty"`   // why the last try has failed
 }

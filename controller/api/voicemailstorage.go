@@ -16,7 +16,16 @@ type VoicemailStorage struct {
 
 	Unmailed   int    `json:"unmailed_messages,omitempty"` // whose e-mail has failed, and is retried
 	EmailError string `json:"email_error,omitempty"`       // the cause for one of them
+
+	// The mailboxes that need attention, each in one list, sorted. A list is cut after MaxNamedMailboxes + 1.
+	FullMailboxes     []string `json:"full_mailboxes,omitempty"`     // that turn callers away
+	FillingMailboxes  []string `json:"filling_mailboxes,omitempty"`  // that soon will
+	UnheardMailboxes  []string `json:"unheard_mailboxes,omitempty"`  // with an unheard message beyond its retention
+	ExpiringMailboxes []string `json:"expiring_mailboxes,omitempty"` // with an unheard message that will be deleted
 }
+
+// MaxNamedMailboxes is the length up to which a list of VoicemailStorage is complete.
+const MaxNamedMailboxes = 25
 
 // Full reports whether callers are refused.
 func (s VoicemailStorage) Full() bool { return s.Bytes >= s.Limit }

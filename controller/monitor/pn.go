@@ -76,6 +76,7 @@ func (p PN) Alarms() (out []api.Alarm) {
 	if u.Unmailed > 0 {
 		say(alarm.VoicemailEmail, "", "", "%s", u.EmailWarning())
 	}
+	out = append(out, mailboxAlarms(u, p.Self)...)
 	if u.Missing > 0 {
 		say(alarm.AudioMissing, "", "start the PNs that are down", "audio files of mailboxes or attendants are on no PN that is up (%d)", u.Missing)
 	}

@@ -72,7 +72,7 @@ func (v *voicemailStorage) alarms(st *state.State, seen hub.Picture, now time.Ti
 	if u.Lost > 0 {
 		say(alarm.AudioLost, "audio files of mailboxes or attendants are missing or damaged on every node (%d)", u.Lost)
 	}
-	return out
+	return append(out, mailboxAlarms(u, st.HomeNode(g.ID))...)
 }
 
 // oneCopy says why messages have no second copy, unless that is being made or cannot exist.

@@ -28,6 +28,7 @@ func (p *PN) load() error {
 		Written: func(key string, records []kv.Record) {
 			p.events.mailboxChanged(key, records)
 			p.Audio.Mailer.Written(records)
+			p.Audio.Sweeper.Written(key, records)
 		},
 	})
 	p.auth = newAuthenticator(cfg.Home.Domain, p.Directory)

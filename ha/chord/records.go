@@ -11,6 +11,8 @@ const (
 	// tombstoneTTL is how long a deletion of a record without a TTL is kept. A peer that
 	// was down for longer brings the record back.
 	tombstoneTTL = 180 * 24 * time.Hour
+	// longTTL is the TTL beyond which the deletion of a record is kept like that of one without any.
+	longTTL = 2 * 365 * 24 * time.Hour
 )
 
 // write is records that wait for their replicas.
@@ -120,7 +122,7 @@ func supersede(old *item, r Record, now, timeOfDay time.Time) Record {
 	outlast := time.Duration(0)
 	if old != nil {
 		r.Version = max(r.Version, old.Version+1)
-		if outlast = remaining(old.Forgotten, now); outlast == 0 {
+		if outlast = remaining(old.Forgotten, now); outlast == 0 || outlast > longTTL {
 			outlast = tombstoneTTL
 		}
 	}

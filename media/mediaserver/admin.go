@@ -91,12 +91,12 @@ func (a Admin) Mailbox(ctx context.Context, user string) (api.Mailbox, error) {
 	view := api.Mailbox{
 		User: b.User, Enabled: b.Enabled, RingSeconds: b.RingSeconds, MaxMessages: b.MaxMessages, RetentionDays: b.RetentionDays,
 		HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, Messages: []api.VoiceMessage{}, SetAsideUntil: b.SetAsideUntil(),
-		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.CurrentMembers(a.holders(ctx)), Name: a.nameOf(b.User, records),
+		Email: b.Email, EmailOnly: b.EmailOnly, Members: b.CurrentMembers(a.holders(ctx)), Name: a.nameOf(b.User, records), Full: b.Full(),
 	}
 	view.LockedUntil, view.OutsideLockedUntil = b.LockedUntil()
 	for _, m := range slices.Backward(b.Messages) {
 		view.Messages = append(view.Messages, api.VoiceMessage{
-			ID: m.ID, From: m.From, Received: m.Received, Seconds: ivr.Seconds(m.Audio.Size), Heard: m.Heard,
+			ID: m.ID, From: m.From, Received: m.Received, Seconds: ivr.Seconds(m.Audio.Size), Heard: m.Heard, Mailed: m.Mailed,
 			EmailPending: m.Delivery != nil, EmailError: cmp.Or(m.Delivery, new(voicemail.Delivery)).Error,
 		})
 	}

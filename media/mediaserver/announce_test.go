@@ -11,7 +11,7 @@ import (
 
 func TestAnAnnouncementIsFollowedByItsDigits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dialogue, _ := new(Server).route(ivr.Service{URI: service.AnnouncementURI(domain, service.ForwardingOn, "+49#")})
+		dialogue, _ := new(Server).route(&ivr.Service{URI: service.AnnouncementURI(domain, service.ForwardingOn, "+49#")})
 		if got := ivrtest.Dial(t, dialogue).Rest(); got != "Call forwarding is on. four nine pound" {
 			t.Errorf("heard %q", got)
 		}

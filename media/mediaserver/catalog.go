@@ -27,7 +27,7 @@ func (a Admin) Mailboxes(ctx context.Context, q api.MediaListQuery) (api.Mailbox
 		b := voicemail.Read(a.Store, key, records)
 		s := api.MailboxSummary{
 			User: key, Name: a.nameOf(key, records), Messages: len(b.Messages), MaxMessages: b.MaxMessages, Bytes: int64(b.Greeting.Size),
-			HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, SetAsideUntil: b.SetAsideUntil(),
+			HasPIN: b.HasPIN(), OwnGreeting: b.Greeting.Size > 0, SetAsideUntil: b.SetAsideUntil(), Full: b.Full(), NearlyFull: b.NearlyFull(),
 		}
 		s.New, _ = b.Count()
 		for _, m := range b.Messages {

@@ -37,7 +37,7 @@ func TestATransferToARemovedUserReachesNoOutsideNumber(t *testing.T) {
 	}
 	for key, want := range map[string]string{"1": "could not be connected", "2": "[transfer sip:5550100@"} {
 		synctest.Test(t, func(t *testing.T) {
-			dialogue, _ := s.route(ivr.Service{URI: menuURI + target})
+			dialogue, _ := s.route(&ivr.Service{URI: menuURI + target})
 			c := ivrtest.Dial(t, dialogue)
 			c.Press(key)
 			c.Expect(want)
@@ -78,7 +78,7 @@ func TestTheNextHolderIsNoMemberNoTargetOfAMenuAndNoOperator(t *testing.T) {
 			}
 			for keys, want := range map[string]string{"1": key1, "2": key2, "64#": login} {
 				synctest.Test(t, func(t *testing.T) {
-					dialogue, _ := s.route(ivr.Service{URI: menuURI + target})
+					dialogue, _ := s.route(&ivr.Service{URI: menuURI + target})
 					if keys == "64#" {
 						dialogue = func(c ivr.Call) { s.voicemail.RetrieveAny(c, "sip:41@"+domain) }
 					}

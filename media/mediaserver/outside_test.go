@@ -24,7 +24,7 @@ func TestARouteOrAMenuLeadsToTheLoginFromOutside(t *testing.T) {
 				for user, change := range map[string]api.MailboxChange{"21": {PIN: "4711"}, "22": {PIN: "1234"}, "23": {Members: []string{"21"}}} {
 					must(admin.SetMailbox(t.Context(), user, change))
 				}
-				dialogue, _ := s.route(ivr.Service{URI: uri, Asserted: "sip:21@" + domain})
+				dialogue, _ := s.route(&ivr.Service{URI: uri, Asserted: "sip:21@" + domain})
 				c := ivrtest.Dial(t, dialogue)
 				c.Press(key + keys)
 				c.Expect(want)

@@ -32,7 +32,7 @@ func (s *Server) follow(t ivr.Transfer) {
 	asked := serviceOf(party)
 	asked.URI = t.Service
 	go func() {
-		dialogue, status := s.route(asked)
+		dialogue, status := s.route(&asked)
 		if status != 0 {
 			s.calls.release(nil)
 			t.Report(status)

@@ -27,14 +27,14 @@ func (s *Server) resumed(asked ivr.Service) func(ivr.Call) {
 		if s.voicemail.Resume(c) || s.rooms.Resume(c) || c.Ended() {
 			return
 		}
-		if dialogue, _ := s.route(asked); dialogue != nil {
+		if dialogue, _ := s.route(&asked); dialogue != nil {
 			dialogue(c)
 		}
 	}
 }
 
-// route returns the dialogue for an INVITE, or the status that refuses it.
-func (s *Server) route(asked ivr.Service) (func(ivr.Call), int) {
+// route returns the dialogue for an INVITE, or the status that refuses it. It sets asked.Full.
+func (s *Server) route(asked *ivr.Service) (func(ivr.Call), int) {
 	u, _ := sipmsg.ParseURI(asked.URI)
 	caller := voicemail.Caller{From: asked.From, Number: asked.Number}
 	switch {
@@ -42,30 +42,39 @@ func (s *Server) route(asked ivr.Service) (func(ivr.Call), int) {
 		return s.attend(targetOf(u), caller)
 	case u.User == service.AnnouncementUser:
 		return announce(u)
-	case isRoom(asked):
-		return s.confer(asked)
+	case isRoom(*asked):
+		return s.confer(*asked)
 	case u.User != service.VoicemailUser:
 		return nil, 404
 	case u.Params.Has("target"):
 		cause, _ := u.Params.Value("cause")
-		return s.deposit(targetOf(u), caller, cause == "486" || cause == "600")
+		dialogue, full, status := s.deposit(targetOf(u), caller, cause == "486" || cause == "600")
+		asked.Full = full
+		return dialogue, status
 	case u.Params.Has("prompt"):
 		return func(c ivr.Call) { s.voicemail.RetrieveAny(c, asked.Asserted) }, 0
 	case asked.Asserted == "":
 		return nil, 403
 	}
-	return s.withMailbox(asked.Asserted, func(c ivr.Call, b *voicemail.Mailbox) { s.voicemail.Retrieve(c, b.User) })
+	return s.withMailbox(asked.Asserted, func(b *voicemail.Mailbox) func(ivr.Call) {
+		return func(c ivr.Call) { s.voicemail.Retrieve(c, b.User) }
+	})
 }
 
-// deposit takes a message. *98, which a route or a menu may name as the user, lets the caller log in.
-func (s *Server) deposit(user string, caller voicemail.Caller, busy bool) (func(ivr.Call), int) {
+// deposit takes a message, unless the mailbox is full. *98, which a route or a menu may name as the
+// user, lets the caller log in.
+func (s *Server) deposit(user string, caller voicemail.Caller, busy bool) (dialogue func(ivr.Call), full bool, status int) {
 	if service.IsAnyMailbox(user) && (s.cfg.State == nil || !dialplan.HasUser(s.cfg.State(), user)) {
-		return s.voicemail.RetrieveFromOutside, 0
+		return s.voicemail.RetrieveFromOutside, false, 0
 	}
-	return s.withMailbox(user, func(c ivr.Call, b *voicemail.Mailbox) { s.voicemail.Deposit(c, b, caller, busy) })
+	dialogue, status = s.withMailbox(user, func(b *voicemail.Mailbox) func(ivr.Call) {
+		full = b.Full()
+		return func(c ivr.Call) { s.voicemail.Deposit(c, b, caller, busy) }
+	})
+	return dialogue, full, status
 }
 
-func (s *Server) withMailbox(user string, dialogue func(ivr.Call, *voicemail.Mailbox)) (func(ivr.Call), int) {
+func (s *Server) withMailbox(user string, dialogueOf func(*voicemail.Mailbox) func(ivr.Call)) (func(ivr.Call), int) {
 	if user == "" {
 		return nil, 404
 	}
@@ -75,7 +84,7 @@ func (s *Server) withMailbox(user string, dialogue func(ivr.Call, *voicemail.Mai
 	case !b.Enabled:
 		return nil, 404
 	default:
-		return func(c ivr.Call) { dialogue(c, b) }, 0
+		return dialogueOf(b), 0
 	}
 }
 
@@ -93,7 +102,7 @@ func (s *Server) attend(number string, caller voicemail.Caller) (func(ivr.Call),
 	}
 	return func(c ivr.Call) {
 		attendant.Dialogue{Call: c, Attendant: a, Store: s.cfg.Store, Log: s.cfg.Log, Outside: s.outside, Holder: s.holder, Deposit: func(user string) bool {
-			dialogue, _ := s.deposit(user, caller, false)
+			dialogue, _, _ := s.deposit(user, caller, false)
 			if dialogue != nil {
 				dialogue(c)
 			}

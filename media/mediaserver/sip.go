@@ -128,7 +128,7 @@ func (s *Server) invite(r *transaction.Request, invite dialog.Request) {
 		asked.URI = replaced.Service().URI
 	}
 	go func() {
-		dialogue, status := s.route(asked)
+		dialogue, status := s.route(&asked)
 		shard.Post(func() {
 			if !found {
 				status = 481

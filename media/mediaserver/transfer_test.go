@@ -47,7 +47,7 @@ func TestDialledDigitsReachNoOutsideNumber(t *testing.T) {
 	must(Admin{Store: s.cfg.Store, Domain: domain}.SetAttendant(t.Context(), "1001", transfers))
 	for keys, want := range map[string]string{"60#": "[transfer sip:60@", "*": "[transfer sip:+4930123456@", "112": "not a valid", "0301234567": "not a valid"} {
 		synctest.Test(t, func(t *testing.T) {
-			dialogue, _ := s.route(ivr.Service{URI: menuURI + target})
+			dialogue, _ := s.route(&ivr.Service{URI: menuURI + target})
 			c := ivrtest.Dial(t, dialogue)
 			c.Press(keys)
 			c.Expect(want)

@@ -66,7 +66,7 @@ var storage = &api.VoicemailStorage{Bytes: 12 << 20, Limit: 256 << 20, Copies: 2
 func (*Voicemail) Mailboxes(context.Context, api.MediaListQuery) (api.MailboxPage, error) {
 	return api.MailboxPage{Storage: storage, Mailboxes: []api.MailboxSummary{
 		{User: "sip:1001@example.org", Messages: 2, New: 1, MaxMessages: 10, Bytes: 660_800},
-		{User: "sip:1002@example.org", Messages: 20, New: 20, MaxMessages: 20, Bytes: 10 << 20},
+		{User: "sip:1002@example.org", Messages: 20, New: 20, MaxMessages: 20, Bytes: 10 << 20, Full: true, NearlyFull: true},
 		{User: "sip:1003@example.org~k3q7ma", Messages: 3, MaxMessages: 20, Bytes: 1 << 20, SetAsideUntil: Now.AddDate(0, 0, 28)},
 	}}, nil
 }

@@ -149,7 +149,7 @@ func (s Screen) head(w int) []string {
 	if box.OwnGreeting {
 		greeting = "own greeting"
 	}
-	if len(box.Messages) >= box.MaxMessages {
+	if box.Full {
 		used = draw.Cell{Text: used.Text + ", full", Style: draw.Bad}
 	}
 	note := ""

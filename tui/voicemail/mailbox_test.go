@@ -30,6 +30,7 @@ func TestPictures(t *testing.T) {
 	for _, name := range viewtest.Odd {
 		source.Box.Messages = append(source.Box.Messages, api.VoiceMessage{ID: name, From: name})
 	}
+	source.Box.Full = true
 	s = open(t, source)
 	s.Shows("10 of 10 messages, full", "9 new")
 	viewtest.Check(t, s.Screen, s.Context)

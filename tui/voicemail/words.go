@@ -47,15 +47,17 @@ func Storage(s api.VoicemailStorage) string {
 	return text
 }
 
-// State says why a mailbox takes no messages; "" if it does.
+// State says why a mailbox takes no messages, or soon will take none; "" otherwise.
 func State(b api.MailboxSummary, zone *time.Location) string {
 	switch {
 	case !b.SetAsideUntil.IsZero():
 		return "set aside until " + b.SetAsideUntil.In(zone).Format(time.DateOnly)
 	case b.MaxMessages == 0:
 		return "removed"
-	case b.Messages >= b.MaxMessages:
+	case b.Full:
 		return "full"
+	case b.NearlyFull:
+		return "nearly full"
 	}
 	return ""
 }

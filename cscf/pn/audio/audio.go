@@ -36,6 +36,7 @@ type Audio struct {
 	Node       *filestore.Node
 	Store      *filestore.Store
 	Mailer     *voicemail.Mailer
+	Sweeper    *voicemail.Sweeper
 
 	cfg   Config
 	ctx   context.Context
@@ -62,6 +63,7 @@ func New(ctx context.Context, wg *sync.WaitGroup, ring *peers.Peers, dir *direct
 	})
 	a.Store = a.Node.NewStore(a, 0)
 	a.Mailer = a.newMailer()
+	a.Sweeper = voicemail.NewSweeper(dir, cfg.Log, func() []string { return a.keysWith(voicemail.IsMessage) })
 	return a
 }
 
@@ -78,6 +80,7 @@ func (a *Audio) Start() {
 	a.wg.Go(a.keepAudio)
 	a.wg.Go(a.spreadAudio)
 	a.wg.Go(func() { a.Mailer.Run(a.ctx) })
+	a.wg.Go(func() { a.Sweeper.Run(a.ctx) })
 }
 
 func (a *Audio) View() filestore.View {
@@ -137,4 +140,6 @@ func (a *Audio) watchUsage() {
 }
 
 // Usage describes the audio on this PN's disk.
-func (a *Audio) Usage() api.VoicemailStorage { return a.Mailer.Report(a.Store.Usage()) }
+func (a *Audio) Usage() api.VoicemailStorage {
+	return a.Sweeper.Report(a.Mailer.Report(a.Store.Usage()))
+}

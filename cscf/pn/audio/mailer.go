@@ -25,11 +25,12 @@ func (a *Audio) newMailer() *voicemail.Mailer {
 
 func (a *Audio) MediaOptions() options.Options { return options.Read(a.dir.Shared(options.Key)) }
 
-func (a *Audio) unmailed() (keys []string) {
-	for _, r := range a.peers.Ring.Select(func(_, name string) bool { return voicemail.IsDelivery(name) }) {
-		if _, err := a.peers.Ring.Get(r.Key); err == nil {
-			keys = append(keys, r.Key)
-		}
+func (a *Audio) unmailed() []string { return a.keysWith(voicemail.IsDelivery) }
+
+// keysWith returns the keys that this PN owns, and that have a record with such a name.
+func (a *Audio) keysWith(match func(name string) bool) (keys []string) {
+	for _, r := range a.peers.Ring.Select(func(_, name string) bool { return match(name) }) {
+		keys = append(keys, r.Key)
 	}
 	slices.Sort(keys)
 	return slices.Compact(keys)

@@ -97,19 +97,26 @@ func NumberIn(uri string) string {
 
 // The values of Record.AnsweredBy.
 const (
-	Mailbox   = "mailbox"
-	Attendant = "attendant"
+	Mailbox     = "mailbox"
+	FullMailbox = "mailbox full" // which has turned the caller away
+	Attendant   = "attendant"
 )
+
+// IsMailbox reports whether a value of Record.AnsweredBy is a mailbox, full or not.
+func IsMailbox(answeredBy string) bool { return answeredBy == Mailbox || answeredBy == FullMailbox }
 
 // The parameters of a Contact by which a machine says what it is (RFC 3840, sip.actor).
 const (
-	MailboxActor   = `;actor="msg-taker"`
-	AttendantActor = `;actor="attendant"`
+	MailboxActor     = `;actor="msg-taker"`
+	FullMailboxActor = ";+bellwether.full" + MailboxActor
+	AttendantActor   = `;actor="attendant"`
 )
 
-// AnsweredBy returns Mailbox or Attendant if one of them has sent a 2xx, and else "".
+// AnsweredBy returns Mailbox, FullMailbox or Attendant if one of them has sent a 2xx, and else "".
 func AnsweredBy(resp *sipmsg.Message) string {
 	switch contact, _ := resp.Value(sipmsg.Contact); {
+	case strings.HasSuffix(contact, FullMailboxActor):
+		return FullMailbox
 	case strings.HasSuffix(contact, MailboxActor):
 		return Mailbox
 	case strings.HasSuffix(contact, AttendantActor):

@@ -18,4 +18,9 @@ type Usage struct {
 
 	Unmailed   int    `cbor:"12,keyasint,omitempty"`
 	EmailError string `cbor:"13,keyasint,omitempty"`
+
+	FullMailboxes     []string `cbor:"15,keyasint,omitempty"`
+	FillingMailboxes  []string `cbor:"16,keyasint,omitempty"`
+	UnheardMailboxes  []string `cbor:"17,keyasint,omitempty"`
+	ExpiringMailboxes []string `cbor:"18,keyasint,omitempty"`
 }

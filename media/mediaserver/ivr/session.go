@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/controller/api"
 	"bellwether/cscf/service/release"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua"
@@ -66,6 +67,7 @@ type Service struct {
 	Asserted string `cbor:"2,keyasint,omitempty"` // the caller's identity, if the proxy states one
 	From     string `cbor:"3,keyasint,omitempty"` // for display
 	Number   string `cbor:"4,keyasint,omitempty"` // to be spoken
+	Full     bool   `cbor:"5,keyasint,omitempty"` // it is a mailbox that turns the caller away
 }
 
 // Session is the Line of an INVITE. Answer, Dial or Resume comes first, and then Run. The
@@ -203,10 +205,13 @@ func (s *Session) attach(shard Shard, resumed bool) {
 
 func (s *Session) edit(m *sipmsg.Message) {
 	if _, has := m.Value(sipmsg.Contact); has {
-		m.Set(sipmsg.Contact, "<sip:media@"+Host+">"+actor(s.record.Service.URI))
+		m.Set(sipmsg.Contact, "<sip:media@"+Host+">"+actor(s.record.Service))
 	}
 	if m.Method() == "BYE" && s.sdp.lacksAMR() {
 		m.Add(sipmsg.ReasonHeader, release.NoAMR)
+	}
+	if cause := context.Cause(s.call); m.Method() == "BYE" && cause != nil && cause.Error() == api.MessageNotSaved {
+		m.Add(sipmsg.ReasonHeader, api.MessageNotSaved) // for the call record
 	}
 	if m.Status() == 183 {
 		m.Add(sipmsg.Require, precondition)

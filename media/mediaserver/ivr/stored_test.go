@@ -21,7 +21,7 @@ func TestAStoredCallLoadsWhole(t *testing.T) {
 		e.Records.Put(key, []byte(value), nil)
 	}
 	want := record{
-		Service{"uri", "asserted", "from", "20"}, 1000, ua.State{Phase: ua.Established}, descriptions{[]byte("local"), []byte("remote"), "source"},
+		Service{"uri", "asserted", "from", "20", false}, 1000, ua.State{Phase: ua.Established}, descriptions{[]byte("local"), []byte("remote"), "source"},
 		true, "deposit", []byte("{}"), 9, nil, "", "",
 	}
 	if s := e.Inherit()[0]; !reflect.DeepEqual(s.record, want) || string(s.Inherited()) != "ab\xffd" || len(e.Records.Load("")) != 3 {

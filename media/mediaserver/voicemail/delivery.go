@@ -10,6 +10,7 @@ import (
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/ivr"
+	"bellwether/media/mediaserver/kv"
 )
 
 const (
@@ -19,7 +20,7 @@ const (
 	maxBackoff   = 15 * time.Minute
 )
 
-// Delivery says that a message is yet to be mailed. It is stored, and expires with the message.
+// Delivery says that a message is yet to be mailed. It is stored, and deleted with the message.
 type Delivery struct {
 	Sent  []string  `json:"sent,omitempty"` // the addresses that have it
 	Tries int       `json:"tries,omitempty"`
@@ -42,7 +43,20 @@ func (b *Mailbox) saveDelivery(ctx context.Context, m Message) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	m.Delivery.Tried = time.Now().UTC()
-	return b.put(ctx, record(deliveryPrefix+m.ID, m.Delivery, max(time.Until(m.expires), time.Minute)))
+	return b.put(ctx, append(m.mailedMark(), m.deliveryRecord(*m.Delivery))...)
+}
+
+// deliveryRecord lasts until the next try, also after the end of the message's retention.
+func (m Message) deliveryRecord(d Delivery) kv.Record {
+	return record(deliveryPrefix+m.ID, d, max(m.left, day))
+}
+
+// mailedMark returns the mark of a message that its delivery has mailed for the first time, if it has.
+func (m Message) mailedMark() []kv.Record {
+	if m.Mailed || len(m.Delivery.Sent) == 0 {
+		return nil
+	}
+	return []kv.Record{m.mark(mailedPrefix)}
 }
 
 func (b *Mailbox) endDelivery(ctx context.Context, m Message) error {
@@ -51,7 +65,7 @@ func (b *Mailbox) endDelivery(ctx context.Context, m Message) error {
 	if b.EmailOnly && len(b.Email) > 0 {
 		return b.Delete(ctx, m)
 	}
-	return b.put(ctx, deletions(deliveryPrefix+m.ID)...)
+	return b.put(ctx, append(m.mailedMark(), deletions(deliveryPrefix+m.ID)...)...)
 }
 
 // mailOf returns a message as a mail without a recipient. Every server gives it the same ID.

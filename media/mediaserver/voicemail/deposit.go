@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/media/mediaserver/ivr"
 	"bellwether/media/mediaserver/ivr/prompt"
@@ -117,7 +118,7 @@ type deposit struct {
 // Deposit greets a caller and records a message. It returns when the message is stored,
 // which may be after the end of the call.
 func (s *Service) Deposit(c ivr.Call, b *Mailbox, caller Caller, busy bool) {
-	if len(b.Messages) >= b.MaxMessages {
+	if b.Full() {
 		s.Log.Warn("voicemail refused: the mailbox is full", "mailbox", b.User, "messages", len(b.Messages))
 		c.Say(stockGreeting(busy), prompt.Full, prompt.Goodbye)
 		return
@@ -135,8 +136,13 @@ func (d *deposit) run() {
 	case err != nil:
 		d.Log.Error("voicemail not stored", "mailbox", d.at.User, "err", err)
 		d.Say(prompt.NotSaved, prompt.Goodbye)
+		d.Hangup(api.MessageNotSaved)
 	case d.at.Stored:
 		d.Say(prompt.Saved, prompt.Goodbye)
+		d.Hangup("the message is stored")
+		if err := retry(d.Call, d.makeRoom); err != nil && d.Context().Err() == nil {
+			d.Log.Warn("the mailbox stays over its limit until the next message", "mailbox", d.at.User, "err", err)
+		}
 	default:
 		d.Say(prompt.NoSound, prompt.Goodbye)
 	}
@@ -222,17 +228,17 @@ func (d *deposit) store(ctx context.Context, blob string, audio []byte) error {
 	}
 	mailed := len(b.Email) > 0 && b.ID == d.at.Mailbox
 	b.ID = d.at.Mailbox // not that of the number's next holder
-	m, retention := Message{Caller: d.at.Caller, Received: d.at.Received}, time.Duration(d.at.Days)*24*time.Hour
+	m, retention := Message{Caller: d.at.Caller, Received: d.at.Received}, time.Duration(d.at.Days)*day
 	if i := slices.IndexFunc(b.Messages, func(m Message) bool { return m.ID == d.at.ID }); i >= 0 {
 		m, mailed = b.Messages[i], false // its record may not be safe yet
-	} else if m.Audio, err = kv.WriteBlob(ctx, d.Store, blob, audio, retention+time.Hour); err != nil { // the audio outlives its entry
+	} else if m.Audio, err = kv.WriteBlob(ctx, d.Store, blob, audio, hold+retention+time.Hour); err != nil { // the audio outlives its entry
 		return err
 	}
 	var records []kv.Record
 	if mailed { // first, so that no message is stored without it
 		records = append(records, record(deliveryPrefix+d.at.ID, Delivery{}, retention))
 	}
-	return b.put(ctx, append(records, record(messagePrefix+d.at.ID, m, retention))...)
+	return b.put(ctx, append(records, record(messagePrefix+d.at.ID, m, hold+retention))...)
 }
 
 func (s *Service) greeting(b *Mailbox, busy bool) []ivr.Clip {

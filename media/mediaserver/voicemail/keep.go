@@ -2,7 +2,6 @@ package voicemail
 
 import (
 	"slices"
-	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
@@ -21,9 +20,7 @@ func ToKeep(key string, stored, saved []kv.Record, holder state.Owner) (string, 
 	identity, asideID := api.CutSetAside(key)
 	switch {
 	case asideID != "" && isMailbox && was.ID == asideID && owner == OwnerOf(saved):
-		messages := slices.DeleteFunc(b.records, func(r kv.Record) bool {
-			return !strings.HasPrefix(r.Name, messagePrefix) && !strings.HasPrefix(r.Name, heardPrefix)
-		})
+		messages := slices.DeleteFunc(b.records, func(r kv.Record) bool { return !IsMessage(r.Name) })
 		whose := slices.DeleteFunc(slices.Clone(saved), func(r kv.Record) bool { return r.Name != settingsName && r.Name != ownerName })
 		return identity, append(messages, whose...)
 	case asideID != "", isMailbox && was.ID == b.ID:

@@ -5,8 +5,9 @@
 //
 // Invariants: each message, and each setting that a phone can change, is a record of its
 // own under the user's key, so writers at different nodes do not overwrite each other.
-// Audio is stored before the record that refers to it, and deleted after it. Retention is
-// the TTL of the records.
+// Audio is stored before the record that refers to it, and deleted after it. A message that is
+// heard or mailed makes room for a new one, and ends with its retention. Any other stays, unless
+// its mailbox is set aside; that has an alarm before it ends.
 //
 // Failure modes: the quota is checked before the greeting, so simultaneous callers can
 // exceed it. A record that cannot be decoded is ignored.
@@ -36,6 +37,7 @@ const (
 	greetingName  = Prefix + "greeting"
 	messagePrefix = Prefix + "message/"
 	heardPrefix   = Prefix + "heard/"
+	mailedPrefix  = Prefix + "mailed/"
 	attemptPrefix = Prefix + "attempt/"
 )
 
@@ -90,9 +92,11 @@ type Message struct {
 	Received time.Time `json:"received"`
 	Audio    kv.Blob   `json:"audio"`
 	Heard    bool      `json:"-"`
+	Mailed   bool      `json:"-"` // to at least one address
 	Delivery *Delivery `json:"-"` // nil: no e-mail is due
 
-	expires time.Time
+	ttl  time.Duration // of its record, when that was read
+	left time.Duration // of its retention; negative once that has ended
 }
 
 // Caller is who left a message.
@@ -140,8 +144,9 @@ func Read(store kv.Store, user string, records []kv.Record) *Mailbox {
 		b.records = append(b.records, r)
 		switch id, isMessage := strings.CutPrefix(r.Name, messagePrefix); {
 		case isMessage:
-			m := Message{ID: id, Delivery: valueOf[*Delivery](records, deliveryPrefix+id), expires: time.Now().Add(r.TTL)}
-			if _, m.Heard = kv.Find(records, heardPrefix+id); json.Unmarshal(r.Value, &m) == nil {
+			m := Message{ID: id, Delivery: valueOf[*Delivery](records, deliveryPrefix+id), ttl: r.TTL}
+			m.readMarks(records)
+			if json.Unmarshal(r.Value, &m) == nil {
 				b.Messages = append(b.Messages, m)
 			}
 		case r.Name == greetingName:
@@ -293,14 +298,13 @@ func (b *Mailbox) Remove(ctx context.Context) error {
 
 // Delete deletes a message.
 func (b *Mailbox) Delete(ctx context.Context, m Message) error {
-	if err := b.put(ctx, deletions(messagePrefix+m.ID, heardPrefix+m.ID, deliveryPrefix+m.ID)...); err != nil {
+	if err := b.put(ctx, deletions(append(m.recordNames(), deliveryPrefix+m.ID)...)...); err != nil {
 		return err
 	}
 	kv.Discard(ctx, b.store, m.Audio)
 	return nil
 }
 
-// markHeard does not write the message's own record, which may just have been deleted.
 func (b *Mailbox) markHeard(ctx context.Context, m Message) error {
-	return b.put(ctx, record(heardPrefix+m.ID, true, max(time.Until(m.expires), 0)+time.Minute))
+	return b.put(ctx, m.mark(heardPrefix))
 }

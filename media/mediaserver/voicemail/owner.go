@@ -16,7 +16,7 @@ import (
 )
 
 // A mailbox whose owner has lost the identity is set aside: it moves to a key that no call
-// reaches, where each of its records expires.
+// reaches, and ends there with its retention.
 
 const ownerName = Prefix + "owner"
 
@@ -47,18 +47,19 @@ func (b *Mailbox) SetAsideUntil() time.Time {
 	if !IsSetAside(b.User) || !b.Exists() {
 		return time.Time{}
 	}
-	return time.Now().Add(b.longestTTL()).UTC().Round(time.Minute)
+	return time.Now().Add(b.longestRetention()).UTC().Round(time.Minute)
 }
 
-func (b *Mailbox) longestTTL() (ttl time.Duration) {
+// longestRetention returns the time until the retention of each record has ended.
+func (b *Mailbox) longestRetention() (left time.Duration) {
 	for _, r := range b.records {
-		ttl = max(ttl, r.TTL)
+		left = max(left, retentionLeft(r.TTL))
 	}
-	return ttl
+	return left
 }
 
 func (b *Mailbox) asideRecords() (kept []kv.Record) {
-	retention := max(time.Duration(b.RetentionDays)*24*time.Hour, b.longestTTL())
+	retention := max(time.Duration(b.RetentionDays)*day, b.longestRetention(), time.Minute)
 	for _, r := range b.records {
 		if r.Name != pinName && r.Name != MembersName && !IsDelivery(r.Name) && !strings.HasPrefix(r.Name, attemptPrefix) {
 			r.TTL = cmp.Or(r.TTL, retention)
@@ -68,7 +69,7 @@ func (b *Mailbox) asideRecords() (kept []kv.Record) {
 	return kept
 }
 
-// SetAside frees the user's key. Messages keep their expiry, settings and greeting stay for
+// SetAside frees the user's key. Messages keep their retention, settings and greeting stay for
 // the retention time, and PIN, members and deliveries are deleted.
 // After an error it can be read and set aside again.
 func (b *Mailbox) SetAside(ctx context.Context) error {

@@ -41,7 +41,7 @@ func (b *Mailbox) Take(ctx context.Context, aside *Mailbox) (err error) {
 func (b *Mailbox) takeMessage(ctx context.Context, aside *Mailbox, m Message) error {
 	i := slices.IndexFunc(b.Messages, func(own Message) bool { return own.ID == m.ID })
 	if i >= 0 && b.Messages[i].Audio == m.Audio { // a restore has brought it back
-		return aside.put(ctx, deletions(messagePrefix+m.ID, heardPrefix+m.ID)...)
+		return aside.put(ctx, deletions(m.recordNames()...)...)
 	}
 	if i < 0 {
 		stored, _ := kv.Find(aside.records, messagePrefix+m.ID)
@@ -51,8 +51,10 @@ func (b *Mailbox) takeMessage(ctx context.Context, aside *Mailbox, m Message) er
 			moved.Audio, err = kv.WriteBlob(ctx, b.store, kv.NewBlobID(), audio, stored.TTL)
 		}
 		records := []kv.Record{record(stored.Name, moved, stored.TTL)}
-		if heard, ok := kv.Find(aside.records, heardPrefix+m.ID); ok {
-			records = append(records, heard)
+		for _, name := range []string{heardPrefix + m.ID, mailedPrefix + m.ID} {
+			if mark, ok := kv.Find(aside.records, name); ok {
+				records = append(records, mark)
+			}
 		}
 		if err == nil {
 			err = b.put(ctx, records...)

@@ -281,7 +281,6 @@ func (r *retrieval) envelope(m Message, position int) []ivr.Clip {
 	if number := prompt.Digits(m.Number); number != nil {
 		clips = append(append(clips, prompt.From), number...)
 	}
-	const day = 24 * time.Hour
 	for _, u := range []struct {
 		unit time.Duration
 		name prompt.Prompt

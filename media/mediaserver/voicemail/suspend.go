@@ -49,7 +49,7 @@ func (b *Mailbox) Resume(ctx context.Context, owner state.Owner) error {
 	var records, last []kv.Record
 	for _, r := range b.records {
 		switch {
-		case strings.HasPrefix(r.Name, messagePrefix), strings.HasPrefix(r.Name, heardPrefix):
+		case IsMessage(r.Name):
 			records = append(records, r)
 		case present.Enabled, r.Name == awaitsName, r.Name == ownerName:
 		case r.Name == settingsName:

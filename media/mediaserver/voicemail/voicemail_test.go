@@ -207,7 +207,7 @@ func TestMessagesExpireWithAllTheirRecords(t *testing.T) {
 		c.Press("1")
 		c.Expect("twenty nine days ago. [440 Hz, 8.0 s]")
 		c.HangUp()
-		time.Sleep(26 * time.Hour)
+		newHost(o).outage(26 * time.Hour)
 		o.equal(strings.Join(o.store.AllKeys(), " "), user)
 		var names []string
 		for _, r := range o.mailbox().records {

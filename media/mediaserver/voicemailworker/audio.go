@@ -36,7 +36,7 @@ func (s *store) Storage() api.VoicemailStorage {
 	if s.files == nil {
 		return api.VoicemailStorage{Bytes: s.InMemory(), InMemory: s.InMemory(), Limit: s.maxAudio}
 	}
-	return s.mailer.Report(s.files.Usage())
+	return s.sweeper.Report(s.mailer.Report(s.files.Usage()))
 }
 
 // report is role.Stats.Storage.

@@ -18,11 +18,14 @@ func (s *store) newMailer() *voicemail.Mailer {
 func (s *store) options() options.Options { return options.Read(s.records(options.Key)) }
 
 // unmailed is voicemail.MailerConfig.Pending.
-func (s *store) unmailed() (keys []string) {
+func (s *store) unmailed() []string { return s.keysWith(voicemail.IsDelivery) }
+
+// keysWith returns the keys that have a record with such a name.
+func (s *store) keysWith(match func(name string) bool) (keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, records := range s.keys {
-		if slices.ContainsFunc(records, func(r record) bool { return voicemail.IsDelivery(r.name) }) {
+		if slices.ContainsFunc(records, func(r record) bool { return match(r.name) }) {
 			keys = append(keys, key)
 		}
 	}

@@ -52,6 +52,7 @@ type store struct {
 	maxAudio int64            // bytes
 	written  func(key string) // see changed
 	mailer   *voicemail.Mailer
+	sweeper  *voicemail.Sweeper
 
 	mu     sync.Mutex
 	keys   map[string][]record // each sorted by name, and not empty
@@ -67,6 +68,7 @@ func isAudio(key string) bool { return strings.HasPrefix(key, kv.BlobPrefix) }
 func loadStore(env role.Env, maxAudio int64) *store {
 	s := &store{env: env, maxAudio: maxAudio, keys: map[string][]record{}}
 	s.mailer = s.newMailer()
+	s.sweeper = voicemail.NewSweeper(s, env.Log, func() []string { return s.keysWith(voicemail.IsMessage) })
 	env.Store.Range(env.Group.ID, func(r ha.Record) bool {
 		if strings.HasPrefix(r.Key, recordPrefix) {
 			s.set(r)
@@ -164,6 +166,7 @@ func (s *store) records(key string) []kv.Record {
 func (s *store) Put(ctx context.Context, key string, records ...kv.Record) error {
 	defer s.changed(key)
 	defer s.mailer.Written(records)
+	defer s.sweeper.Written(key, records)
 	records = slices.Clone(records)
 	for i := range records {
 		records[i].Value = bytes.Clone(records[i].Value)

@@ -118,6 +118,7 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	g.UserAgent = g.server
 	go g.maintain()
 	go g.store.mailer.Run(g.ctx)
+	go g.store.sweeper.Run(g.ctx)
 	return g, nil
 }
 

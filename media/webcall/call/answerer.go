@@ -22,7 +22,7 @@ const (
 // answererOf judges the answer of a leg.
 func (c *Call) answererOf(l *leg) Answerer {
 	switch {
-	case l.actor == cdr.Mailbox, c.fallback != nil && !c.Cluster && l.Agent == c.Voicemail && l.referral == nil:
+	case cdr.IsMailbox(l.actor), c.fallback != nil && !c.Cluster && l.Agent == c.Voicemail && l.referral == nil:
 		return Mailbox
 	case l.actor == cdr.Attendant, c.TextOnly:
 		return Queue
@@ -39,7 +39,7 @@ func (c *Call) answererOf(l *leg) Answerer {
 // answererAfterChange judges a party whom the PBX has named inside the dialog.
 func (c *Call) answererAfterChange(l *leg) Answerer {
 	switch {
-	case l.actor == cdr.Mailbox:
+	case cdr.IsMailbox(l.actor):
 		return Mailbox
 	case l.actor == cdr.Attendant, c.TextOnly && c.Answerer != Person, l.peer() != l.Agent && c.env.AnswersFirst(l.peer()):
 		return Queue

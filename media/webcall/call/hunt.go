@@ -252,7 +252,7 @@ func (c *Call) failed(l *leg, status int, reason string) {
 
 // answered gives the call to the first agent whose 2xx has usable media.
 func (c *Call) answered(l *leg, r dialog.Response) {
-	if l.actor = cdr.AnsweredBy(r.Message); c.wantsAgent(l) && l.actor == cdr.Mailbox { // it has ignored Reject-Contact
+	if l.actor = cdr.AnsweredBy(r.Message); c.wantsAgent(l) && cdr.IsMailbox(l.actor) { // it has ignored Reject-Contact
 		l.rang = true
 		l.session.Hangup()
 		c.failed(l, 480, "the agent's mailbox has answered")

@@ -3,6 +3,7 @@ package pnadmin
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
@@ -62,11 +63,23 @@ func (r ringMedia) storage(ctx context.Context) (sum *api.VoicemailStorage) {
 		sum.Bytes, sum.Limit, sum.InMemory, sum.Files = sum.Bytes+s.Bytes, sum.Limit+s.Limit, sum.InMemory+s.InMemory, sum.Files+s.Files
 		sum.Uncopied, sum.Missing, sum.Lost = sum.Uncopied+s.Uncopied, sum.Missing+s.Missing, sum.Lost+s.Lost
 		sum.Unmailed, sum.EmailError = sum.Unmailed+s.Unmailed, cmp.Or(sum.EmailError, s.EmailError)
+		sum.FullMailboxes = mergeNamed(sum.FullMailboxes, s.FullMailboxes)
+		sum.FillingMailboxes = mergeNamed(sum.FillingMailboxes, s.FillingMailboxes)
+		sum.UnheardMailboxes = mergeNamed(sum.UnheardMailboxes, s.UnheardMailboxes)
+		sum.ExpiringMailboxes = mergeNamed(sum.ExpiringMailboxes, s.ExpiringMailboxes)
 		if s.Copies > 0 {
 			sum.Copies = min(cmp.Or(sum.Copies, s.Copies), s.Copies)
 		}
 	}
 	return sum
+}
+
+// mergeNamed joins two lists of api.VoicemailStorage.
+func mergeNamed(a, b []string) []string {
+	all := slices.Concat(a, b)
+	slices.Sort(all)
+	all = slices.Compact(all)
+	return all[:min(len(all), api.MaxNamedMailboxes+1)]
 }
 
 func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {
