@@ -18,7 +18,7 @@ func (a *app) subscriberPassword() *cobra.Command {
 		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Set the password of a subscriber, named by its IMPI, its short name or a public identity. Its identities\n" +
 			"and its SIM are unchanged. The command prompts for the password, and sends only its hashes.\n" +
-			"In a cluster, a phone that is registered can call until it next registers; bellwether user deregister ends that.",
+			"A new password ends the user's registrations, calls and subscriptions.",
 		Example: "  bellwether subscriber password 1001\n  pass show 1001 | bellwether subscriber password 1001 --password-stdin",
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 { // probably the password, so it is not repeated
@@ -53,8 +53,12 @@ func (a *app) setPassword(ctx context.Context, c *api.Client, name string, secre
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeIn)
 	defer cancel()
-	if err := c.AddSubscriber(ctx, s, true); err != nil {
+	result, err := c.PutSubscriber(ctx, s, true)
+	if err != nil {
 		return late(err, changeIn)
+	}
+	for _, warning := range result.Warnings {
+		a.warn(warning)
 	}
 	a.warn(provisioning.ShortNameWarning(ctx, c, s))
 	if a.json {

@@ -152,7 +152,7 @@ func (a *app) userSet() *cobra.Command {
 		Use: "set USER", Short: "Change a user's name, password, mailbox, numbers or services", Args: oneUser("a USER, such as 21"),
 		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Change what the flags name, and keep the rest. If any part is refused, nothing is stored. --name '' removes the name.\n" +
-			"A new password also ends the user's registrations.\n\n" + targetHelp,
+			"A new password ends the user's registrations, calls and subscriptions.\n\n" + targetHelp,
 		Example:           "  bellwether user set 21 --name Reception --mailbox\n  bellwether user set 21 --new-password\n  bellwether user set 21 --number +49305550121 --forward-busy 22",
 		ValidArgsFunction: a.completed(impis),
 	}
@@ -209,7 +209,7 @@ func (a *app) setUser(ctx context.Context, c *api.Client, name string, f *userFl
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeIn)
 	defer cancel()
-	if out.Warnings, err = provisioning.SetUser(ctx, c, u, old); err != nil {
+	if out.Warnings, err = provisioning.SetUser(ctx, c, u); err != nil {
 		return late(err, changeIn)
 	}
 	return a.printChangedUser(out, "is stored")

@@ -110,30 +110,14 @@ func Notes(result api.MergeResult) (lines []string) {
 	return lines
 }
 
-// SetUser changes a stored user, and returns its Notes. A new password ends the registrations
-// that the last one has made.
-func SetUser(ctx context.Context, c *api.Client, u api.SubscriberUpdate, old api.Subscriber) (notes []string, err error) {
+// SetUser changes a stored user, and returns its Notes.
+func SetUser(ctx context.Context, c *api.Client, u api.SubscriberUpdate) (notes []string, err error) {
 	u.Intent = api.SetUser
 	result, err := c.MergeUser(ctx, u, false)
 	if err != nil {
 		return nil, unfinished(err, "repeating the command completes it")
 	}
-	if notes = Notes(result); result.Passwords == 0 {
-		return notes, nil
-	}
-	return append(notes, EndRegistrations(ctx, c, old)...), nil
-}
-
-// EndRegistrations follows the change of a password. It returns a warning if it fails.
-func EndRegistrations(ctx context.Context, c *api.Client, s api.Subscriber) (warnings []string) {
-	if len(s.Identities) == 0 {
-		return nil
-	}
-	_, err := c.Deregister(ctx, s.Identities[0].URI, true)
-	if e, ok := errors.AsType[*api.Error](err); err == nil || ok && e.Code == api.NotFound {
-		return nil
-	}
-	return []string{"phones with the last password can call until they next register; run 'bellwether user deregister " + api.ShellQuote(s.IMPI) + "'"}
+	return Notes(result), nil
 }
 
 // TypedName returns a name without surrounding space, and without the marks of direction that

@@ -66,6 +66,8 @@ type call struct {
 	Answered int64        `cbor:",omitempty"` // in Unix milliseconds; guarded by callTable.mu
 	Cause    string       `cbor:",omitempty"` // for which we have released the call
 
+	Credential state.Credential `cbor:",omitzero"` // of User, when the call began to count
+
 	Required options       `cbor:",omitzero"`  // by the trunk
 	MinSE    time.Duration `cbor:",omitempty"` // of the trunk, if we do its session timer
 	Refresh  int64         `cbor:",omitempty"` // when we refresh the session, in Unix milliseconds; 0: we do not

@@ -18,6 +18,7 @@ import (
 func (b *IBCF) admitOutgoing(r *transaction.Request, c *call, identity string) bool {
 	st := b.env.State()
 	c.User, c.Holder, c.External = limited(st, identity)
+	c.Credential = st.Credential(c.User, "")
 	if !b.calls.add(c) {
 		r.Reply(503, "", nil)
 		return false
@@ -45,6 +46,7 @@ func (b *IBCF) limitAs(c *call, identity string) {
 	}
 	b.calls.mu.Lock()
 	c.User, c.Holder, c.External = limited(b.env.State(), identity)
+	c.Credential = b.env.State().Credential(c.User, "")
 	b.calls.mu.Unlock()
 	b.calls.charge(c, 0)
 }
@@ -62,6 +64,9 @@ func (c *call) overdue(st *state.State, now time.Time) string {
 	}
 	if sub, ok := st.Subscription(c.User); !c.External && (!ok || c.Holder != 0 && c.Holder != sub.Holder()) {
 		return release.SubscriberRemoved
+	}
+	if !c.Callback && c.Credential.RevokedBy(st.Credential(c.User, "")) { // also after the user has transferred it
+		return release.AccessRevoked
 	}
 	if _, minutes := dialplan.Limits(st, c.User); minutes > 0 && c.Answered != 0 && now.Sub(time.UnixMilli(c.Answered)) >= time.Duration(minutes)*time.Minute {
 		return release.DurationLimit

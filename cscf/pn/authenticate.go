@@ -155,6 +155,7 @@ func (p *PN) originate(j *job, m *sipmsg.Message, a directory.Account) {
 		return
 	}
 	j.caller = a.AOR
+	p.keepCaller(j, m, a)
 	if p.subscribe(j, m, a) {
 		return
 	}

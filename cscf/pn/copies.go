@@ -10,9 +10,10 @@ import (
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/ha/chord"
+	"bellwether/media/mediaserver/kv"
 )
 
-// A PN is a keeper of each user who has registered through it, and of every attendant. The owner
+// A PN is a keeper of each user who has registered or called through it, and of every attendant. The owner
 // stays the authority, and sends it each change. So the PN connects its own phones without a word
 // to another PN, and while it is cut off it stands in for the owner.
 
@@ -60,6 +61,22 @@ func (p *PN) updateOwner(j *job, resp *sipmsg.Message) bool {
 // keeperOf returns the record that has the PN of a registration keep the user.
 func keeperOf(c registration.Contact) chord.Record {
 	return chord.Keeper(flowtoken.Read(c.Path[0]).PN, directory.CopyLifetime)
+}
+
+// keepCaller has the PN of a phone that calls without a registration keep the user, so that it
+// learns when the password is revoked.
+func (p *PN) keepCaller(j *job, m *sipmsg.Message, a directory.Account) {
+	if !isInitial(m) {
+		return
+	}
+	pn := p.self
+	if j.r.From.Group != 0 {
+		pn = flowtoken.Read(m.Top(sipmsg.RecordRoute)).PN
+	}
+	keeper := chord.Keeper(pn, directory.CopyLifetime)
+	if _, kept := kv.Find(a.Records, keeper.Name); !kept && pn != "" {
+		p.Directory.Write(a.AOR, []chord.Record{keeper}, func(error) {}) // the next call repeats it
+	}
 }
 
 // resumeFlows goes on with the keep-alives of the phones that were registered before a restart.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/pn/directory"
 	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/service"
@@ -22,7 +23,8 @@ func (p *PN) notifierConfig() notifier.Config {
 			timer := time.AfterFunc(d, fn)
 			return func() { timer.Stop() }
 		},
-		Send: p.sendNotify,
+		Send:       p.sendNotify,
+		Credential: func(w notifier.Watcher) (state.Credential, bool) { return p.Directory.KnownCredential(w.IMPI) },
 	}
 }
 

@@ -42,6 +42,7 @@ func (p *PN) track(j *job, targets []transaction.Target) {
 	user := p.Directory.Identity(cmp.Or(m.URIIn(sipmsg.PCalledPartyID), m.URIIn(sipmsg.To)))
 	asserted := m.URIIn(sipmsg.PAssertedIdentity)
 	h := &calls.Half{Side: calls.CalleeSide, User: user, From: cdr.Clip(cmp.Or(asserted, m.URIIn(sipmsg.From))), To: user}
+	h.Callback = emergency.IsCallback(j.r.Message)
 	if !m.WithholdsIdentity() && !directory.Anonymous(m.URIIn(sipmsg.From)) {
 		h.Remote = cdr.Clip(asserted)
 	}

@@ -43,6 +43,7 @@ func newUserEvents(ctx context.Context, dir *directory.Directory, ring *peers.Pe
 	cfg.Mailboxes, cfg.Users, cfg.Shared = owned{ev}, owned{ev}, notifierRecords{dir}
 	ev.notifier = notifier.New(cfg)
 	dir.WatchShared(ev.teamChanged)
+	dir.WatchRevocations(ev.notifier.Update)
 	return ev
 }
 
@@ -67,11 +68,13 @@ func (o owned) MayWatch(w notifier.Watcher, t notifier.Topic) bool {
 func (o owned) Registration(aor string) notifier.Registration {
 	reg := notifier.Registration{Identities: []string{aor}}
 	records, _ := o.dir.Stored(aor)
+	present := o.account(aor).Credential()
 	for _, r := range records {
 		if !strings.HasPrefix(r.Name, directory.ContactPrefix) {
 			continue
 		}
-		if c, ok := directory.DecodeContact(r.Value); ok && len(registration.Normal([]registration.Contact{{URI: c.URI, Params: c.Params}})) > 0 {
+		c, ok := directory.DecodeContact(r.Value)
+		if ok && !c.Credential.RevokedBy(present) && len(registration.Normal([]registration.Contact{{URI: c.URI, Params: c.Params}})) > 0 {
 			since := time.UnixMicro(int64(r.Version)).UTC()
 			reg.Contacts = append(reg.Contacts, notifier.Contact{Key: r.Name, URI: c.URI, Since: since, Expires: since.Add(c.Lifetime)})
 		}

@@ -81,11 +81,17 @@ func (g *registrar) removeAll(impi string, event document.ContactEvent, durable 
 	if g.put(u); moved {
 		return 0
 	}
+	g.announceRemoval(u, before, event)
+	return len(before)
+}
+
+// announceRemoval tells watchers, application servers and the HSS that the network has removed all
+// contacts of a user. mu is held.
+func (g *registrar) announceRemoval(u *user, before []contact, event document.ContactEvent) {
 	for _, id := range u.Profile.Identities {
 		g.c.notifier.Deregistering(id.URI, event)
 	}
 	g.c.contactsRemoved(u.Profile, before, nil)
 	g.deregistered(u, hss.AdministrativeDeregistration)
 	g.c.counters.Inc("network_deregistration")
-	return len(before)
 }

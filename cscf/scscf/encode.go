@@ -1,6 +1,7 @@
 package scscf
 
 import (
+	"bellwether/controller/state"
 	"bellwether/cscf/encoding/cborenc"
 	"bellwether/cscf/sipmsg/private"
 )
@@ -30,12 +31,21 @@ func (e *dialogSet) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = e.Caller.encode(b, 55).Int(51, int64(e.Upstream)).Text(52, e.FullCallID).Text(53, e.Cause).Bool(50, e.Emergency)
 	b = b.Text(40, e.TrunkIn).Text(41, e.TrunkOut).Bool(54, e.OwnerExternal).Bool(56, e.CalleeExternal)
 	b = b.Uint(57, uint64(e.OwnerHolder)).Uint(58, uint64(e.CalleeHolder))
+	b = encodeCredential(b, 59, &e.OwnerCredential)
+	b = encodeCredential(b, 60, &e.CalleeCredential).Bool(61, e.Callback)
 	b = b.Text(43, string(e.NumbersIn)).Text(44, string(e.NumbersOut)).Text(45, e.AnsweredBy).Text(46, e.Dialled).Text(75, e.RingGroup).Text(76, e.MemberBill)
 	if l := e.Leg; l != (private.Leg{}) {
 		b = b.Number(77).Map().Text(1, l.ICID).Text(2, l.Parent).Text(3, l.Reason).Text(4, l.CalleeICID).Text(5, l.Transferor).Text(6, l.Withheld).End()
 	}
 	b = b.Bool(78, e.AfterRinging).Time(90, e.RecordExpiry)
 	return cborenc.Array(b, 30, e.RemoteTargets, func(host *uint64, b cborenc.Buffer) cborenc.Buffer { return b.Number(*host) }).End().End()
+}
+
+func encodeCredential(b cborenc.Buffer, key uint64, c *state.Credential) cborenc.Buffer {
+	if c.IsZero() {
+		return b
+	}
+	return b.Bytes(key, c[:])
 }
 
 func (d *dialog) encode(b cborenc.Buffer) cborenc.Buffer {

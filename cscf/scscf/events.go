@@ -18,6 +18,7 @@ func newNotifier(c *CSCF) *notifier.Notifier {
 		Group: c.cfg.Group, Store: c.store, Users: watched{c},
 		State: c.core.State, After: c.core.After, Do: c.cfg.Do, Query: c.cfg.Query,
 		Mailboxes: watched{c}, MessageAccount: service.MessageAccount(c.cfg.Domain), Moved: c.watcherMoved,
+		Credential: c.credentialOf,
 		Send: func(l *transaction.Layer, m *sipmsg.Message, done func(int)) {
 			if to, err := c.next(m); err == nil {
 				l.Send(m, to, done)

@@ -21,14 +21,14 @@ func (c *CSCF) Contacts(impi string) ([]byte, error) {
 	c.users.mu.RLock()
 	defer c.users.mu.RUnlock()
 	u := c.users.at(impi)
-	if u == nil || len(u.Contacts) == 0 {
+	if u == nil || len(u.Contacts) == 0 || u.revokedIn(c.core.State()) {
 		return nil, nil
 	}
 	if c.notifier.Watched() { // see movedAway
 		c.core.After(max(stateLag, moveWithin-time.Since(u.lastRegistered())), func() { c.notifier.Changed(impi) })
 	}
 	u.Uses = digest.Uses{}
-	return u.pack().Bytes(), nil
+	return c.readableByAll(u, u.pack()), nil
 }
 
 // inherit gives the contacts that another S-CSCF has of a user who moves here, as
@@ -55,7 +55,7 @@ func (c *CSCF) inherit(r *transaction.Request, p hss.Profile, then func(inherite
 			switch {
 			case err != nil:
 				c.log.Warn("take over the other phones of a user", "user", p.IMPI, "from", from, "err", err)
-			case len(b) > 0 && had.Profile.Since == p.Since:
+			case len(b) > 0 && had.Profile.Since == p.Since && !had.revokedIn(c.core.State()):
 				then(had.Contacts)
 				return
 			}

@@ -30,7 +30,7 @@ func (c *CSCF) refreshWithoutHSS(r *transaction.Request, impu string, list []wis
 	}
 	c.counters.Inc("register_without_hss")
 	c.limitForSIM(list) // the scheme of the last authentication is not stored
-	c.bind(r, s.profile, impu, set, list, false, nil, allowed)
+	c.bind(r, s.profile, state.Credential{}, impu, set, list, false, nil, allowed)
 	return true
 }
 
@@ -55,9 +55,9 @@ func (c *CSCF) refreshProtected(r *transaction.Request, impu string, list []wish
 	}
 	c.limitForSIM(list)
 	if st.External(impi) && len(s.profile.Associated(set)) > 0 { // also while the HSS is down
-		c.bind(r, s.profile, impu, set, list, all, nil, nil)
+		c.bind(r, s.profile, state.Credential{}, impu, set, list, all, nil, nil)
 	} else {
-		c.assign(r, impi, impu, list, all)
+		c.assign(r, impi, st.Credential(impi, ""), impu, list, all)
 	}
 	return true
 }

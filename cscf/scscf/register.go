@@ -39,8 +39,9 @@ func (c *CSCF) register(r *transaction.Request) {
 	if c.refreshProtected(r, impu, list, all) {
 		return
 	}
+	st := c.core.State() // not newer than the one that authenticates
 	c.authenticate(r, impu, list, func(a hss.MultimediaAuthAnswer, sim bool) {
-		impi := a.IMPI
+		impi, proved := a.IMPI, st.Credential(a.IMPI, "")
 		if sim {
 			c.limitForSIM(list)
 		}
@@ -48,10 +49,10 @@ func (c *CSCF) register(r *transaction.Request) {
 			list[i].SIM, list[i].Password = sim, len(a.HA1)+len(a.ShortHA1) > 0
 		}
 		if c.elsewhere(impi) {
-			r.Layer().Env().After(stateLag, func() { c.assign(r, impi, impu, list, all) })
+			r.Layer().Env().After(stateLag, func() { c.assign(r, impi, proved, impu, list, all) })
 			return
 		}
-		c.assign(r, impi, impu, list, all)
+		c.assign(r, impi, proved, impu, list, all)
 	})
 }
 
@@ -67,7 +68,7 @@ func (c *CSCF) elsewhere(impi string) bool {
 
 // assign fetches the profile of an authenticated user (TS 24.229 §5.4.1.2.2F)
 // and registers.
-func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, all bool) {
+func (c *CSCF) assign(r *transaction.Request, impi string, proved state.Credential, impu string, list []wish, all bool) {
 	reject := func(no *refusal) {
 		c.users.note(impi) // what proved who it is shall not prove it again
 		c.reject(r, impi, no)
@@ -98,14 +99,14 @@ func (c *CSCF) assign(r *transaction.Request, impi, impu string, list []wish, al
 				c.log.Warn("fetch a profile", "user", impi, "err", err)
 				reject(hssFailed(err))
 			default:
-				c.inherit(r, a.Profile, func(inherited []contact) { c.bind(r, a.Profile, impu, id.Set, list, all, inherited, nil) })
+				c.inherit(r, a.Profile, func(inherited []contact) { c.bind(r, a.Profile, proved, impu, id.Set, list, all, inherited, nil) })
 			}
 		})
 }
 
 // bind changes the contacts and answers when that is safe. allowed, if not nil, must hold
 // of the contacts at the moment of the change.
-func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int, list []wish, all bool, inherited []contact, allowed func([]contact) bool) {
+func (c *CSCF) bind(r *transaction.Request, p hss.Profile, proved state.Credential, impu string, set int, list []wish, all bool, inherited []contact, allowed func([]contact) bool) {
 	m := r.Message
 	c.limitForNAT(m, list)
 	number, _ := m.CSeq()
@@ -134,7 +135,7 @@ func (c *CSCF) bind(r *transaction.Request, p hss.Profile, impu string, set int,
 	post := r.Layer().Env().Post
 	now := time.Now()
 	var did effect
-	no := c.users.update(p, now, inherited,
+	no := c.users.update(p, proved, from.Path, now, inherited,
 		func(old []contact) ([]contact, *refusal) {
 			if allowed != nil && !allowed(old) {
 				return nil, refuse(504, "", "the HSS is unavailable, and the registration has just changed")

@@ -137,17 +137,25 @@ func (g *registrar) note(impi string) {
 // in the order in which they happened; neither blocks or calls back into the
 // registrar. inherited, if not nil, are the contacts that a user has who moves
 // here from another group. done hears when all of it is durable and the user is
-// assigned; it is not called if change refuses.
-func (g *registrar) update(p hss.Profile, now time.Time, inherited []contact, change func(old []contact) ([]contact, *refusal), done func(error)) *refusal {
+// assigned; it is not called if change refuses. proved is the credential that has
+// authenticated the REGISTER, and path its Path.
+func (g *registrar) update(p hss.Profile, proved state.Credential, path []string, now time.Time, inherited []contact, change func(old []contact) ([]contact, *refusal), done func(error)) *refusal {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	u := g.user(p.IMPI)
 	old := u.Contacts
+	present := g.c.core.State().Credential(p.IMPI, "")
+	if proved.RevokedBy(present) {
+		return refuse(403, "", "its password or SIM was revoked during the registration")
+	}
 	// Two phones may register at once: who moves here is not to move twice.
 	moves := inherited != nil && now.Sub(g.moved[p.IMPI]) > moveWithin
 	switch {
 	case moves: // what is here is older
 		old = inherited
+	case u.Credential.RevokedBy(present):
+		g.c.unbindOthers(p.IMPI, old, path)
+		old = nil
 	case u.Profile.Since != p.Since: // they are of a subscription that is gone
 		old = nil
 	}
@@ -156,7 +164,7 @@ func (g *registrar) update(p hss.Profile, now time.Time, inherited []contact, ch
 		g.persist(p.IMPI, nil) // the nonce was used all the same
 		return no
 	}
-	u.Profile, u.Contacts = p, next
+	u.Profile, u.Contacts, u.Credential = p, next, present
 	g.put(u)
 	if moves {
 		g.came(p.IMPI, now)
@@ -408,7 +416,7 @@ func (g *registrar) persist(impi string, durable func(error)) {
 		g.c.store.Delete(g.c.cfg.Group, userPrefix+impi, durable)
 		return
 	}
-	g.c.store.Share(g.c.cfg.Group, userPrefix+impi, g.users[impi].piece.Bytes(), g.recordExpiry(u), durable)
+	g.c.store.Share(g.c.cfg.Group, userPrefix+impi, g.c.readableByAll(u, g.users[impi].piece), g.recordExpiry(u), durable)
 }
 
 func (g *registrar) recordExpiry(u *user) time.Time {
@@ -420,12 +428,20 @@ func (g *registrar) recordExpiry(u *user) time.Time {
 }
 
 // load takes a user from the store. It decodes into scratch, so that a start leaves no garbage.
+// A record without a credential, as of an earlier release, gets the user's present one.
 func (g *registrar) load(r ha.Record, now time.Time, scratch *user) error {
 	u, err := decodeUser(scratch, r)
 	if err != nil {
 		return err
 	}
-	piece := packed.Of(r.Value)
+	piece, st, adopts := packed.Of(r.Value), g.c.core.State(), false
+	if u.Credential.IsZero() && len(u.Contacts) > 0 {
+		u.Credential = st.Credential(u.IMPI, "")
+		adopts = !u.Credential.IsZero()
+	}
+	if adopts {
+		piece = ""
+	}
 	if step := role.StepSince(r, g.recordExpiry(u)); step != 0 {
 		u.shift(step)
 		piece = ""
@@ -447,6 +463,8 @@ func (g *registrar) load(r ha.Record, now time.Time, scratch *user) error {
 	// What ended while nobody served the group is ended by the timer, at once.
 	if g.place(u, piece, 0); g.end(u).IsZero() {
 		g.forget(u.IMPI)
+		g.persist(u.IMPI, nil)
+	} else if adopts && storesCredentials(st) {
 		g.persist(u.IMPI, nil)
 	}
 	return nil
@@ -496,7 +514,7 @@ func (g *registrar) find(ids []string, now time.Time) (served, bool) {
 			u = g.at(g.c.subscriberOf(aor))
 		}
 		g.mu.RUnlock()
-		if u == nil {
+		if u == nil || u.revokedIn(g.c.core.State()) {
 			continue
 		}
 		s, all, impi := served{profile: u.Profile}, u.Contacts, u.IMPI

@@ -143,8 +143,15 @@ func (l *dialogs) resumeRelease(k hash, e *dialogSet, look bool, now time.Time) 
 		return false
 	case e.Cause != "" && (!e.Halves.empty() || slices.ContainsFunc(e.Dialogs, func(d dialog) bool { return d.ByeDue })):
 		l.release(k, e, e.Cause, now, nil)
-	case look && !e.Halves.empty() && !e.Emergency && slices.ContainsFunc(e.users(), func(impi string) bool { return l.removed(e, impi) }) && e.releasable(k):
-		l.release(k, e, release.SubscriberRemoved, now, nil)
+	case look && l.revokedSubscription(e):
+		l.clear(e)
+		l.settle(k, e, now, keeping{})
+	case look:
+		cause := l.revocation(e)
+		if cause == "" || !e.releasable(k) {
+			return false
+		}
+		l.release(k, e, cause, now, nil)
 	default:
 		return false
 	}

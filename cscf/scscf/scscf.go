@@ -14,6 +14,8 @@
 //     committed.
 //   - A request is served for a user who is registered here and whose identity
 //     is not barred, judged by the profile of that moment.
+//   - A registration, a call and a subscription end when the credential under which
+//     they began is revoked. An emergency call and its callback go on.
 //   - A request inside a dialog, or an ACK, passes only if the dialog was formed
 //     through here and its From is the dialog's.
 //   - A response that makes a dialog, and the answer to a BYE, pass when what they
@@ -162,6 +164,7 @@ type CSCF struct {
 	refusals role.Refusals
 	dialog   string // token of our Record-Route
 
+	cursor     stateCursor
 	began      time.Time
 	peers      peering.Resolver
 	odis       openODIs
@@ -186,6 +189,7 @@ var _ transaction.User = (*CSCF)(nil)
 func New(cfg Config, core role.Host, store ha.Store) *CSCF {
 	c := &CSCF{cfg: cfg.withDefaults(), core: core, store: store, began: time.Now(), marks: make(map[string]bool)}
 	c.peers.DNS = cfg.DNS
+	c.cursor.seen = core.State()
 	c.thirdParty = thirdPartyQueue{c: c, latest: make(map[string]*pendingRegister)}
 	if c.cfg.Digest == nil {
 		c.cfg.Digest = digest.NewServer(digest.Config{Secret: core.State().Secret(), Server: cfg.Group, WithoutQOP: cfg.WithoutQOP})
@@ -230,11 +234,17 @@ func (c *CSCF) Stop() {
 // serve the group and before the first request.
 func (c *CSCF) Load() {
 	now, scratch := time.Now(), new(user)
+	var revoked []string
 	c.store.Range(c.cfg.Group, func(r ha.Record) bool {
 		var err error
 		switch {
 		case strings.HasPrefix(r.Key, userPrefix):
-			err = c.users.load(r, now, scratch)
+			if err = c.users.load(r, now, scratch); err != nil {
+				break
+			}
+			if gone, _ := splitRevoked(c.core.State(), scratch); len(gone) > 0 {
+				revoked = append(revoked, scratch.IMPI)
+			}
 		case strings.HasPrefix(r.Key, dialogPrefix):
 			err = c.dialogs.load(r, now)
 		case strings.HasPrefix(r.Key, charging.Prefix):
@@ -255,6 +265,7 @@ func (c *CSCF) Load() {
 	c.notifier.Start()
 	c.sms.Start()
 	c.assigned.Reconcile(c.cfg.Doubted, c.users.needs, c.users.lose)
+	c.endLoadedAccess(revoked)
 }
 
 // Figures are the S-CSCF's part of its worker's load.

@@ -25,9 +25,6 @@ func newSMSCentre(c *CSCF) *sms.Centre {
 	})
 }
 
-// StateChanged implements role.StateWatcher.
-func (c *CSCF) StateChanged() { c.sms.StateChanged() }
-
 // smsPhones are the phones of all implicit registration sets of a subscriber.
 func (c *CSCF) smsPhones(impi string) (phones []sms.Phone) {
 	st := c.core.State()

@@ -20,6 +20,8 @@ type user struct {
 	// Uses outlives the contacts, or a REGISTER could be replayed after a
 	// de-registration.
 	Uses digest.Uses
+	// Credential is that of the contacts. It is zero for a user of an outside HSS.
+	Credential state.Credential
 }
 
 // userVersion is the version of stored users.
@@ -51,6 +53,9 @@ func (u *user) pack() packed.Piece {
 		w.Number(uint64(s.Made))
 	}
 	w.Number(uint64(u.Uses.Floor))
+	if !u.Credential.IsZero() {
+		w.Text(string(u.Credential[:]))
+	}
 	return w.Piece()
 }
 
@@ -102,6 +107,10 @@ func unpackInto(u *user, p packed.Piece) (*user, error) {
 		u.Uses.Seen[i] = digest.Use{Nonce: r.Text(), Count: uint32(r.Number()), Made: int64(r.Number())}
 	}
 	u.Uses.Floor = int64(r.Number())
+	u.Credential = state.Credential{}
+	if r.More() {
+		copy(u.Credential[:], r.Text())
+	}
 	if err := r.Err(); err != nil {
 		return nil, fmt.Errorf("decode user: %w", err)
 	}

@@ -20,6 +20,8 @@ var storedUsers = []user{
 			Expires: time.UnixMicro(1 << 50), Outbound: true, Since: time.UnixMicro(1 << 49),
 		}},
 		Uses: digest.Uses{Seen: []digest.Use{{Nonce: "n", Count: 3, Made: 1 << 40}}, Floor: 5},
+
+		Credential: state.Credential{4: 1, 19: 2},
 	},
 	{IMPI: "bob", Profile: hss.Profile{Identities: []state.Identity{}}, Contacts: []contact{}, Uses: digest.Uses{Seen: []digest.Use{{Nonce: "n"}}}},
 }

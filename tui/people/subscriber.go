@@ -156,7 +156,7 @@ func algorithms(choice string) (a provisioning.Algorithms) {
 
 // storeCredentials sends the identities and secrets of a stored user, if the form changes any. Only
 // hashes of the password leave here.
-func storeCredentials(ctx context.Context, c *api.Client, v form.Values, old record, domain string) (notes []string, _ error) {
+func storeCredentials(ctx context.Context, c *api.Client, v form.Values, old record, domain string) ([]string, error) {
 	s, _ := read(v, old.Subscriber, domain)
 	if old.External || !s.HasPassword() && s.AKA == nil && s.Realm == old.Realm && v[identities] == provisioning.Notation(old.Identities) {
 		return nil, nil
@@ -171,10 +171,8 @@ func storeCredentials(ctx context.Context, c *api.Client, v form.Values, old rec
 		return nil, form.Fault{Field: identities, Text: e.Message}
 	case err != nil:
 		return nil, err
-	case s.HasPassword():
-		notes = provisioning.EndRegistrations(ctx, c, api.Subscriber{IMPI: s.IMPI, Identities: s.Identities})
 	}
-	return slices.Concat(result.Warnings, notes, remarks(ctx, c, s, domain)), nil
+	return slices.Concat(result.Warnings, remarks(ctx, c, s, domain)), nil
 }
 
 // remarks says what may not have been meant about a subscriber that is stored.

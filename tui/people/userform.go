@@ -212,7 +212,7 @@ func edit(r record, domain string) form.Spec {
 			notes, err := storeCredentials(ctx, c, v, r, domain)
 			if changed && err == nil {
 				var more []string
-				more, err = provisioning.SetUser(ctx, c, u, r.Subscriber)
+				more, err = provisioning.SetUser(ctx, c, u)
 				notes = append(notes, more...)
 			}
 			return strings.Join(append([]string{r.IMPI + " is stored"}, notes...), "; "), err

@@ -42,7 +42,7 @@ func (s *chainStage) operate(a chain.Action) error {
 
 func (s *chainStage) rename(user, name string) error {
 	u := api.SubscriberUpdate{IMPI: impiOf(user), Name: name}
-	_, err := provisioning.SetUser(s.t.Context(), s.admin, u, api.Subscriber{})
+	_, err := provisioning.SetUser(s.t.Context(), s.admin, u)
 	return err
 }
 

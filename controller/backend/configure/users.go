@@ -3,7 +3,6 @@ package configure
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"reflect"
 	"slices"
@@ -286,32 +285,16 @@ func (t *trial) stageUsers(all []api.NewSubscriber) {
 	}
 }
 
-// storeUsers also ends the registrations that a replaced password has made, which a repeat would not know of.
 func (t *trial) storeUsers(ctx context.Context, updates []api.SubscriberUpdate) error {
 	for part := range slices.Chunk(updates, batch) {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
-		ctx := context.WithoutCancel(ctx)
-		_, err := t.sys.MergeSubscribers(ctx, part, false, func(api.MergeProgress) {})
-		for _, u := range part {
-			if err == nil && slices.Contains(t.unseen["user "+t.userName(u.IMPI)], replaced("password")) {
-				_, err = t.sys.Deregister(ctx, t.plan.DefaultIdentity(u.IMPI), t.sys.Cluster != nil)
-				err = unlessNotFound(err)
-			}
-		}
-		if err != nil {
+		if _, err := t.sys.MergeSubscribers(context.WithoutCancel(ctx), part, false, func(api.MergeProgress) {}); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func unlessNotFound(err error) error {
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.NotFound {
-		return nil
-	}
-	return err
 }
 
 func (t *trial) trySite(name string, u *api.ConfigUser) error {

@@ -187,7 +187,7 @@ var (
 		Do:    "send help to the caller; if the call failed, call the emergency services by another line, and check 'bellwether trunk list'"})
 	InternationalBurst = define(Definition{Code: "international_burst", Severity: Critical,
 		Means: "the international calls of the last 10 minutes have reached the setting dial.international_burst, so a password may be stolen; no call is stopped",
-		Do:    "check 'bellwether cdr list'; stop a user with 'bellwether caller set USER --class internal', 'bellwether call hangup --user USER', a new password and then 'bellwether user deregister USER', or raise the setting"})
+		Do:    "check 'bellwether cdr list'; stop a user with 'bellwether user set USER --new-password', or with 'bellwether caller set USER --class internal' and 'bellwether call hangup --user USER'; or raise the setting"})
 	Unpaired = define(Definition{Code: "unpaired", About: "worker", Severity: Critical, After: 30 * time.Second,
 		Means: "a worker's group has no standby, although another node has a worker of this kind",
 		Do:    "check with 'bellwether worker list' that the other workers of this kind are up and in service"})

@@ -121,6 +121,9 @@ func (r *Reader) Err() error {
 	return nil
 }
 
+// More reports whether anything is left to read.
+func (r *Reader) More() bool { return r.left != "" }
+
 func (r *Reader) fail() { r.left, r.bad = "", true }
 
 func (r *Reader) take(n uint64) string {

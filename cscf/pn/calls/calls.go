@@ -64,6 +64,7 @@ type Calls struct {
 	halves halves
 	claims map[string]claim   // by room
 	owed   map[string]owedBye // by dialog
+	users  map[string]holder  // those whom this PN keeps; see watchCredentials
 }
 
 // Load reads what the journal has of calls and lamps, and has the other PNs' queries about them
@@ -71,10 +72,12 @@ type Calls struct {
 func Load(ctx context.Context, wg *sync.WaitGroup, cfg Config) *Calls {
 	cs := &Calls{
 		Records: cfg.Records, cfg: cfg, self: cfg.Self, ctx: ctx, wg: wg, peers: cfg.Peers, dir: cfg.Directory, sealer: cfg.Sealer, alg: cfg.ALG, sipMu: cfg.Lock,
-		claims: map[string]claim{}, owed: map[string]owedBye{},
+		claims: map[string]claim{}, owed: map[string]owedBye{}, users: map[string]holder{},
 	}
 	cs.loadLamps()
 	cs.loadHalves()
+	cs.dir.WatchRevocations(cs.Lamps.Update)
+	cs.dir.WatchRevocations(cs.endTrunkCalls)
 	peers.HandleAll(cs.peers, callsService, cs.answerCalls)
 	peers.HandleAll(cs.peers, endingService, cs.answerEnding)
 	peers.HandleAll(cs.peers, hangUpService, cs.answerHangUp)
@@ -88,6 +91,6 @@ func Load(ctx context.Context, wg *sync.WaitGroup, cfg Config) *Calls {
 func (cs *Calls) Start() {
 	cs.startLamps()
 	cs.Records.start()
-	cs.endCallsOfRemoved()
+	cs.watchCredentials()
 	cs.wg.Go(cs.sweepHalves)
 }

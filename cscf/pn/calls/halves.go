@@ -10,6 +10,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/alg"
 	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/pn/peers"
@@ -87,6 +88,9 @@ type Half struct {
 	Answered   time.Time   `cbor:"31,keyasint,omitzero"`
 	Callee     string      `cbor:"32,keyasint,omitzero"` // of a caller's half, as in its record
 	AnsweredBy string      `cbor:"33,keyasint,omitzero"` // likewise
+
+	Credential state.Credential `cbor:"34,keyasint,omitzero"` // of User, when the call began
+	Callback   bool             `cbor:"35,keyasint,omitzero"` // it returns an emergency call
 
 	key    halfKey              // once it is confirmed
 	Invite *transaction.Request // until then
@@ -358,6 +362,7 @@ func (cs *Calls) OwnHalf(callID, localTag, remoteTag string) *Half {
 // Add begins a half of the call of an INVITE.
 func (cs *Calls) Add(in *Invite, h *Half) {
 	h.ID, h.CallID, h.State, h.Invite = cdr.NewID(), cdr.Clip(in.Request.Message.CallID()), trying, in.Request
+	h.Credential = cs.users[h.User].credential
 	in.Halves[h.Side], cs.halves.pending[in.Request.Message] = h, in
 	if h.Side == CallerSide {
 		cs.halves.started++

@@ -105,25 +105,3 @@ func (cs *Calls) release(h *Half, cause string) {
 		cs.cfg.Send(bye, func(int) {})
 	}
 }
-
-// endCallsOfRemoved ends the calls that a subscriber has here when its copy loses the password, or
-// gets another holder. Emergency calls go on.
-func (cs *Calls) endCallsOfRemoved() {
-	holders := map[string]uint64{}
-	check := func(key string) {
-		a := cs.dir.KnownAccount(key)
-		since, held := holders[key]
-		if holders[key] = a.Since; a.Password == nil {
-			delete(holders, key)
-		}
-		if held && (a.Password == nil || a.Since != since) {
-			order := release.Order{IMPI: key, Cause: release.SubscriberRemoved}
-			_, _ = cs.answerHangUp(hangUp{Order: order, Side: CallerSide}) // only the IBCF can fail
-			_, _ = cs.answerHangUp(hangUp{Order: order, Side: CalleeSide})
-		}
-	}
-	for _, key := range cs.peers.Ring.Kept() {
-		check(key)
-	}
-	cs.dir.WatchShared(check)
-}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/encoding/cbordec"
 	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/service/registration"
@@ -55,6 +56,8 @@ type storedContact struct {
 	Path     string        `cbor:"6,keyasint"`
 	Outbound bool          `cbor:"7,keyasint,omitzero"`
 	Lifetime time.Duration `cbor:"8,keyasint"` // as granted
+
+	Credential state.Credential `cbor:"9,keyasint,omitzero"` // with which it was registered
 }
 
 func DecodeContact(b []byte) (c storedContact, ok bool) {
@@ -77,6 +80,8 @@ func DecodeContact(b []byte) (c storedContact, ok bool) {
 			c.Outbound = r.Bool()
 		case 8:
 			c.Lifetime = time.Duration(r.Int())
+		case 9:
+			copy(c.Credential[:], r.Binary())
 		default:
 			r.Skip()
 		}
@@ -110,10 +115,13 @@ func ReadAccount(aor string, records []kv.Record) Account {
 		case name == displayNameName:
 			a.name = string(r.Value)
 		}
+	}
+	for _, r := range records {
 		if !strings.HasPrefix(r.Name, ContactPrefix) {
 			continue
 		}
-		if c, ok := DecodeContact(r.Value); ok {
+		// The password may have been replaced on the other side of a partition.
+		if c, ok := DecodeContact(r.Value); ok && !c.Credential.RevokedBy(a.Credential()) {
 			a.Contacts = append(a.Contacts, registration.Contact{
 				URI: c.URI, Params: c.Params, Q: c.Q, CallID: c.CallID, CSeq: c.CSeq, Path: []string{c.Path}, Outbound: c.Outbound,
 				Expires: now.Add(r.TTL), Since: now.Add(r.TTL - c.Lifetime),
@@ -169,7 +177,7 @@ func (a Account) Changes(next []registration.Contact, callID string, cseq uint32
 	var kept []string
 	for _, c := range next {
 		if kept = append(kept, contactName(c)); c.CallID == callID && c.CSeq == cseq {
-			value, _ := cbor.Marshal(storedContact{c.URI, c.Params, c.Q, c.CallID, c.CSeq, c.Path[0], c.Outbound, c.Expires.Sub(c.Since)})
+			value, _ := cbor.Marshal(storedContact{c.URI, c.Params, c.Q, c.CallID, c.CSeq, c.Path[0], c.Outbound, c.Expires.Sub(c.Since), a.Credential()})
 			records = append(records, chord.Record{Name: contactName(c), Value: value, TTL: max(c.Expires.Sub(now), 1)})
 		}
 	}

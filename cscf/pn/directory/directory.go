@@ -55,6 +55,7 @@ type Directory struct {
 	plan      plan
 	unlisted  unlisted
 	copies    copies
+	revoked   []func(aor string) // see WatchRevocations
 	conflicts atomic.Pointer[conflictList]
 	editing   sync.Mutex // held from the reading of a record's edits to the writing of the next
 }

@@ -114,8 +114,14 @@ func ringRecords(records []kv.Record) []chord.Record {
 
 // put changes records of a key that this PN owns, or serves alone. shown is that of writeStored.
 func (dir *Directory) put(ctx context.Context, key string, records []kv.Record, shown listing) error {
-	records = dir.withServices(key, records)
-	return dir.commit(ctx, key, records, dir.ofPresentHolder(key, ringRecords(records)), shown)
+	records, revokes := dir.revocation(key, dir.withServices(key, records))
+	err := dir.commit(ctx, key, records, dir.ofPresentHolder(key, ringRecords(records)), shown)
+	if revokes && err == nil {
+		for _, fn := range dir.revoked {
+			fn(key)
+		}
+	}
+	return err
 }
 
 // commit waits until the changes that store some records are written, and tells those who follow the records.

@@ -50,7 +50,7 @@ func (n *Notifier) current(s *subscription, now time.Time) (r report, ok bool) {
 	return r, false
 }
 
-// Update says that a subscriber's mailbox, or another local topic, may have changed.
+// Update says that a subscriber's mailbox, another local topic, or the credential may have changed.
 func (n *Notifier) Update(impi string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -105,12 +105,19 @@ func (n *Notifier) updateNext() (sent, ok bool) {
 	impi := n.queue[0]
 	n.queue = n.queue[1:]
 	delete(n.queued, impi)
+	if n.cfg.Shared != nil { // the records end with a removed subscriber, and reload forgets the subscriptions
+		for _, s := range n.owned[impi] {
+			n.endIfRevoked(s)
+		}
+	}
 	n.reload(impi)
 	for _, s := range n.owned[impi] {
-		if before := s.Version; n.local(s.Topic) {
+		before := s.Version
+		n.endIfRevoked(s)
+		if n.local(s.Topic) {
 			n.notify(s)
-			sent = sent || s.Version != before
 		}
+		sent = sent || s.Version != before
 	}
 	return n.updateLamps(impi) || sent, true
 }

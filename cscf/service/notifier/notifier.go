@@ -56,6 +56,9 @@ type Config struct {
 	Shared         Shared        // if not nil, in place of Store
 	// Moved, if not nil, reports whether a subscription belongs at another host by now.
 	Moved func(Offer) bool
+	// Credential, if not nil, returns the present one of a watcher; false if the host cannot tell.
+	// Update ends the subscriptions that began under a revoked one.
+	Credential func(Watcher) (state.Credential, bool)
 	// Groups, if not nil, lists the groups to poll, in place of the S-CSCF groups of State.
 	Groups       func() []state.GroupID
 	QueryTimeout time.Duration // 0: a second

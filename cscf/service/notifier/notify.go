@@ -44,7 +44,7 @@ func (n *Notifier) notify(s *subscription) {
 	if !s.Owed && now.Before(s.Expires) && fingerprint == s.Fingerprint {
 		return
 	}
-	body, reason := s.content(r, n.mayWatch(s), now)
+	body, reason := s.content(r, n.denial(s), now)
 	if body == nil && !s.deactivated && s.Topic.Event == SummaryEvent && n.cfg.Mailboxes.Mailbox(s.Topic.Identity) == (Mailbox{}) {
 		body = r.summary // the lamp of a removed subscriber goes out
 	}
@@ -71,16 +71,19 @@ func (n *Notifier) sendWhenStored(m *sipmsg.Message, done func(status int)) func
 	}
 }
 
-// content returns the body of the next NOTIFY, and its reason if that is the last one.
-func (s *subscription) content(r report, allowed bool, now time.Time) (body []byte, reason string) {
+// content returns the body of the next NOTIFY, and its reason if that is the last one. denial is
+// that of Notifier.denial.
+func (s *subscription) content(r report, denial document.ContactEvent, now time.Time) (body []byte, reason string) {
+	allowed := denial == ""
 	if s.deactivated || !allowed && s.Topic.Event == SummaryEvent { // a phone that registers again needs its lamp
 		return nil, "deactivated"
 	}
-	if !allowed {
-		if s.Topic.Event == RegEvent {
-			body, _ = s.render(report{Deregistration: deregistration{document.Rejected, now}}, now)
-		}
-		return body, "rejected"
+	if !allowed && s.Topic.Event == RegEvent {
+		body, _ = s.render(report{Deregistration: deregistration{denial, now}}, now)
+		return body, string(denial)
+	}
+	if !allowed { // or each busy lamp would try the revoked password at once
+		return nil, "rejected"
 	}
 	body, reason = s.render(r, now)
 	switch {

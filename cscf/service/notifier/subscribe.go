@@ -90,6 +90,9 @@ func (n *Notifier) admit(r *transaction.Request, s *subscription, lifetime time.
 	if n.drained(s.offer()) || !n.makeRoom(s) {
 		return 500
 	}
+	if n.cfg.Credential != nil {
+		s.Credential, _ = n.cfg.Credential(s.Watcher)
+	}
 	n.add(s)
 	n.startTicking()
 	if n.cfg.Moved != nil && n.cfg.Moved(s.offer()) { // or our copy of the cluster state lags
@@ -132,7 +135,7 @@ func (n *Notifier) renew(r *transaction.Request, lifetime time.Duration, isSende
 	switch {
 	case s == nil || s.terminated || !strings.EqualFold(s.LocalTag, m.ToTag()):
 		return 481
-	case !isSender(s.Watcher), lifetime > 0 && !n.mayWatch(s):
+	case !isSender(s.Watcher), lifetime > 0 && n.denial(s) != "":
 		return 403
 	case cseq < s.RemoteCSeq: // RFC 3261 §12.2.2
 		return 500

@@ -50,6 +50,8 @@ type subscription struct {
 	Fingerprint string `cbor:"17,keyasint,omitempty"` // of the state that the watcher has; "" during a NOTIFY
 	Shown       view   `cbor:"18,keyasint"`
 
+	Credential state.Credential `cbor:"19,keyasint,omitzero"` // of the watcher, when it subscribed
+
 	key         string
 	stored      []byte // the record
 	deactivated bool   // the next NOTIFY is the last
@@ -124,10 +126,6 @@ func (n *Notifier) forget(s *subscription) {
 func (n *Notifier) persist(s *subscription, durable func(error)) {
 	s.stored = encode(s)
 	n.put(s.Watcher.IMPI, ha.Record{Key: s.key, Value: s.stored, Expires: s.Expires.Add(recordGrace)}, durable)
-}
-
-func (n *Notifier) mayWatch(s *subscription) bool {
-	return n.cfg.Users == nil || n.cfg.Users.MayWatch(s.Watcher, s.Topic)
 }
 
 // serves reports whether a subscription is still this Notifier's.

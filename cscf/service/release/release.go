@@ -19,6 +19,7 @@ import (
 const (
 	Operator          = `Q.850;cause=31;text="ended by an operator"`
 	SubscriberRemoved = `Q.850;cause=31;text="subscriber removed"`
+	AccessRevoked     = `Q.850;cause=31;text="access revoked"`
 	TrunkRemoved      = `Q.850;cause=31;text="trunk removed"`
 	PNLeft            = `Q.850;cause=31;text="PN left"`
 	DurationLimit     = `Q.850;cause=102;text="duration limit reached"`
@@ -38,7 +39,7 @@ const (
 
 // IsCause reports whether a Reason is one of the causes.
 func IsCause(reason string) bool {
-	return slices.Contains([]string{Operator, SubscriberRemoved, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, NoMediaPort, Deregistered, NoAMR, ProxyFailed, Transferred}, reason)
+	return slices.Contains([]string{Operator, SubscriberRemoved, AccessRevoked, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, NoMediaPort, Deregistered, NoAMR, ProxyFailed, Transferred}, reason)
 }
 
 // Listed is a Call-ID as the list of calls shows it. Queries and results have this form.

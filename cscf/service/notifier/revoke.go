@@ -1,0 +1,47 @@
+package notifier
+
+import (
+	"time"
+
+	"bellwether/cscf/service/notifier/document"
+)
+
+// The methods of this file are called with Notifier.mu held.
+
+// revocation returns why the credential of a subscription is revoked, or "": Deactivated if the
+// watcher has another one, and else Rejected. A subscription without one gets the present one.
+func (n *Notifier) revocation(s *subscription) document.ContactEvent {
+	if n.cfg.Credential == nil {
+		return ""
+	}
+	present, known := n.cfg.Credential(s.Watcher)
+	switch {
+	case !known:
+	case s.Credential.IsZero():
+		s.Credential = present
+	case present.IsZero():
+		return document.Rejected
+	case s.Credential.RevokedBy(present):
+		return document.Deactivated
+	}
+	return ""
+}
+
+// denial returns why the watcher of a subscription may not watch any more, or "".
+func (n *Notifier) denial(s *subscription) document.ContactEvent {
+	if event := n.revocation(s); event != "" {
+		return event
+	}
+	if n.cfg.Users != nil && !n.cfg.Users.MayWatch(s.Watcher, s.Topic) {
+		return document.Rejected
+	}
+	return ""
+}
+
+// endIfRevoked has the last NOTIFY sent for a subscription whose credential is revoked.
+func (n *Notifier) endIfRevoked(s *subscription) {
+	if !s.terminated && n.revocation(s) != "" {
+		s.Owed, s.retryAt = true, time.Time{}
+		n.notify(s)
+	}
+}
