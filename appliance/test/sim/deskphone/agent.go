@@ -100,7 +100,7 @@ func New(cfg Config) (*Agent, error) {
 	}
 	var err error
 	a.udp, err = a.listen(sipPort, a.receive)
-	if err == nil && !a.isProvider() {
+	if err == nil && !a.isProvider() && !a.habits.Has("unregistered") {
 		a.Register()
 	}
 	return a, err

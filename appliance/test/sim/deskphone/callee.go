@@ -44,6 +44,9 @@ func (a *Agent) serveCancel(s *server) {
 	}
 }
 
+// EmergencyNumber is answered by the first party of the provider.
+const EmergencyNumber = "112"
+
 // callee returns the party that an INVITE is for, or the status of its refusal.
 func (a *Agent) callee(m *sipmsg.Message) (*Party, int) {
 	if !a.isProvider() {
@@ -52,6 +55,9 @@ func (a *Agent) callee(m *sipmsg.Message) (*Party, int) {
 	shown := userPart(cmp.Or(header(m, "P-Asserted-Identity"), header(m, "From")))
 	if a.habits.Has("screens") && !strings.HasPrefix(shown, strings.TrimSuffix(chain.Public("21"), "21")) {
 		return nil, 403
+	}
+	if userPart(m.RequestURI()) == EmergencyNumber {
+		return a.parties[0], 0
 	}
 	return first(a.parties, func(p *Party) bool { return chain.Public(p.name) == userPart(m.RequestURI()) }), 404
 }

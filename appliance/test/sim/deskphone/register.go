@@ -144,6 +144,7 @@ type lamp struct {
 	user    string
 	version int
 	state   string // the last document
+	ended   bool   // by the notifier
 }
 
 // Watch subscribes to the dialogs of a user.
@@ -160,9 +161,32 @@ func (a *Agent) Watch(user string) {
 	})
 }
 
+// WatchSelf subscribes to an event of the phone's own user.
+func (a *Agent) WatchSelf(event string) {
+	a.locked(func() {
+		user := chain.UserOf(a.cfg.Name)
+		d := a.newDialog(user, a.uri(user))
+		a.lamps[d.callID] = &lamp{user: user}
+		a.send(&d, a.nextRequest(&d, "SUBSCRIBE", "Event", event, "Expires", "3600"), func(_, _ *sipmsg.Message) {})
+	})
+}
+
+// Subscriptions counts those that have had a NOTIFY, and not yet the last one.
+func (a *Agent) Subscriptions() (n int) {
+	a.locked(func() {
+		for _, l := range a.lamps {
+			if l.version > 0 && !l.ended {
+				n++
+			}
+		}
+	})
+	return n
+}
+
 func (l *lamp) notify(m *sipmsg.Message) {
 	if cseq, _ := m.CSeq(); int(cseq) > l.version {
 		l.version, l.state = int(cseq), string(m.Body())
+		l.ended = strings.HasPrefix(header(m, "Subscription-State"), "terminated")
 	}
 }
 
