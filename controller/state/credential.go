@@ -95,11 +95,13 @@ func (k kept) credential(identity string) (c Credential) {
 // RevokedSince returns the subscribers who have lost a Credential that they had in an earlier
 // state, for any of their identities. Its cost is linear in the changes between the two states.
 func (s *State) RevokedSince(before *State) (impis []string) {
-	for impi, was := range replacedEntries(before.subscribers, s.subscribers) {
+	diffTrees(before.subscribers, s.subscribers, func(a, b kept) bool { return a == b }, func(impi string) bool {
+		was, existed := valueAt(before.subscribers, impi)
 		revoked := func(id Identity) bool { return was.credential(id.URI).RevokedBy(s.Credential(impi, id.URI)) }
-		if slices.ContainsFunc(was.subscriber(false).Identities, revoked) {
+		if existed && slices.ContainsFunc(was.subscriber(false).Identities, revoked) {
 			impis = append(impis, impi)
 		}
-	}
+		return true
+	})
 	return impis
 }

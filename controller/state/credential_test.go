@@ -2,9 +2,6 @@ package state
 
 import (
 	"bytes"
-	"fmt"
-	"maps"
-	"math/rand/v2"
 	"strings"
 	"testing"
 )
@@ -64,33 +61,5 @@ func TestWhatRevokesACredential(t *testing.T) {
 	empty, _ := New().Apply(5, nil)
 	if got := put(empty, withoutSIM).RevokedSince(first); len(got) != 1 {
 		t.Errorf("a new holder with the same password revokes %v, want the former one", got)
-	}
-}
-
-func TestReplacedEntriesAgreeWithMaps(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	var before tree[int]
-	for _, changes := range []int{1, 30, 100, 9000, 1, 3, 500, 0, 20000, 40, 1} {
-		for _, removals := range []int{0, 5, 10} { // of ten
-			edit := open(before)
-			for range changes {
-				key := fmt.Sprint(random.IntN(6000))
-				if random.IntN(10) < removals {
-					edit.remove(key)
-				} else {
-					edit.put(key, random.IntN(3))
-				}
-			}
-			after := edit.fixed()
-			want := maps.Collect(entriesOf(before))
-			maps.DeleteFunc(want, func(key string, was int) bool {
-				now, ok := valueAt(after, key)
-				return ok && now == was
-			})
-			if got := maps.Collect(replacedEntries(before, after)); !maps.Equal(got, want) {
-				t.Fatalf("from %d to %d entries: %d are replaced, want %d", before.n, after.n, len(got), len(want))
-			}
-			before = after
-		}
 	}
 }
