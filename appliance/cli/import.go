@@ -29,13 +29,20 @@ it, an .xlsx workbook, or the JSON of Open5GS. One line names the columns; other
   realm       default: the domain of the IMPI
   enabled     or disabled, active, status: a disabled account is skipped
   name        or first name and last name
-  mailbox     yes or no; with it: pin, email
-  number      a public number that rings the user; caller_id, class
+  mailbox     yes or no; with it: pin, email, email_only
+  number      a public number that rings the user
+  class       caller_id, emergency_caller_id, networks, max_calls,
+              max_minutes: as in bellwether caller set
   forward     forward_busy, forward_no_answer, forward_unreachable,
-              also_ring, pickup_group: as in bellwether user services
+              also_ring, pickup_group, ring, dnd, call_waiting, withhold:
+              as in bellwether user services
 
 The exports of FreePBX, FusionPBX and 3CX are read as they are. A name, a PIN or a forwarding that does not
-fit is left out with a warning.
+fit is left out with a warning. A restriction that has no setting here costs its user the outside calls, the
+mail or the account, and is named.
+
+An existing user gets the file's secrets, identities and name, and keeps everything from mailbox on, unless
+--overwrite names it. The result says what was kept.
 
 What the file leaves out, as a column or an empty cell, stays as it is stored. If a subscriber is wrong, nothing
 is imported. If the cluster fails meanwhile, a part may be: import the same file again.
@@ -46,21 +53,26 @@ is imported. If the cluster fails meanwhile, a part may be: import the same file
 func (a *app) subscriberImport() *cobra.Command {
 	var keep provisioning.Algorithms
 	var dryRun bool
-	var site string
+	var site, overwrite string
 	c := &cobra.Command{
 		Use:         "import FILE",
 		Short:       "Import subscribers from a file",
 		Annotations: runs(onNode | onPN),
 		Long:        importHelp,
-		Example:     "  bellwether subscriber import office.xlsx --dry-run\n  bellwether subscriber import sims.csv",
+		Example:     "  bellwether subscriber import office.xlsx --dry-run\n  bellwether subscriber import sims.csv\n  bellwether subscriber import office.xlsx --overwrite class,networks",
 		Args:        exactly("a FILE"),
 		RunE: a.askWithin(moveIn, func(ctx context.Context, c *api.Client, args []string) error {
+			settings, err := api.ParseOverwrite(overwrite)
+			if err != nil {
+				return &usageError{err.Error()}
+			}
 			file, err := a.readImport(ctx, c, args[0], keep)
 			if err != nil {
 				return err
 			}
 			for i := range file.Updates {
 				file.Updates[i].Details.Site = site
+				file.Updates[i].Overwrite = settings
 			}
 			res, err := c.MergeSubscribers(ctx, file.Updates, dryRun, importProgress[api.MergeProgress](a))
 			e, _ := errors.AsType[*api.Error](err)
@@ -84,6 +96,8 @@ func (a *app) subscriberImport() *cobra.Command {
 	c.Flags().Var(&keep, "algorithm", whichAlgorithms)
 	c.Flags().StringVar(&site, "site", "", "in a ring, the `SITE` of all these users (for new ones by default this PN's)")
 	offerWords(c, "site")
+	c.Flags().StringVar(&overwrite, "overwrite", "", "the `SETTINGS` of existing users that the file replaces, such as class,forward; or all")
+	offerWords(c, "overwrite", append(api.ImportSettings(), api.OverwriteAll)...)
 	c.Flags().BoolVarP(&dryRun, "dry-run", "n", false, "check the file and show what would change, but store nothing")
 	return c
 }
@@ -154,6 +168,12 @@ func importSummary(res api.MergeResult) string {
 		lines = append(lines, fmt.Sprintf("and %d more", more))
 	}
 	lines = append(lines, res.Summary())
+	if len(res.Kept) > 0 {
+		lines = append(lines, "Existing users keep these settings; to store the file's, name them in --overwrite:")
+	}
+	for _, k := range res.Kept {
+		lines = append(lines, "  "+clean(k.String()))
+	}
 	if res.DryRun {
 		lines = append(lines, "This was a dry run: nothing was stored.")
 	}

@@ -40,6 +40,8 @@ func (h *handler) mergeSubscribers(w http.ResponseWriter, r *http.Request) {
 }
 
 // merge stores the subscribers and then their details. An update with an intent is tried first as a whole.
+// The new users of an import get their secrets last, so one that is cut off leaves no account without
+// its restrictions, and the next import still takes those users for new.
 func (h *handler) merge(ctx context.Context, all []api.SubscriberUpdate, dryRun bool, progress func(api.MergeProgress)) (api.MergeResult, error) {
 	single := len(all) == 1 && all[0].Intent != ""
 	if single && !dryRun {
@@ -49,11 +51,30 @@ func (h *handler) merge(ctx context.Context, all []api.SubscriberUpdate, dryRun 
 			return api.MergeResult{}, err
 		}
 	}
+	for i := range all {
+		details := all[i].Details
+		details.Site = ""
+		all[i].Staged = !single && !details.IsZero()
+		all[i].KeepPassword = !all[i].Overwrites("password")
+	}
 	res, err := h.src.MergeSubscribers(ctx, all, dryRun, progress)
 	if err != nil || !single && !slices.ContainsFunc(all, func(u api.SubscriberUpdate) bool { return !u.Details.IsZero() }) {
 		return res, err
 	}
+	staged := setOf(res.Staged)
+	for i := range all {
+		all[i].Staged = staged[all[i].IMPI]
+		if all[i].Staged {
+			all[i].Overwrite = []string{api.OverwriteAll}
+		}
+	}
 	details, err := h.src.MergeDetails(ctx, all, dryRun)
+	if err == nil && !dryRun {
+		for _, impi := range details.Incomplete {
+			delete(staged, impi)
+		}
+		err = h.storeSecrets(ctx, all, staged)
+	}
 	switch {
 	case err == nil:
 		return withDetails(res, details), nil
@@ -63,13 +84,38 @@ func (h *handler) merge(ctx context.Context, all []api.SubscriberUpdate, dryRun 
 		return res, api.Errorf(api.Code(api.Stopped), "%s is stored, but not all of its details: %v", all[0].IMPI, told(err)).
 			Advise("repeating the command completes it")
 	}
-	return res, api.Errorf(api.Code(api.Stopped), "the subscribers are stored, but the import of their details stopped: %s", told(err).Message).
+	return res, api.Errorf(api.Code(api.Stopped), "the import of the details stopped, and new users who have some cannot register yet: %s", told(err).Message).
 		Advise("import the same file again")
+}
+
+// storeSecrets ends the staging of some users.
+func (h *handler) storeSecrets(ctx context.Context, all []api.SubscriberUpdate, staged map[string]bool) error {
+	if len(staged) == 0 {
+		return nil
+	}
+	secrets := make([]api.SubscriberUpdate, 0, len(staged))
+	for _, u := range all {
+		if staged[u.IMPI] {
+			u.UpdateOptions = api.UpdateOptions{Numbers: u.Numbers}
+			secrets = append(secrets, u)
+		}
+	}
+	_, err := h.src.MergeSubscribers(ctx, secrets, false, func(api.MergeProgress) {})
+	return err
+}
+
+func setOf(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 // withDetails returns both results as one, with one change for each line.
 func withDetails(res, details api.MergeResult) api.MergeResult {
 	res.Details, res.AddedWorkers, res.Warnings = details.Details, details.AddedWorkers, res.Warnings.With(details.Warnings)
+	res.Kept = append(res.Kept, details.Kept...)
 	for _, d := range details.Changes {
 		if i := slices.IndexFunc(res.Changes, func(c api.MergeChange) bool { return c.Line == d.Line }); i >= 0 {
 			res.Changes[i].What += "; " + d.What

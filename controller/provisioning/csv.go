@@ -62,6 +62,7 @@ type importer struct {
 	errs       Faults
 
 	skipped, lastSkipped int // how many subscribers, and the index of the last one's warning
+	affected             []affected
 }
 
 // headings has the file's own name for each of its columns.
@@ -134,6 +135,7 @@ func (p *importer) read(file sheet.File) {
 			return
 		}
 	}
+	p.warnOfFallbacks()
 }
 
 // records returns the rows below the header that hold a subscriber, at most one more
@@ -161,6 +163,10 @@ func (p *importer) records(h *header) []*record {
 		default:
 			r := newRecord(h, row, namesUser)
 			passwords.apply(r, row.Cells)
+			if r.err == nil && !r.namesUser() && !r.hasSecret() {
+				p.Warnings.Add("skipped_row", row.Line, "skipped: it has neither a user nor a phone's secret")
+				continue
+			}
 			p.details.apply(r, row)
 			for _, c := range status {
 				cell := ""
@@ -179,6 +185,9 @@ func (p *importer) records(h *header) []*record {
 		if r.err == nil {
 			r.err = body.Shifted(r.width)
 		}
+	}
+	for n, c := range p.details {
+		p.details[n].filled = body.Filled[c.index]
 	}
 	p.warnOfUnused(h, body, namesUser)
 	return records
@@ -214,15 +223,40 @@ func (p *importer) subscriber(r *record) {
 		}
 		p.seen[name] = r.line
 	}
-	p.identities += len(u.Identities) + len(u.Numbers)
 	p.Updates = append(p.Updates, u)
-	if r.details != nil {
-		person{record: r, columns: p.details, impi: u.IMPI, warnings: &p.Warnings}.fill(&p.Updates[len(p.Updates)-1])
+	if r.details != nil && !p.addDetails(r) {
+		return
 	}
+	p.identities += len(u.Identities) + len(u.Numbers)
 	p.warnOfIMSI(u)
 	if r.doubt != "" {
 		p.Warnings.Add("status", r.line, "%s is imported as a working account, though %s", u.IMPI, r.doubt)
 	}
+}
+
+// addDetails completes the last update, and reports whether it stays: a restriction may leave
+// its row without an account.
+func (p *importer) addDetails(r *record) (stays bool) {
+	last := len(p.Updates) - 1
+	row := person{record: r, columns: p.details, impi: p.Updates[last].IMPI, warnings: &p.Warnings}
+	row.fill(&p.Updates[last])
+	if r.skip != "" {
+		p.Updates = p.Updates[:last]
+		p.warnOfSkipped(r)
+		return false
+	}
+	p.noteFallbacks(&row)
+	return true
+}
+
+// namesUser reports whether a record has a value in one of the userColumns.
+func (r *record) namesUser() bool {
+	for _, c := range userColumns {
+		if sheet.Trim(r.cells[c].Text) != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // warnOfIMSI gives the IMSIWarning of the first row that has one. Only the node knows

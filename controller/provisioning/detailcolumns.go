@@ -7,7 +7,8 @@ import (
 )
 
 // detail is a meaning that a column can have beside those of a subscriber's identities and
-// secrets. Unlike a column, it never refuses a file: a value that does not fit is a warning.
+// secrets. Unlike a column, it never refuses a file: a value that does not fit is a warning,
+// and a restriction that does not fit gives its row a safeSide.
 type detail int
 
 const (
@@ -35,45 +36,82 @@ const (
 	detailFollowMeOn
 	detailFollowMePreRing
 	detailTech
+	detailFollowMeCalendar
+	detailMailboxOptions
+	detailEmailOnly
+	detailEmergencyCallerID
+	detailNoOutsideCalls
+	detailTollAllow
+	detailMaxCalls
+	detailMaxMinutes
+	detailNetworks
+	detailLANOnly
+	detailPermit
+	detailDeny
+	detailMatch
+	detailHost
+	detailOptionalSRTP
+	detailCallGroup
+	detailRing
+	detailDND
+	detailCallWaiting
+	detailWithhold
 	numDetails
+
+	noDetail = numDetails // of a column that has a restriction
 )
 
-// detailNames has the names of each detail. Of several in one file the earliest is used:
-// FreePBX's mailbox is that of the message lamp, and its callerid is the internal one.
-var detailNames = [numDetails][]string{
-	detailName:               {"name", "display name", "full name", "effective_caller_id_name", "caller id name"},
-	detailFirstName:          {"first name", "given name", "directory_first_name"},
-	detailLastName:           {"last name", "surname", "family name", "directory_last_name"},
-	detailMailbox:            {"voicemail_enable", "voicemail_enabled", "EnableVoicemail", "VMEnable", "VMEnabled", "voicemail", "mailbox"},
-	detailPIN:                {"voicemail_vmpwd", "voicemail_password", "voicemail pin", "mailbox pin", "VMPIN", "pin"},
-	detailEmail:              {"voicemail_email", "voicemail_mail_to", "email", "email address", "mail"},
-	detailEmailOption:        {"VMEmailOptions"},
-	detailCallerID:           {"outboundcid", "outbound_caller_id_number", "OutboundCallerID", "caller_id"},
+// ownNames has our name of a detail, and then those that lists of people have for it.
+var ownNames = [numDetails][]string{
+	detailName:               {"name", "display name", "full name", "caller id name"},
+	detailFirstName:          {"first name", "given name"},
+	detailLastName:           {"last name", "surname", "family name"},
+	detailMailbox:            {"voicemail", "mailbox"},
+	detailPIN:                {"voicemail pin", "mailbox pin", "pin"},
+	detailEmail:              {"email", "mail"},
+	detailEmailOnly:          {"email_only"},
+	detailCallerID:           {"caller_id"},
+	detailEmergencyCallerID:  {"emergency_caller_id"},
 	detailClass:              {"class"},
-	detailNumber:             {"public number", "DID", "number"},
-	detailPickupGroup:        {"namedpickupgroup", "pickup_group", "call_group"},
-	detailForward:            {"forward", "forward_all_destination"},
-	detailForwardBusy:        {"forward_busy", "forward_busy_destination", "busy_dest"},
-	detailForwardNoAnswer:    {"forward_no_answer", "forward_no_answer_destination", "noanswer_dest"},
-	detailForwardUnreachable: {"forward_unreachable", "forward_user_not_registered_destination", "chanunavail_dest"},
+	detailNetworks:           {"networks"},
+	detailMaxCalls:           {"max_calls"},
+	detailMaxMinutes:         {"max_minutes"},
+	detailNumber:             {"public number", "number"},
+	detailPickupGroup:        {"pickup_group"},
+	detailForward:            {"forward"},
+	detailForwardBusy:        {"forward_busy"},
+	detailForwardNoAnswer:    {"forward_no_answer"},
+	detailForwardUnreachable: {"forward_unreachable"},
 	detailAlsoRing:           {"also_ring"},
-
-	detailForwardOn:            {"forward_all_enabled"},
-	detailForwardBusyOn:        {"forward_busy_enabled"},
-	detailForwardNoAnswerOn:    {"forward_no_answer_enabled"},
-	detailForwardUnreachableOn: {"forward_user_not_registered_enabled"},
-
-	detailFollowMe:        {"findmefollow_grplist"},
-	detailFollowMeOn:      {"findmefollow_enabled"},
-	detailFollowMePreRing: {"findmefollow_pre_ring"},
-	detailTech:            {"tech"},
+	detailRing:               {"ring"},
+	detailDND:                {"dnd"},
+	detailCallWaiting:        {"call_waiting"},
+	detailWithhold:           {"withhold"},
 }
+
+// detailNames has all names of each detail. Of several in one file the earliest is used. That is
+// ours, unless it means something else in another system: FreePBX's mailbox is that of the message
+// lamp, and its callerid is the internal one.
+var detailNames = func() (all [numDetails][]string) {
+	for d := range numDetails {
+		switch d {
+		case detailMailbox, detailPIN, detailEmail, detailCallerID, detailNumber, detailPickupGroup:
+			all[d] = slices.Concat(vendorNames(d), ownNames[d])
+		default:
+			all[d] = slices.Concat(ownNames[d], vendorNames(d))
+		}
+	}
+	return all
+}()
 
 // detailColumn is where a file has a detail.
 type detailColumn struct {
 	detail  detail
 	index   int // in a row
 	heading string
+
+	restriction *restriction
+	filled      bool // some row has a value
 }
 
 // detailColumns are those of a file. A record has its cells in their order.
@@ -93,9 +131,14 @@ func detailColumnsOf(h *header) detailColumns {
 				continue
 			}
 			if i := slices.Index(folded, sheet.Fold(name)); i >= 0 {
-				all = append(all, detailColumn{detail(d), i, h.Heading(i)})
+				all = append(all, detailColumn{detail: detail(d), index: i, heading: h.Heading(i)})
 				break
 			}
+		}
+	}
+	for i, name := range folded {
+		if r, ok := vendorUses[name].(*restriction); ok {
+			all = append(all, detailColumn{detail: noDetail, index: i, heading: h.Heading(i), restriction: r})
 		}
 	}
 	return all

@@ -2,9 +2,7 @@ package provisioning
 
 import (
 	"fmt"
-	"net/mail"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -20,21 +18,47 @@ type person struct {
 	columns  detailColumns
 	impi     string
 	warnings *api.ImportWarnings
+
+	fallbacks []fallback
 }
 
-// fill gives u the name and the details that the row has.
-func (p person) fill(u *api.SubscriberUpdate) {
+// fill gives u the name and the details that the row has. It may find that the row is to be skipped.
+func (p *person) fill(u *api.SubscriberUpdate) {
+	p.restrict()
 	u.Name = p.name()
 	u.Details = api.UserDetails{Mailbox: p.mailbox(), Caller: p.caller(), Services: p.services(), PublicNumbers: p.publicNumbers()}
 }
 
 // omit warns that a value is not stored.
-func (p person) omit(d detail, format string, args ...any) {
+func (p *person) omit(d detail, format string, args ...any) {
 	p.warnings.Add("detail_"+sheet.Fold(detailNames[d][0]), p.line, "the column %s of %s is not stored: %s",
-		p.columns[p.columns.find(d)].heading, p.impi, fmt.Sprintf(format, args...))
+		p.heading(d), p.impi, fmt.Sprintf(format, args...))
 }
 
-func (p person) cell(d detail) sheet.Cell {
+// heading names the column of a detail that the file has.
+func (p *person) heading(d detail) string { return p.columns[p.columns.find(d)].heading }
+
+// isUsed reports whether any row of the file has a detail.
+func (p *person) isUsed(d detail) bool {
+	n := p.columns.find(d)
+	return n >= 0 && p.columns[n].filled
+}
+
+func (p *person) has(d detail) bool { return p.text(d) != "" }
+
+// text is value for a restriction, whose damaged cell must not count as empty. It gives no warning.
+func (p *person) text(d detail) string {
+	text := p.cell(d).Text
+	if text == "" || p.exported {
+		return text
+	}
+	if text = sheet.Trim(sheet.Literal(text)); sheet.NoValue(text) {
+		return ""
+	}
+	return strings.TrimPrefix(text, "'")
+}
+
+func (p *person) cell(d detail) sheet.Cell {
 	if n := p.columns.find(d); n >= 0 {
 		return p.details[n]
 	}
@@ -42,7 +66,7 @@ func (p person) cell(d detail) sheet.Cell {
 }
 
 // value returns a cell without the marks of spreadsheets and databases, or "" for one that they have damaged.
-func (p person) value(d detail) string {
+func (p *person) value(d detail) string {
 	text := p.cell(d).Text
 	if text == "" || p.exported {
 		return text
@@ -66,7 +90,7 @@ func (p person) value(d detail) string {
 }
 
 // name returns the whole name, or else the first and the last.
-func (p person) name() string {
+func (p *person) name() string {
 	if name := p.namePart(detailName); name != "" {
 		return p.fitting(detailName, name)
 	}
@@ -77,7 +101,7 @@ func (p person) name() string {
 	return p.fitting(detailLastName, strings.TrimSpace(first+" "+last))
 }
 
-func (p person) fitting(d detail, name string) string {
+func (p *person) fitting(d detail, name string) string {
 	if err := state.CheckUserName(name); err != nil {
 		p.omit(d, "the name has %d characters; write at most %d", utf8.RuneCountInString(name), state.MaxNameLength)
 		return ""
@@ -86,7 +110,7 @@ func (p person) fitting(d detail, name string) string {
 }
 
 // namePart returns a cell as one line, without the characters that a name cannot have.
-func (p person) namePart(d detail) string {
+func (p *person) namePart(d detail) string {
 	text, legacy := p.value(d), p.cell(d).Windows1252
 	switch {
 	case text == "":
@@ -110,72 +134,25 @@ func (p person) namePart(d detail) string {
 }
 
 // answer reads yes or no.
-func (p person) answer(d detail) verdict { return meansEnabled.read(p.value(d)) }
+func (p *person) answer(d detail) verdict { return meansEnabled.read(p.value(d)) }
 
-var validPIN = regexp.MustCompile(`^\d{4,12}$`)
+// forbids reports whether a row has a switch that is on, or that cannot be read.
+func (p *person) forbids(d detail) bool { return p.has(d) && meansEnabled.read(p.text(d)) != disabled }
 
-// mailbox returns one for a row that says yes, or that has a PIN and does not say no.
-func (p person) mailbox() *api.MailboxChange {
-	wanted := p.answer(detailMailbox)
-	switch text := strings.ToLower(p.cell(detailMailbox).Text); {
-	case text == "default", text == api.ShortName(p.impi): // Asterisk's context of mailboxes; the mailbox's number
-	case text == "novm", wanted == disabled:
-		return nil
-	case wanted == unreadable:
-		p.omit(detailMailbox, "it does not say whether the user has a mailbox; write yes or no")
-		return nil
-	case wanted == blank && meansEnabled.read(p.cell(detailPIN).Text) == blank:
-		return nil
+// toggle reads on or off; nil if the row does not say.
+func (p *person) toggle(d detail) *bool {
+	switch p.answer(d) {
+	case enabled:
+		return new(true)
+	case disabled:
+		return new(false)
+	case unreadable:
+		p.omit(d, "it is neither on nor off")
 	}
-	box := &api.MailboxChange{PIN: p.value(detailPIN)}
-	if box.PIN != "" && !validPIN.MatchString(box.PIN) {
-		p.omit(detailPIN, "a PIN has 4 to 12 digits, and a spreadsheet drops the zeros before them; set one with 'bellwether voicemail set'")
-		box.PIN = ""
-	}
-	if option := p.cell(detailEmailOption).Text; option != "0" && !strings.EqualFold(option, "none") { // 3CX sends no e-mail
-		box.Email = p.emails()
-	}
-	return box
+	return nil
 }
 
-var emailSeparators = strings.NewReplacer(";", ",", "|", ",", "mailto:", "")
-
-func (p person) emails() (all []string) {
-	text := emailSeparators.Replace(p.value(detailEmail))
-	if text == "" {
-		return nil
-	}
-	if !strings.Contains(text, "<") {
-		text = strings.Join(strings.Fields(text), ",")
-	}
-	list, err := mail.ParseAddressList(text)
-	if err != nil {
-		p.omit(detailEmail, "it is not an e-mail address such as alice@example.org")
-	}
-	for _, a := range list {
-		all = append(all, a.Address)
-	}
-	return all
-}
-
-func (p person) caller() *api.CallerChange {
-	c := api.CallerChange{Class: strings.ToLower(p.value(detailClass))}
-	if c.Class != "" && !slices.Contains(state.Classes, c.Class) {
-		p.omit(detailClass, "it is no class; write %s", strings.Join(state.Classes, ", "))
-		c.Class = ""
-	}
-	text := p.value(detailCallerID)
-	if i := strings.LastIndexByte(text, '<'); i >= 0 { // Asterisk's "name" <number>
-		text = strings.TrimSuffix(text[i+1:], ">")
-	}
-	c.CallerID = p.publicNumber(detailCallerID, text)
-	if c == (api.CallerChange{}) {
-		return nil
-	}
-	return &c
-}
-
-func (p person) publicNumbers() (all []string) {
+func (p *person) publicNumbers() (all []string) {
 	for text := range strings.FieldsFuncSeq(p.value(detailNumber), func(c rune) bool { return strings.ContainsRune(",;:|\n", c) }) {
 		if number := p.publicNumber(detailNumber, sheet.Trim(text)); number != "" {
 			all = append(all, number)
@@ -186,19 +163,33 @@ func (p person) publicNumbers() (all []string) {
 
 var telephoneNumber = regexp.MustCompile(`^\+?[\d\s\p{Zs}()./-]{1,40}$`)
 
-// publicNumber checks the form of a number; the node reads it by the rules of its country. The
-// user's own extension, which a PBX fills in, is none.
-func (p person) publicNumber(d detail, text string) string {
+// publicNumber checks the form of a number; the node reads it by the rules of its country.
+func (p *person) publicNumber(d detail, text string) string {
+	if fault := p.numberFault(text); fault != "" {
+		p.omit(d, "%s", fault)
+		return ""
+	}
+	if p.isOwnExtension(text) {
+		return ""
+	}
+	return text
+}
+
+// isOwnExtension reports whether a text is what a PBX fills in where a user has no public number.
+func (p *person) isOwnExtension(text string) bool {
+	return text == api.ShortName(p.impi) && len(text) <= maxExtension
+}
+
+// numberFault says why a text is no public number; "" if it may be one, or stands for none.
+func (p *person) numberFault(text string) string {
 	switch {
-	case text == "", text == api.ShortName(p.impi) && len(text) <= maxExtension:
+	case text == "", p.isOwnExtension(text):
 	case decimal.MatchString(text):
-		p.omit(d, "the number has a decimal point; %s", formatAsText)
+		return "the number has a decimal point; " + formatAsText
 	case !telephoneNumber.MatchString(text):
-		p.omit(d, "it is not a telephone number such as +4930123456")
+		return "it is not a telephone number such as +4930123456"
 	case isDigits(text) && len(text) <= maxExtension:
-		p.omit(d, "it is as short as an extension; write a public number such as +4930123456, or a further extension in a column impus")
-	default:
-		return text
+		return "it is as short as an extension; write a public number such as +4930123456, or a further extension in a column impus"
 	}
 	return ""
 }

@@ -44,14 +44,14 @@ func TestTheWholePersonIsRead(t *testing.T) {
 			"FreePBX", "extension,password,name,voicemail,outboundcid,noanswer_dest,busy_dest,chanunavail_dest,tech,user,callerid,mailbox,namedpickupgroup,secret," +
 				"findmefollow_grplist,findmefollow_pre_ring,findmefollow_enabled,voicemail_enable,voicemail_vmpwd,voicemail_email",
 			`21,,"Ann Lee",default,"""Acme <1>"" <030555021>","from-did-direct,22,1","ext-local,vmb21,1","ext-group,60,1",pjsip,21,"Ann Lee <21>",21@device,sales,hush,` +
-				"21-01701234567#,0,yes,yes,0815,ann@example.org", "not stored: voicemail, callerid, mailbox]",
+				"21-01701234567#,0,yes,yes,0815,ann@example.org", "[]",
 			api.UserDetails{Mailbox: box, Caller: &api.CallerChange{CallerID: "030555021"}, Services: &api.ServicesChange{
 				ForwardNoAnswer: new("22"), ForwardBusy: new("mailbox:21"), ForwardUnreachable: new("60"), AlsoRing: new("01701234567"), PickupGroup: new("sales"),
 			}},
 		},
 		{
 			"FreePBX without a mailbox", "extension,name,voicemail,mailbox,secret,outboundcid,findmefollow_grplist,findmefollow_enabled", "21,Ann Lee,novm,21@device,hush,21,21,",
-			"not stored: mailbox]", api.UserDetails{},
+			"[]", api.UserDetails{},
 		},
 		{
 			"a list of Follow Me without the user", "extension,name,secret,findmefollow_grplist,findmefollow_enabled", "21,Ann Lee,hush,22,yes", "[]",
@@ -65,7 +65,7 @@ func TestTheWholePersonIsRead(t *testing.T) {
 		},
 		{
 			"3CX", "Number,FirstName,LastName,EmailAddress,AuthID,AuthPassword,EnableVoicemail,VMNoPin,PIN,VMEmailOptions,DID,Disabled",
-			"21,Ann,Lee,ann@example.org,k3Xp9,hush,1,0,0815,2,+4930555021,0", "AuthID, VMNoPin; the phones must authenticate with Number",
+			"21,Ann,Lee,ann@example.org,k3Xp9,hush,1,0,0815,2,+4930555021,0", "AuthID; the phones must authenticate with Number",
 			api.UserDetails{Mailbox: box, PublicNumbers: []string{"+4930555021"}},
 		},
 		{
@@ -89,14 +89,14 @@ func TestTheWholePersonIsRead(t *testing.T) {
 
 func TestADetailThatDoesNotFitIsLeftOutWithAWarning(t *testing.T) {
 	for _, tt := range []struct{ heading, cell, want string }{
-		{"pin", "815", "4 to 12 digits"},
-		{"pin", "hush", "4 to 12 digits"},
+		{"pin", "21", "4 to 12 digits"},
 		{"email", "hush", "not an e-mail address"},
 		{"caller_id", "4.9301E+11", "rounded"},
-		{"caller_id", "hidden", "not a telephone number"},
+		{"caller_id", "reception", "not a telephone number"},
 		{"caller_id", "30555021.0", "decimal point"},
 		{"number", "22", "as short as an extension"},
-		{"class", "7b", "write internal, national"},
+		{"ring", "500", "1 to 170 seconds"},
+		{"dnd", "perhaps", "neither on nor off"},
 		{"forward", "#REF!", "error mark"},
 		{"forward", "ask Ben", "not a target"},
 		{"busy_dest", `"ivr-1,s,1"`, "of FreePBX's destinations"},

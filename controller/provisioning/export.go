@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"bellwether/controller/api"
@@ -16,6 +17,7 @@ import (
 // exportedDetails are the columns that an export has on request, after the name.
 var exportedDetails = []string{
 	"mailbox", "email", "caller_id", "class", "forward", "forward_busy", "forward_no_answer", "forward_unreachable", "also_ring", "pickup_group",
+	"emergency_caller_id", "networks", "max_calls", "max_minutes", "ring", "dnd", "call_waiting", "withhold", "email_only",
 }
 
 // endedTargets are the problems of a forwarding whose user has been removed. An import of it would
@@ -25,7 +27,7 @@ var endedTargets = []string{"does not exist", "has a new holder"}
 // ExportOptions say how an export is written.
 type ExportOptions struct {
 	JSON    bool // an object a line, in place of CSV
-	Details bool // with names, mailboxes, caller ids and forwardings
+	Details bool // with names, mailboxes, caller ids, restrictions and services
 }
 
 // Export writes all subscribers in a form that Read takes, without secrets and PINs.
@@ -75,13 +77,13 @@ func Export(ctx context.Context, c *api.Client, out io.Writer, o ExportOptions) 
 
 // storedDetails has those of all users.
 type storedDetails struct {
-	callers  map[string]api.Caller       // by IMPI
-	services map[string]api.UserServices // by IMPI
-	emails   map[string][]string         // by the identity of each mailbox
+	callers   map[string]api.Caller       // by IMPI
+	services  map[string]api.UserServices // by IMPI
+	mailboxes map[string]api.Mailbox      // by identity, without the messages
 }
 
 func (d *storedDetails) load(ctx context.Context, c *api.Client) error {
-	*d = storedDetails{map[string]api.Caller{}, map[string]api.UserServices{}, map[string][]string{}}
+	*d = storedDetails{map[string]api.Caller{}, map[string]api.UserServices{}, map[string]api.Mailbox{}}
 	callers, err := c.Callers(ctx, "")
 	if err != nil {
 		return fmt.Errorf("export the caller ids: %w", err)
@@ -118,7 +120,8 @@ func (d *storedDetails) loadMailboxes(ctx context.Context, c *api.Client) error 
 			if err != nil {
 				return err
 			}
-			d.emails[listed.User] = box.Email
+			box.Messages = nil
+			d.mailboxes[listed.User] = box
 		}
 		if q.After = page.Next; q.After == "" {
 			return nil
@@ -135,12 +138,21 @@ func (d *storedDetails) of(s api.Subscriber) map[string]string {
 		}
 	}
 	for _, id := range slices.Backward(s.Identities) { // the first mailbox counts
-		emails, has := d.emails[id.URI]
+		box, has := d.mailboxes[id.URI]
 		set("mailbox", "yes", has)
-		set("email", strings.Join(emails, " "), has)
+		set("email", strings.Join(box.Email, " "), has)
+		set("email_only", "yes", box.EmailOnly)
 	}
 	set("caller_id", caller.CallerID, caller.OwnCallerID)
 	set("class", caller.Class, caller.OwnClass)
+	set("emergency_caller_id", caller.EmergencyCallerID, true)
+	set("networks", strings.Join(caller.Networks, " "), true)
+	set("max_calls", exportedLimit(caller.MaxCalls), caller.OwnMaxCalls)
+	set("max_minutes", exportedLimit(caller.MaxMinutes), caller.OwnMaxMinutes)
+	set("ring", strconv.Itoa(services.RingSeconds), services.RingSeconds > 0)
+	set("dnd", "on", services.DoNotDisturb)
+	set("call_waiting", "off", services.NoCallWaiting)
+	set("withhold", "on", services.Withhold)
 	set("pickup_group", services.PickupGroup, true)
 	for name, target := range map[string]api.CallTarget{
 		"forward": services.Forward, "forward_busy": services.ForwardBusy, "forward_no_answer": services.ForwardNoAnswer,
@@ -149,4 +161,11 @@ func (d *storedDetails) of(s api.Subscriber) map[string]string {
 		set(name, target.To, !slices.Contains(endedTargets, target.Problem))
 	}
 	return details
+}
+
+func exportedLimit(n int) string {
+	if n == 0 {
+		return api.Unlimited
+	}
+	return strconv.Itoa(n)
 }

@@ -152,8 +152,8 @@ func newRecord(h *header, row sheet.Row, namesUser []bool) *record {
 // numberHeadings are the folded names under which other systems export a user's number.
 var numberHeadings = []string{"extension", "ext", "number", "extensionnumber", "extno", "internalnumber", "directorynumber", "phonenumber", "numberalias"}
 
-// warnOfUnused lists the columns without a meaning, and those that give way to another in
-// naming the subscribers.
+// warnOfUnused lists the columns that have values and no meaning, unless they are known to be
+// harmless, and those that give way to another in naming the subscribers.
 func (p *importer) warnOfUnused(h *header, body *sheet.Body[column], namesUser []bool) {
 	var hints []string
 	unused := h.List(func(i int) bool {
@@ -161,7 +161,8 @@ func (p *importer) warnOfUnused(h *header, body *sheet.Body[column], namesUser [
 		d, isDetail := p.details.at(i)
 		isDetail = isDetail && (d != detailEmail || p.details.givesMailboxes())
 		passedOver := known && c == colPassword && body.Filled[i] && (h.Index[c] != i || rankOf(c, h.Names[i]) == rankPIN)
-		unused := body.Unknown(i) && senseOf(h.Names[i]) == 0 && !isDetail || passedOver || known && slices.Contains(userColumns, c) && body.Filled[i] && !namesUser[i]
+		unknown := body.Unknown(i) && body.Filled[i] && senseOf(h.Names[i]) == 0 && vendorUses[sheet.Fold(h.Names[i])] != use(harmless)
+		unused := unknown && !isDetail || passedOver || known && slices.Contains(userColumns, c) && body.Filled[i] && !namesUser[i]
 		if hint := p.hint(h, i); unused && body.Filled[i] && hint != "" {
 			hints = append(hints, "; "+hint)
 		}

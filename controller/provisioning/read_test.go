@@ -205,7 +205,7 @@ func TestAnAmbiguousFileIsRefusedWithLineAndCause(t *testing.T) {
 		{"two names of one column", "impi,secret,sip password\nann,hush,hush", "f:1: the columns secret and sip password both mean password"},
 		{"no column names the user", "Name;Phone number;Password\nAnna;1002;hush", "f:1: the column that names the user is missing; name it extension"},
 		{"no header, and a password named like a column", "1001,secret\n1002,hush", "f:1: the line with the names of the columns is missing"},
-		{"a row is the title of a section", "Name;Extension;Password\nSales;;", "f:2: the column Extension is empty"},
+		{"a password has no user", "Name;Extension;Password\nSales;;hush", "f:2: the column Extension is empty"},
 		{"a full name is given as the user", "User;Password\nAnna Adler;hush", "f:2: the column User holds no user name"},
 		{"a heading has two lines and a remark", "Ext;\"SIP\nPassword (or hush)\"\n1;#REF!", "f:3: the column SIP Password has a spreadsheet's error mark"},
 		{"an SQL dump has no column names", "INSERT INTO `subscriber` VALUES (1,'ann','hush');", "f:1: this is an SQL dump; save the table as CSV"},

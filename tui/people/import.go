@@ -26,22 +26,27 @@ type batch struct {
 
 // choose is the form that names a file.
 func choose() form.Form {
-	const file = "file"
+	const file, overwrite = "file", "overwrite"
 	return form.New(form.Spec{
 		Title: "import subscribers", Verb: "preview", Within: preview.Within,
 		Note: "A CSV or .xlsx file with a header row: impi or imsi, impus, password, k and opc. A preview is shown before anything is stored.",
 		Fields: []form.Field{
 			{Name: file, Label: "File", Hint: "subscribers.csv"},
 			{Name: stored, Label: "Passwords as", Value: both, Choice: []string{both, onlyMD5, onlySHA256}},
+			{Name: overwrite, Label: "Overwrite", Hint: "settings of existing users, such as class; or all"},
 		},
 		Check: func(v form.Values) map[string]string {
 			if strings.TrimSpace(v[file]) == "" {
 				return map[string]string{file: "enter a file name"}
 			}
+			if _, err := api.ParseOverwrite(v[overwrite]); err != nil {
+				return map[string]string{overwrite: err.Error()}
+			}
 			return nil
 		},
 		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
-			b, err := open(ctx, c, strings.TrimSpace(v[file]), algorithms(v[stored]))
+			settings, _ := api.ParseOverwrite(v[overwrite]) // Check has read them
+			b, err := open(ctx, c, strings.TrimSpace(v[file]), algorithms(v[stored]), settings)
 			b.rows = b.lines()
 			var wrong *fs.PathError
 			if errors.As(err, &wrong) {
@@ -61,7 +66,7 @@ func choose() form.Form {
 }
 
 // open reads a file and asks the node what it would change.
-func open(ctx context.Context, c *api.Client, name string, keep provisioning.Algorithms) (batch, error) {
+func open(ctx context.Context, c *api.Client, name string, keep provisioning.Algorithms, overwrite []string) (batch, error) {
 	b := batch{file: name}
 	f, err := preview.OpenFile(name)
 	if err != nil {
@@ -82,6 +87,9 @@ func open(ctx context.Context, c *api.Client, name string, keep provisioning.Alg
 		return b, err
 	}
 	b.all = file.Updates
+	for i := range b.all {
+		b.all[i].Overwrite = overwrite
+	}
 	b.plan, err = c.MergeSubscribers(ctx, b.all, true, nil)
 	b.plan.Warnings = file.Warnings.With(b.plan.Warnings)
 	if e, ok := errors.AsType[*api.Error](err); ok && strings.HasPrefix(e.Message, "line ") {
@@ -103,6 +111,9 @@ func (b batch) lines() []view.Item {
 	}
 	for i, w := range b.plan.Warnings {
 		out = append(out, view.Item{ID: fmt.Sprint("warning ", i), Cells: []draw.Cell{figure(w.Line), {Text: w.String(), Style: draw.Warn}}})
+	}
+	for _, k := range b.plan.Kept {
+		out = append(out, view.Item{ID: "kept " + k.Setting, Cells: []draw.Cell{{}, draw.Text("kept as stored: " + k.String())}})
 	}
 	for _, c := range b.plan.Changes {
 		what := draw.Text(c.IMPI + "  " + c.What)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"reflect"
+	"slices"
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/trunking"
@@ -11,9 +12,10 @@ import (
 
 // step is a change that may be refused by itself.
 type step struct {
-	what   string
-	count  *int
-	change func() (api.DialPlanResult, error)
+	what    string
+	setting string // of api.ImportSettings; "": only api.OverwriteAll names it
+	count   *int
+	change  func() (api.DialPlanResult, error)
 }
 
 func (m *merger) mergeDialPlan(ctx context.Context, plan *trunking.Admin, r *row) error {
@@ -21,7 +23,18 @@ func (m *merger) mergeDialPlan(ctx context.Context, plan *trunking.Admin, r *row
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		if !r.Overwrites(s.setting) {
+			if err := m.keep(plan, r, s); err != nil {
+				return err
+			}
+			continue
+		}
 		result, changed, err := plan.Merge(r.identity, m.dryRun, s.change)
+		if isRefusal(err) && r.isNew && slices.Contains(restrictions, s.setting) {
+			m.result.Incomplete = append(m.result.Incomplete, r.IMPI)
+			m.result.Warnings.Add(s.setting+"_refused", r.Line, "%s cannot register until an import stores its %s: %v", r.IMPI, s.what, err)
+			continue
+		}
 		if err := m.judge(r, s.what, err); err != nil {
 			return err
 		}
@@ -37,43 +50,66 @@ func (m *merger) mergeDialPlan(ctx context.Context, plan *trunking.Admin, r *row
 	return nil
 }
 
+// restrictions are the settings without which a new user gets no working account.
+var restrictions = []string{"class", "emergency_caller_id", "networks", "max_calls", "max_minutes", "withhold"}
+
+// keep stores nothing, and notes the setting of a step if the row has another value.
+func (m *merger) keep(plan *trunking.Admin, r *row, s step) error {
+	before := plan.State
+	_, differs, err := plan.Merge(r.identity, true, s.change)
+	plan.State = before
+	if err != nil && !isRefusal(err) {
+		return m.judge(r, s.what, err)
+	}
+	if differs || err != nil {
+		m.noteKept(r, cmp.Or(s.setting, api.OverwriteAll))
+	}
+	return nil
+}
+
 // steps has the class before the forwardings, whose targets may need it.
 func (m *merger) steps(ctx context.Context, plan *trunking.Admin, r *row) (all []step) {
 	counts := &m.result.Details
-	caller := func(what string, c api.CallerChange) {
+	caller := func(what, setting string, c api.CallerChange) {
 		if c.User = r.identity; c != (api.CallerChange{User: c.User}) {
-			all = append(all, step{what, &counts.Callers, func() (api.DialPlanResult, error) { return plan.SetCaller(ctx, c) }})
+			all = append(all, step{what, setting, &counts.Callers, func() (api.DialPlanResult, error) { return plan.SetCaller(ctx, c) }})
 		}
 	}
-	services := func(what string, c api.ServicesChange) {
+	services := func(what, setting string, c api.ServicesChange) {
 		if c.User = r.identity; !reflect.DeepEqual(c, api.ServicesChange{User: c.User}) {
-			all = append(all, step{what, &counts.Services, func() (api.DialPlanResult, error) { return plan.SetUserServices(ctx, c) }})
+			all = append(all, step{what, setting, &counts.Services, func() (api.DialPlanResult, error) { return plan.SetUserServices(ctx, c) }})
 		}
 	}
 	numbers := func(list []string, change func(ctx context.Context, identity, number string) (api.DialPlanResult, error)) {
 		for _, number := range list {
-			all = append(all, step{"public number", &counts.PublicNumbers, func() (api.DialPlanResult, error) { return change(ctx, r.identity, number) }})
+			all = append(all, step{"public number", "number", &counts.PublicNumbers, func() (api.DialPlanResult, error) { return change(ctx, r.identity, number) }})
 		}
 	}
 	c, s := *cmp.Or(r.Details.Caller, new(api.CallerChange)), *cmp.Or(r.Details.Services, new(api.ServicesChange))
-	caller("class", api.CallerChange{Class: c.Class})
-	caller("caller id", api.CallerChange{CallerID: c.CallerID})
-	c.Class, c.CallerID = "", ""
-	caller("limits", c)
+	caller("class", "class", api.CallerChange{Class: c.Class})
+	caller("networks", "networks", api.CallerChange{Networks: c.Networks})
+	caller("emergency caller id", "emergency_caller_id", api.CallerChange{EmergencyCallerID: c.EmergencyCallerID})
+	caller("caller id", "caller_id", api.CallerChange{CallerID: c.CallerID})
+	caller("limit of calls", "max_calls", api.CallerChange{MaxCalls: c.MaxCalls})
+	caller("limit of minutes", "max_minutes", api.CallerChange{MaxMinutes: c.MaxMinutes})
 	numbers(r.Details.RemovePublicNumbers, plan.RemovePublicNumber)
 	numbers(r.Details.PublicNumbers, plan.AddPublicNumber)
-	services("forwarding", api.ServicesChange{Forward: take(&s.Forward)})
-	services("forwarding when busy", api.ServicesChange{ForwardBusy: take(&s.ForwardBusy)})
-	services("forwarding on no answer", api.ServicesChange{ForwardNoAnswer: take(&s.ForwardNoAnswer)})
-	services("forwarding when unreachable", api.ServicesChange{ForwardUnreachable: take(&s.ForwardUnreachable)})
-	services("second target", api.ServicesChange{AlsoRing: take(&s.AlsoRing)})
-	services("pickup group", api.ServicesChange{PickupGroup: take(&s.PickupGroup)})
-	services("services", s)
+	services("forwarding", "forward", api.ServicesChange{Forward: take(&s.Forward)})
+	services("forwarding when busy", "forward_busy", api.ServicesChange{ForwardBusy: take(&s.ForwardBusy)})
+	services("forwarding on no answer", "forward_no_answer", api.ServicesChange{ForwardNoAnswer: take(&s.ForwardNoAnswer)})
+	services("forwarding when unreachable", "forward_unreachable", api.ServicesChange{ForwardUnreachable: take(&s.ForwardUnreachable)})
+	services("second target", "also_ring", api.ServicesChange{AlsoRing: take(&s.AlsoRing)})
+	services("pickup group", "pickup_group", api.ServicesChange{PickupGroup: take(&s.PickupGroup)})
+	services("ring time", "ring", api.ServicesChange{RingSeconds: take(&s.RingSeconds)})
+	services("do not disturb", "dnd", api.ServicesChange{DoNotDisturb: take(&s.DoNotDisturb)})
+	services("call waiting", "call_waiting", api.ServicesChange{NoCallWaiting: take(&s.NoCallWaiting)})
+	services("withheld number", "withhold", api.ServicesChange{Withhold: take(&s.Withhold)})
+	services("services", "", s)
 	return all
 }
 
 // take returns a field, and clears it.
-func take(field **string) (value *string) {
+func take[T any](field **T) (value *T) {
 	value, *field = *field, nil
 	return value
 }

@@ -42,10 +42,16 @@ func (m *merger) mergeMailbox(ctx context.Context, r *row) error {
 	switch {
 	case err != nil:
 		return m.judge(r, "mailbox", err)
+	case r.Details.RemoveMailbox == old.Enabled && !r.Overwrites("mailbox"):
+		m.noteKept(r, "mailbox")
+		return nil
 	case r.Details.RemoveMailbox:
 		return m.judge(r, "mailbox", m.removeMailbox(ctx, r, old))
 	}
 	change := *r.Details.Mailbox
+	if old.Enabled {
+		change = m.withoutKept(r, old, change)
+	}
 	// A wrong PIN or address does not cost an imported user the mailbox.
 	badPIN, badEmail := mediaserver.CheckMailboxChange(api.MailboxChange{PIN: change.PIN}), mediaserver.CheckMailboxChange(api.MailboxChange{Email: change.Email})
 	if err := cmp.Or(m.judge(r, "PIN", badPIN), m.judge(r, "e-mail address", badEmail)); err != nil {
@@ -60,7 +66,32 @@ func (m *merger) mergeMailbox(ctx context.Context, r *row) error {
 	return m.judge(r, "mailbox", m.setMailbox(ctx, r, old, change))
 }
 
+// withoutKept returns the part of a change that a row may make to a stored mailbox.
+func (m *merger) withoutKept(r *row, old api.Mailbox, c api.MailboxChange) api.MailboxChange {
+	if r.Overwrites(api.OverwriteAll) {
+		return c
+	}
+	var allowed api.MailboxChange
+	if r.Overwrites("pin") {
+		allowed.PIN, allowed.LockPIN = c.PIN, c.LockPIN
+	} else if c.PIN != "" || c.LockPIN {
+		m.noteKept(r, "pin")
+	}
+	if r.Overwrites("email") {
+		allowed.Email = c.Email
+	} else if differs(old, api.MailboxChange{Email: c.Email}) {
+		m.noteKept(r, "email")
+	}
+	if r.Overwrites("email_only") {
+		allowed.EmailOnly = c.EmailOnly
+	} else if differs(old, api.MailboxChange{EmailOnly: c.EmailOnly}) {
+		m.noteKept(r, "email_only")
+	}
+	return allowed
+}
+
 func (m *merger) setMailbox(ctx context.Context, r *row, old api.Mailbox, change api.MailboxChange) error {
+	change.LockPIN = change.LockPIN && !old.HasPIN                 // a PIN that has been set since is better than none
 	if err := mediaserver.CheckMailboxChange(change); err != nil { // before it adds workers
 		return err
 	}
@@ -97,7 +128,7 @@ func differs(b api.Mailbox, c api.MailboxChange) bool {
 	return !b.Enabled || other(c.RingSeconds, b.RingSeconds) || other(c.MaxMessages, b.MaxMessages) || other(c.RetentionDays, b.RetentionDays) ||
 		c.Greeting != nil || c.StockGreeting && b.OwnGreeting || c.Members != nil && !slices.Equal(c.Members, b.Members) ||
 		c.Email != nil && !slices.Equal(slices.Sorted(slices.Values(c.Email)), slices.Sorted(slices.Values(b.Email))) ||
-		c.EmailOnly != nil && *c.EmailOnly != b.EmailOnly
+		c.EmailOnly != nil && *c.EmailOnly != b.EmailOnly || c.LockPIN
 }
 
 func (m *merger) removeMailbox(ctx context.Context, r *row, old api.Mailbox) error {

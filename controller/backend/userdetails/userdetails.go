@@ -4,9 +4,10 @@
 // It stores no subscriber, and has no rules of its own: each detail is the change that its own
 // command makes, with the same entry in the audit log.
 //
-// Invariants: all mailboxes come before the first forwarding, so rows may name each other, and
-// what is stored already is not stored again, but for a PIN. Failure mode: a merge that is cut
-// off leaves some of the details; repeating it adds the others.
+// Invariants: the row of an import changes only the settings that it api.UpdateOptions.Overwrites.
+// All mailboxes come before the first forwarding, so rows may name each other, and what is stored
+// already is not stored again, but for a PIN. Failure mode: a merge that is cut off leaves some of
+// the details; repeating it adds the others.
 package userdetails
 
 import (
@@ -41,7 +42,9 @@ type merger struct {
 type row struct {
 	*api.SubscriberUpdate
 	identity string
+	isNew    bool     // the import adds the user, whose secrets it stores last
 	changes  []string // in words
+	kept     []string // settings
 }
 
 // Merge is MergeDetails of admin.Source.
@@ -63,7 +66,7 @@ func (s Store) Merge(ctx context.Context, all []api.SubscriberUpdate, dryRun boo
 			}
 		}
 		if !u.Details.IsZero() {
-			rows = append(rows, &row{SubscriberUpdate: u, identity: sub.Identities[0].URI})
+			rows = append(rows, &row{SubscriberUpdate: u, identity: sub.Identities[0].URI, isNew: u.Staged})
 		}
 	}
 	for _, r := range rows {
@@ -135,11 +138,25 @@ func (m *merger) judge(r *row, what string, err error) error {
 		return fmt.Errorf("%s of %s: %w", what, r.IMPI, err)
 	}
 	e = api.Errorf(e.Code, "%s: %s", what, e.Message).Advise(e.WhatToDo)
-	if r.Intent != "" || !slices.Contains([]api.Code{api.Invalid, api.NotFound, api.Conflict, api.TooLarge}, e.Code) {
+	if r.Intent != "" || !isRefusal(e) {
 		return e.OnLine(r.Line)
 	}
 	m.result.Warnings.Add(strings.ToLower(strings.ReplaceAll(what, " ", "_"))+"_refused", r.Line, "%s is imported without its %v", r.IMPI, e)
 	return nil
+}
+
+// isRefusal tells a value that does not fit from a failure of the system.
+func isRefusal(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && slices.Contains([]api.Code{api.Invalid, api.NotFound, api.Conflict, api.TooLarge}, e.Code)
+}
+
+// noteKept tells in the result that a user keeps a setting.
+func (m *merger) noteKept(r *row, setting string) {
+	if !slices.Contains(r.kept, setting) {
+		r.kept = append(r.kept, setting)
+		m.result.Kept.Add(setting, r.IMPI)
+	}
 }
 
 // warn keeps a warning about a detail that is stored, once.

@@ -110,7 +110,7 @@ func TestAnImportThatWasCutOffIsCompleted(t *testing.T) {
 		t.Fatalf("got %v, want it to stop at line 2", err)
 	}
 	*failFor = ""
-	const want = "0 subscribers added, 0 updated, 3 unchanged; 1 mailbox, 1 class or caller id, 3 services, 1 public number set"
+	const want = "2 subscribers added, 0 updated, 1 unchanged; 1 mailbox, 1 class or caller id, 3 services, 1 public number set"
 	if got := must(c.MergeSubscribers(t.Context(), people(), false, nil)).Summary(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -67,6 +67,9 @@ func (p *Provider) answer(m *sipmsg.Message, from netip.Addr) *sipmsg.Message {
 		}
 		p.mu.Lock()
 		p.last = fmt.Sprintf("account %s calls %s as %s", p.accounts[from], userOf(m.RequestURI()), userOf(m.URIIn(sipmsg.PAssertedIdentity)))
+		if m.WithholdsIdentity() {
+			p.last += ", withheld"
+		}
 		p.mu.Unlock()
 		ok.Add(sipmsg.Contact, "<sip:"+providerIP+">")
 		ok.SetBody("application/sdp", []byte(answerSDP))
@@ -80,6 +83,7 @@ func userOf(uri string) string {
 }
 
 // TakeCall returns the last call as "account USER calls NUMBER as NUMBER", and forgets it.
+// If the caller is anonymous, ", withheld" follows.
 func (p *Provider) TakeCall() (call string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
