@@ -67,7 +67,7 @@ func (a *app) printRestoredUsers(r *api.RestoredUsers) {
 			"their mailboxes are set aside; see 'bellwether voicemail restore'")
 	}
 	if len(r.Replaced) > 0 {
-		a.printItem("Keeps", "the later password, SIM or barring of "+counted(len(r.Replaced), "user")+": "+users(r.Replaced),
+		a.printItem("Keeps", "the later password, SIM, barring or networks of "+counted(len(r.Replaced), "user")+": "+users(r.Replaced),
 			"(--old-credentials brings back those of the backup)")
 	}
 	if len(r.Lost) > 0 {

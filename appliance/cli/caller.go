@@ -23,11 +23,12 @@ func (a *app) callers() *cobra.Command {
 			if len(callers) == 0 {
 				return a.printWithWarnings(nil, trunks.NoCallers)
 			}
-			t := a.table(a.out, "USER", "CLASS", "CALLER ID", "MAX CALLS", "MAX MINUTES")
+			t := a.table(a.out, "USER", "CLASS", "CALLER ID", "MAX CALLS", "MAX MINUTES", "EMERGENCY ID", "NETWORKS").
+				optional("EMERGENCY ID", "NETWORKS").spared("EMERGENCY ID", "NETWORKS")
 			for _, c := range callers {
 				class, id := trunks.CallerTexts(c)
 				calls, minutes := trunks.LimitTexts(c)
-				t.add(c.IMPI, class, id, calls, minutes)
+				t.add(c.IMPI, class, id, calls, minutes, c.EmergencyCallerID, strings.Join(c.Networks, ","))
 			}
 			return t.end()
 		}),
@@ -37,7 +38,7 @@ func (a *app) callers() *cobra.Command {
 func (a *app) callerSet() *cobra.Command {
 	var change api.CallerChange
 	cmd := &cobra.Command{
-		Use: "set USER", Short: "Set a user's class, caller id or limits", Args: exactly("a USER, such as alice"), ValidArgsFunction: a.completed(impis),
+		Use: "set USER", Short: "Set a user's class, caller ids, networks or limits", Args: exactly("a USER, such as alice"), ValidArgsFunction: a.completed(impis),
 		Annotations: runs(onNode | bySSH | onPN),
 		Long: "Set what a user may call over trunks, and which number the callee sees. The classes are internal, national,\n" +
 			"international and premium; each includes those before it. Every class may make emergency calls.\n" +
@@ -46,7 +47,7 @@ func (a *app) callerSet() *cobra.Command {
 			"  bellwether caller set carol --max-calls 2 --max-minutes 120",
 		RunE: a.changeDialPlan(func(ctx context.Context, c *api.Client, args []string) (api.DialPlanResult, error) {
 			if change.User = args[0]; change == (api.CallerChange{User: change.User}) {
-				return api.DialPlanResult{}, usagef("there is nothing to set; give --class, --caller-id, --max-calls or --max-minutes a value, or the word default")
+				return api.DialPlanResult{}, usagef("there is nothing to set; give --class, --caller-id, --emergency-caller-id, --networks, --max-calls or --max-minutes a value, or the word default")
 			}
 			return c.SetCaller(ctx, change)
 		}),
@@ -59,5 +60,18 @@ func (a *app) callerSet() *cobra.Command {
 	offerWords(cmd, "max-minutes", api.Unlimited, "default")
 	offerWords(cmd, "class", append(api.CallClasses(), "default")...)
 	offerWords(cmd, "caller-id", "default")
+	locationFlags(cmd, &change)
 	return cmd
+}
+
+// locationFlags adds those that say where a user is.
+func locationFlags(cmd *cobra.Command, change *api.CallerChange) {
+	cmd.Flags().StringVar(&change.EmergencyCallerID, "emergency-caller-id", "", "the `NUMBER` that emergency calls show, or default for the caller id")
+	cmd.Flags().Func("networks", "the `NETWORKS` from which the user may register and call: addresses, prefixes, private or any", func(value string) error {
+		change.Networks = strings.TrimPrefix(change.Networks+","+value, ",")
+		_, err := api.ParseNetworks(change.Networks)
+		return err
+	})
+	offerWords(cmd, "emergency-caller-id", "default")
+	offerWords(cmd, "networks", api.PrivateNetworks, api.AnyNetwork)
 }

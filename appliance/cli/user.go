@@ -94,7 +94,7 @@ func (a *app) printUser(u shownUser) error {
 	for _, c := range u.Contacts {
 		t.add("Contact", fmt.Sprintf("%s via %s, q=%g, until %s", c.URI, c.Flow, c.Q, stamp(c.Expires)))
 	}
-	for _, s := range u.Services.Texts() {
+	for _, s := range userTexts(u.Services) {
 		t.add(s.Name, s.Value)
 	}
 	if r := u.LastRefusal; r != nil {

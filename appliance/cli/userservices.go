@@ -97,10 +97,18 @@ func userWithServices(ctx context.Context, c *api.Client, identity string) (u sh
 	if u.User, err = c.User(ctx, identity); err != nil {
 		return u, err
 	}
-	if all, _ := c.UserServices(ctx, u.Identity); len(all) == 1 && len(all[0].Texts()) > 0 { // an older node, or another core's user, has none
+	if all, _ := c.UserServices(ctx, u.Identity); len(all) == 1 && len(userTexts(all[0])) > 0 { // another core's user has none
 		u.Services = all[0]
 	}
 	return u, nil
+}
+
+// userTexts describes the services, the emergency caller id and the networks that a user has.
+func userTexts(u api.UserServices) []api.ServiceText {
+	if u.Line == nil {
+		return u.Texts()
+	}
+	return append(u.Texts(), u.Line.Caller.LocationTexts()...)
 }
 
 // changeFlag adds a flag for a field that stays nil unless the flag is given. words are offered for it.

@@ -150,6 +150,9 @@ type ConfigUser struct {
 	MaxCalls   string         `json:"max_calls,omitempty"`
 	MaxMinutes string         `json:"max_minutes,omitempty"`
 
+	EmergencyCallerID string   `json:"emergency_caller_id,omitempty" kept:"none"`
+	Networks          []string `json:"networks,omitzero" kept:"[]"`
+
 	PickupGroup        string   `json:"pickup_group,omitempty"`
 	Ring               Seconds  `json:"ring,omitempty"`
 	Forward            string   `json:"forward,omitempty" config:"phone" kept:"off"`

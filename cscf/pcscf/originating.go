@@ -126,6 +126,9 @@ func (c *CSCF) authenticated(r *transaction.Request, claim home.Claim, a hss.Mul
 // that the sender is the binding's phone; a dialog then stays on the registered flow. wrongFrom
 // has From replaced by that identity.
 func (c *CSCF) originate(r *transaction.Request, b *binding, as identity, registered, wrongFrom bool) {
+	if c.refusesOutside(r, b) {
+		return
+	}
 	m, flow := r.Message.Clone(), r.From.Flow
 	c.cleanRequestOf(b, m)
 	m.Add(sipmsg.PAssertedIdentity, "<"+as.URI+">")

@@ -12,6 +12,7 @@ import (
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/sipmsg"
+	"bellwether/cscf/sipmsg/private"
 	"bellwether/cscf/transaction"
 )
 
@@ -59,7 +60,11 @@ func (c *CSCF) register(r *transaction.Request) {
 
 	cleanRequestFromPhone(m)
 	withoutIntegrity(m)
-	c.markIntegrity(m, &reg)
+	if c.registersOutside(m, &reg) {
+		private.MarkOutside(m, reg.flow.Remote.Addr())
+	} else {
+		c.markIntegrity(m, &reg)
+	}
 	if !c.agree(r, m, &reg, stays) {
 		return
 	}

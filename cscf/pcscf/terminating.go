@@ -219,7 +219,7 @@ func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer, rings bool
 		return nil, 403
 	}
 	b = c.table.binding(own.Binding)
-	if b == nil || m.ToTag() == "" && !rings && !b.live(time.Now()) {
+	if b == nil || m.ToTag() == "" && !rings && (!b.live(time.Now()) || c.isOutside(b)) {
 		return b, 480
 	}
 	sips := needsTLS(m)

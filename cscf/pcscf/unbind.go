@@ -26,6 +26,7 @@ func (c *CSCF) Queries() role.Handlers {
 			c.table.retain(id)
 			return role.None{}, nil
 		}),
+		role.Handle(service.UnbindOutsideQuery, c.unbindOutside),
 		role.Handle(service.UnbindQuery, func(_ context.Context, id uint64) (role.None, error) {
 			durable := make(chan error, 1)
 			c.table.unbind(id, func(err error) { durable <- err })

@@ -227,7 +227,7 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a directory.Account, s stage) {
 	slices.SortStableFunc(a.Contacts, func(x, y registration.Contact) int { return y.Q - x.Q })
 	var groups [][]hop
 	q := -1
-	contacts := registration.Normal(a.Contacts)
+	contacts := p.Directory.Admitted(a.AOR, registration.Normal(a.Contacts))
 	if phone, ok := emergency.CallbackOf(m); ok {
 		contacts = registration.CalledBack(a.Contacts, phone.Contact, time.UnixMilli(phone.Called))
 	}

@@ -3,6 +3,7 @@ package service
 import (
 	"net/netip"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/ipsec"
 	"bellwether/cscf/role"
 )
@@ -12,6 +13,8 @@ var (
 	// UnbindQuery ends the binding with an ID, of a phone that the network de-registers
 	// (TS 24.229 §5.2.5.2). The phone's dialogs go on.
 	UnbindQuery = role.Query[uint64, role.None]{Name: "unbind", Encoding: role.JSON, Idempotent: true}
+	// UnbindOutsideQuery is UnbindQuery for a binding whose flow is outside some networks. It reports whether it is.
+	UnbindOutsideQuery = role.Query[Confinement, bool]{Name: "unbind outside", Idempotent: true}
 	// RetainQuery keeps the flow of a binding for an emergency call.
 	RetainQuery = role.Query[uint64, role.None]{Name: "retain", Encoding: role.JSON, Idempotent: true}
 	// PhonesQuery counts the registered phones by their proxy address.
@@ -47,3 +50,9 @@ type Deregistration struct{ Event, IMPI string }
 
 // Removal names a worker. Node is empty unless the worker's node is removed too.
 type Removal struct{ Worker, Node string }
+
+// Confinement names a binding, and the networks of its user. Its CBOR keys are on the wire.
+type Confinement struct {
+	Binding  uint64         `cbor:"1,keyasint"`
+	Networks state.Networks `cbor:"2,keyasint"`
+}

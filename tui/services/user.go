@@ -43,7 +43,11 @@ func Properties(u api.UserServices) (rows []view.Property) {
 		}
 	}
 	class, callerID := trunks.CallerTexts(line.Caller)
-	return append(rows, view.Prop("Mailbox", mailbox), view.Prop("Class", class), view.Prop("Caller id", callerID),
+	rows = append(rows, view.Prop("Mailbox", mailbox), view.Prop("Class", class), view.Prop("Caller id", callerID))
+	for _, t := range line.Caller.LocationTexts() {
+		rows = append(rows, view.Prop(t.Name, t.Value))
+	}
+	return append(rows,
 		view.Prop("Numbers", strings.Join(append([]string{line.Number}, line.PublicNumbers...), ", ")),
 		view.Prop("Groups", cmp.Or(strings.Join(line.Groups, ", "), "none")))
 }

@@ -3,6 +3,7 @@ package checkup
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -37,6 +38,9 @@ func emergencyFindings(access api.EmergencyAccess) (all []Finding) {
 		if len(s.Numbers) > 0 && !slices.ContainsFunc(access.Problems, stops) {
 			all = append(all, Finding{What: "emergency", Result: OK, Text: describeSite(s)})
 		}
+	}
+	if n := access.OwnCallerIDs; n > 0 && len(all) > 0 {
+		all = append(all, Finding{What: "emergency", Result: OK, Text: fmt.Sprintf("users who show an emergency caller id of their own: %d; see 'bellwether caller list'", n)})
 	}
 	for _, p := range access.Problems {
 		all = append(all, Finding{"emergency", Warning, p.Text, p.WhatToDo})

@@ -32,6 +32,7 @@ import (
 // samples has a request and a reply of each query as they are on a link. Those of a release must not change.
 var samples = []sample{
 	pin(service.UnbindQuery, state.PCSCF, "unbind 18446744073709551614", ""),
+	pin(service.UnbindOutsideQuery, state.PCSCF, "unbind outside \xa2\x01\x07\x02gprivate", "\xf5"),
 	pin(service.RetainQuery, state.PCSCF, "retain 7", ""),
 	pin(service.PhonesQuery, state.PCSCF, "phones", `{"192.0.2.11:5060":2}`),
 	pin(service.RemainingQuery, state.PCSCF, "remaining", "2"),

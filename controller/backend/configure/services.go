@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"reflect"
+	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/trunking"
@@ -61,12 +62,19 @@ func (t *trial) userDiffers(name string, fields ...string) bool {
 }
 
 func (t *trial) tryCaller(name string, u *api.ConfigUser) {
-	if !t.userDiffers(name, "class", "caller-id", "max-calls", "max-minutes") {
+	if !t.userDiffers(name, "class", "caller-id", "emergency-caller-id", "networks", "max-calls", "max-minutes") {
 		return
 	}
 	const reset = "default"
 	change := api.CallerChange{
 		User: t.plan.DefaultIdentity(t.impi(u)), Class: cmp.Or(u.Class, reset), CallerID: cmp.Or(u.CallerID, reset), MaxCalls: cmp.Or(u.MaxCalls, reset), MaxMinutes: cmp.Or(u.MaxMinutes, reset),
+	}
+	change.EmergencyCallerID = u.EmergencyCallerID
+	if u.EmergencyCallerID == api.ConfigNone {
+		change.EmergencyCallerID = reset
+	}
+	if u.Networks != nil {
+		change.Networks = cmp.Or(strings.Join(u.Networks, ","), api.AnyNetwork)
 	}
 	t.dial(name, "", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
 		return plan.SetCaller(ctx, change)

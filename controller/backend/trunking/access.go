@@ -43,6 +43,11 @@ func (a *Admin) EmergencyAccess(ctx context.Context) (api.EmergencyAccess, error
 			out.Sites = append(out.Sites, site)
 		}
 	}
+	for c := range a.State.Callers() {
+		if c.EmergencyNumber != "" {
+			out.OwnCallerIDs++
+		}
+	}
 	for _, p := range slices.Concat(access.Problems, access.Stranded(down)) {
 		out.Problems = append(out.Problems, api.EmergencyProblem{Kind: string(p.Kind), PN: p.PN, Text: a.withPNNames(p.Text), WhatToDo: a.withPNNames(p.Remedy)})
 	}

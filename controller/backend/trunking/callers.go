@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
@@ -31,6 +32,7 @@ func (a *Admin) caller(impi string) api.Caller {
 		IMPI: impi, Class: dialplan.Class(a.State, own.Class), OwnClass: own.Class != "",
 		CallerID: cmp.Or(own.Number, dialplan.CallerID(a.State, sub, "")), OwnCallerID: own.Number != "",
 		MaxCalls: calls, OwnMaxCalls: own.MaxCalls != 0, MaxMinutes: minutes, OwnMaxMinutes: own.MaxMinutes != 0,
+		EmergencyCallerID: own.EmergencyNumber, Networks: own.Networks.List(),
 	}
 }
 
@@ -46,7 +48,7 @@ func (a *Admin) Callers(_ context.Context, user string) (all []api.Caller, err e
 	return all, nil
 }
 
-// SetCaller changes a user's class, caller id or limits.
+// SetCaller changes a user's class, caller ids, networks or limits.
 func (a *Admin) SetCaller(ctx context.Context, change api.CallerChange) (result api.DialPlanResult, err error) {
 	own := a.State.Caller(change.User) // the record of an outside HSS's user outlasts the registration
 	if own == (state.Caller{IMPI: own.IMPI}) {
@@ -59,14 +61,15 @@ func (a *Admin) SetCaller(ctx context.Context, change api.CallerChange) (result 
 	if own.Class = cmp.Or(change.Class, own.Class); own.Class == reset {
 		own.Class = ""
 	}
-	if change.CallerID == reset {
-		own.Number = ""
-	} else if change.CallerID != "" {
-		number, err := dialplan.ParseNumber(a.State, change.CallerID)
-		if err := a.Rule.Check(err, own.Number); err != nil {
-			return result, apiError(err)
+	if err := cmp.Or(a.setCallerID(&own.Number, change.CallerID), a.setCallerID(&own.EmergencyNumber, change.EmergencyCallerID)); err != nil {
+		return result, err
+	}
+	if change.Networks != "" {
+		networks, err := api.ParseNetworks(change.Networks)
+		if err != nil {
+			return result, err
 		}
-		own.Number = number
+		own.Networks = state.Networks(strings.Join(networks, ","))
 	}
 	if err := cmp.Or(setLimit(&own.MaxCalls, "calls", change.MaxCalls), setLimit(&own.MaxMinutes, "minutes", change.MaxMinutes)); err != nil {
 		return result, err
@@ -79,7 +82,29 @@ func (a *Admin) SetCaller(ctx context.Context, change api.CallerChange) (result 
 	if change.MaxCalls+change.MaxMinutes != "" {
 		text += fmt.Sprintf("; outside calls at once: %s, minutes of each: %s", api.LimitText(c.MaxCalls), api.LimitText(c.MaxMinutes))
 	}
+	if change.EmergencyCallerID != "" {
+		text += "; emergency calls show " + cmp.Or(c.EmergencyCallerID, "the caller id")
+	}
+	if change.Networks != "" {
+		text += "; networks: " + cmp.Or(strings.Join(c.Networks, ", "), api.AnyNetwork)
+	}
 	return a.commit(ctx, "caller set", c.IMPI, text)
+}
+
+// setCallerID takes a number of an api.CallerChange.
+func (a *Admin) setCallerID(stored *string, text string) error {
+	switch text {
+	case "":
+	case reset:
+		*stored = ""
+	default:
+		number, err := dialplan.ParseNumber(a.State, text)
+		if err := a.Rule.Check(err, *stored); err != nil {
+			return apiError(err)
+		}
+		*stored = number
+	}
+	return nil
 }
 
 // setLimit takes a limit of an api.CallerChange. 0 is refused, since it may be meant as no calls or as no limit.

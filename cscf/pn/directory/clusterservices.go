@@ -14,10 +14,10 @@ import (
 	"bellwether/media/mediaserver/kv"
 )
 
-// Beside a cluster, its workers copy its users' services and its extensions into keys that only
+// Beside a cluster, its workers copy its users' services and networks and its extensions into keys that only
 // they write, so a copy never replaces what is set at the ring. Each PN lays the ring's own over them.
 const (
-	copiedPrefix = "cluster-" // before a mmtelKey or an extensionKey
+	copiedPrefix = "cluster-" // before a mmtelKey, an extensionKey or a key of callers
 	copyInterval = time.Second
 	maxOverrides = 5 // that are named
 )
@@ -51,11 +51,16 @@ func servicesToCopy(st *state.State, domain string) changeSet {
 	all := changeSet{}
 	for u := range st.AllMMTel() {
 		u.Internal = goneFrom(st, domain, u.Internal)
-		sub, _ := st.Subscription(u.IMPI)
-		for _, id := range sub.Identities {
-			if impi, ok := strings.CutPrefix(id.URI, "sip:"); ok && !id.Barred && strings.HasSuffix(impi, "@"+domain) {
-				all.add(copiedPrefix+mmtelKey(impi), impi, u)
-			}
+		for _, impi := range namesInRing(st, domain, u.IMPI) {
+			all.add(copiedPrefix+mmtelKey(impi), impi, u)
+		}
+	}
+	for c := range st.Callers() {
+		if c.Networks == "" {
+			continue
+		}
+		for _, impi := range namesInRing(st, domain, c.IMPI) {
+			all.add(copiedPrefix+shardOf(callersPrefix, impi, userShards), impi, c.Networks)
 		}
 	}
 	for e := range st.Extensions() {
@@ -71,20 +76,32 @@ func servicesToCopy(st *state.State, domain string) changeSet {
 	return all
 }
 
+// namesInRing returns the IMPIs that a subscriber of the cluster has in the ring: one for each SIP identity.
+func namesInRing(st *state.State, domain, impi string) (names []string) {
+	sub, _ := st.Subscription(impi)
+	for _, id := range sub.Identities {
+		if name, ok := strings.CutPrefix(id.URI, "sip:"); ok && !id.Barred && strings.HasSuffix(name, "@"+domain) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // copyChanges returns what makes the copy have just some records.
 func (dir *Directory) copyChanges(wanted changeSet) changeSet {
 	dir.plan.mu.Lock()
 	defer dir.plan.mu.Unlock()
-	changes, names := changeSet{}, map[string]bool{} // no number is an IMPI
+	changes, names := changeSet{}, map[[2]string]bool{} // by key and name
 	for key, records := range wanted {
 		for _, r := range records {
-			if names[r.Name] = true; !bytes.Equal(dir.plan.applied[key][r.Name], r.Value) {
+			names[[2]string{key, r.Name}] = true
+			if !bytes.Equal(dir.plan.applied[key][r.Name], r.Value) {
 				changes[key] = append(changes[key], r)
 			}
 		}
 	}
 	for key, name := range dir.plan.copied {
-		if !names[name] {
+		if !names[[2]string{key, name}] {
 			changes[key] = append(changes[key], kv.Record{Name: name})
 		}
 	}

@@ -122,7 +122,7 @@ func (dir *Directory) refreshPlan(keys ...string) {
 			err = dir.applyTrunk(key[len(trunkPrefix):], now[trunkName])
 		case strings.HasPrefix(key, routesPrefix):
 			err = dir.applyRoutes(before, changed)
-		case strings.HasPrefix(key, callersPrefix):
+		case strings.HasPrefix(key, callersPrefix), strings.HasPrefix(key, copiedPrefix+callersPrefix):
 			err = dir.applyCallers(changed)
 		case strings.HasPrefix(key, mmtelPrefix), strings.HasPrefix(key, copiedPrefix+mmtelPrefix):
 			err = dir.applyMMTel(changed)
@@ -227,21 +227,27 @@ func (dir *Directory) applyCallers(changed map[string][]byte) error {
 	for name := range changed {
 		impi, _ := cutHolder(name)
 		if _, ok := dir.State().Subscription(impi); ok {
-			cmds = append(cmds, putCaller(impi, dir.plan.caller(impi, dir.plan.listing(impi))))
+			cmds = append(cmds, putCaller(dir.plan.caller(impi, dir.plan.listing(impi))))
 		}
 	}
 	return dir.applyCommands(cmds...)
 }
 
-// caller returns the record of a listing's holder, or nil. mu is held.
-func (p *plan) caller(impi string, l listing) []byte {
-	return p.applied[shardOf(callersPrefix, impi, userShards)][heldName(impi, l.Since)]
+// caller returns the settings of a listing's holder. The networks that the cluster has for a user
+// hold at the ring too. mu is held.
+func (p *plan) caller(impi string, l listing) (c state.Caller) {
+	key := shardOf(callersPrefix, impi, userShards)
+	if value := p.applied[key][heldName(impi, l.Since)]; value != nil {
+		_ = peers.Decoding.Unmarshal(value, &c) // a damaged one has no settings
+	}
+	if value := p.applied[copiedPrefix+key][impi]; value != nil {
+		_ = peers.Decoding.Unmarshal(value, &c.Networks)
+	}
+	c.IMPI = impi
+	return c
 }
 
-func putCaller(impi string, value []byte) state.Command {
-	var c state.Caller
-	_ = peers.Decoding.Unmarshal(value, &c) // none, or a damaged one, has no settings
-	c.IMPI = impi
+func putCaller(c state.Caller) state.Command {
 	return state.Command{DialPlan: &state.DialPlanChange{PutCaller: &c}}
 }
 
@@ -318,6 +324,11 @@ func (dir *Directory) ChangeDialPlan(ctx context.Context, cmds []state.Command, 
 	for _, changes := range []changeSet{leftovers, puts, removals, trunkRemovals} {
 		if err := dir.storePlan(ctx, changes); err != nil {
 			return fmt.Errorf("store the dial plan: %w", err)
+		}
+	}
+	for _, cmd := range cmds {
+		if d := cmd.DialPlan; d != nil && d.PutCaller != nil && d.PutCaller.Networks != "" {
+			dir.deregisterOutside(ctx, *d.PutCaller)
 		}
 	}
 	return nil

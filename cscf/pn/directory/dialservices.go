@@ -148,8 +148,8 @@ func (dir *Directory) merge(ctx context.Context, q peers.Query) error {
 // serviceCommands returns what follows the listingCommands of an identity, which may drop its
 // services and hours: only their records say whether it has any. plan.mu is held.
 func (dir *Directory) serviceCommands(impi string, l listing) (cmds []state.Command) {
-	if caller := dir.plan.caller(impi, l); l.Subscriber && caller != nil {
-		cmds = append(cmds, putCaller(impi, caller))
+	if caller := dir.plan.caller(impi, l); l.Subscriber && caller != (state.Caller{IMPI: impi}) {
+		cmds = append(cmds, putCaller(caller))
 	}
 	if u := dir.plan.mmtel(impi, l); l.Subscriber && !u.Empty() {
 		cmds = append(cmds, u.Put())

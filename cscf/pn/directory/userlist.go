@@ -42,6 +42,8 @@ type User struct {
 	Since    uint64     `cbor:"8,keyasint,omitzero"` // as in state.Subscriber, but random
 	Name     string     `cbor:"9,keyasint,omitzero"`
 	Site     string     `cbor:"10,keyasint,omitzero"` // for dialplan.Sites.SiteOf; "": none
+
+	Refusal *api.Refusal `cbor:"-"` // the last one for the user's networks; nil in a list
 }
 
 // Phone is a registered contact.
@@ -172,6 +174,7 @@ func (dir *Directory) user(ctx context.Context, name string, secrets bool) (User
 	}
 	r, found, err := dir.peers.AskOwner(ctx, peers.Query{Op: peers.GetOp, Key: aor})
 	u := readUser(aor, found.Owner.Peer, r.Records, secrets)
+	u.Refusal = refusalIn(r.Records)
 	if err == nil && u.Password == nil && r.Incomplete {
 		err = dir.checkVacant(aor)
 	}

@@ -123,6 +123,8 @@ func localCause(r Record) string {
 		return "emergency calls are not served"
 	case r.Reason == dialplan.ReasonClass:
 		return "the caller's class does not allow the number"
+	case r.Reason == sipmsg.NetworkNotAllowed:
+		return "sent from outside the user's networks"
 	case r.Reason == dialplan.ReasonCallLimit:
 		return "the caller is at the limit of outside calls"
 	case r.Reason == dialplan.ReasonNoRoute:

@@ -13,7 +13,7 @@ func (c *call) callerID(t *state.Trunk) string {
 	if isGlobal(c.Caller) {
 		return c.Caller
 	}
-	return cmp.Or(CallerID(c.st, c.user, t.Name), t.Number)
+	return cmp.Or(c.emergencyID, CallerID(c.st, c.user, t.Name), t.Number)
 }
 
 // reachesExtension reports whether a route leads to an extension of a PBX, which can call back
@@ -129,7 +129,7 @@ func (c *call) ownFirst(routes []*state.Route) []*state.Route {
 // hasNumberAt reports whether the caller's number is a trunk's main one, or is routed from that trunk alone.
 func (c *call) hasNumberAt(trunk string) bool {
 	t, ok := c.st.Trunk(trunk)
-	number := CallerID(c.st, c.user, "")
+	number := cmp.Or(c.emergencyID, CallerID(c.st, c.user, ""))
 	if !ok || number == "" {
 		return false
 	}

@@ -72,6 +72,8 @@ type call struct {
 	user    state.Subscriber // the caller of an outgoing call
 	service bool             // a service number is called
 	limit   int              // of steps; 0: MaxSteps
+
+	emergencyID string // of an emergency call: the user's own caller id for those, if any
 }
 
 // Class returns the class of a user or trunk, given its own setting, which may be empty.

@@ -23,7 +23,9 @@ func outgoing(st *state.State, domain, caller, requestURI, callID string, limit 
 	}
 	c := call{st: st, country: country, domain: domain, id: callID, limit: limit}
 	if s := c.sosOf(requestURI); s.applies() {
-		if c.setCaller(caller); c.emergency(s) {
+		c.setCaller(caller)
+		c.emergencyID = st.Caller(c.user.IMPI).EmergencyNumber
+		if c.emergency(s) {
 			return c.Decision
 		}
 		return Decision{Local: requestURI, Number: s.number}

@@ -28,6 +28,10 @@ func (s Sites) showOwnNumber(st *state.State, sub state.Subscriber, steps []Step
 		}
 		main = cmp.Or(main, t.Number)
 	}
+	own := st.Caller(sub.IMPI).EmergencyNumber
+	if site := s.SiteOfNumber(st, own); site != "" && site != here { // the user is away from that address
+		own = ""
+	}
 	for i, step := range steps {
 		t, _ := st.Trunk(step.Trunk)
 		usual := CallerID(st, sub, t.Name)
@@ -44,7 +48,7 @@ func (s Sites) showOwnNumber(st *state.State, sub state.Subscriber, steps []Step
 		default:
 			number = cmp.Or(t.Number, main, usual) // without one the provider shows that of the line
 		}
-		steps[i].CallerID = Format(st, t, cmp.Or(location.EmergencyCallerID, number))
+		steps[i].CallerID = Format(st, t, cmp.Or(own, location.EmergencyCallerID, number))
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // KeepRevoked returns the commands after which a backup's state admits no phone that a later state
 // refuses, and notes in r whom they concern:
 //
-//   - A user who is in both keeps the password, the SIM and the barred identities of the later one.
+//   - A user who is in both keeps the password, the SIM, the barred identities and the networks of the later one.
 //   - A user who has been removed returns without password and SIM.
 func KeepRevoked(saved, later *state.State, r *api.RestoredUsers) (cmds []state.Command) {
 	var changed []state.Subscriber
@@ -29,7 +29,13 @@ func KeepRevoked(saved, later *state.State, r *api.RestoredUsers) (cmds []state.
 			continue
 		}
 		identities := barredAs(sub.Identities, now.Identities)
-		if sameCredentials(sub, now) && slices.Equal(identities, sub.Identities) {
+		caller, networks := saved.Caller(sub.IMPI), later.Caller(sub.IMPI).Networks
+		confined := networks != "" && networks != caller.Networks
+		if confined {
+			caller.Networks = networks
+			cmds = append(cmds, state.Command{DialPlan: &state.DialPlanChange{PutCaller: &caller}})
+		}
+		if !confined && sameCredentials(sub, now) && slices.Equal(identities, sub.Identities) {
 			continue
 		}
 		sub.Identities = identities

@@ -17,12 +17,15 @@ func (s *Source) User(ctx context.Context, identity string) (api.User, error) {
 	if err != nil {
 		return api.User{}, err
 	}
+	if r := u.Refusal; len(u.Phones) == 0 && r != nil {
+		return api.User{}, api.Errorf(api.NotFound, "%s is not registered: its phone was refused at %s, because %s", u.AOR, r.At.Local().Format("2006-01-02 15:04:05 MST"), r.Cause)
+	}
 	if len(u.Phones) == 0 {
 		return api.User{}, api.Errorf(api.NotFound, "%s is not registered", u.AOR).Advise("see 'bellwether call failures --refused' for what its phone was answered")
 	}
 	out := api.User{
 		Identity: u.AOR, IMPI: impiOf(u), Name: u.Name, Identities: []string{u.AOR}, PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner),
-		Path: []string{}, ServiceRoute: []string{},
+		Path: []string{}, ServiceRoute: []string{}, LastRefusal: u.Refusal,
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()

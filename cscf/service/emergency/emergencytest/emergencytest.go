@@ -93,6 +93,7 @@ func (n Network) conditions() []condition {
 		{name: "the number rings somebody else", routes: []api.Route{{Match: MainNumber, Users: []string{n.Absent}}}},
 		{name: "the number is blocked", routes: []api.Route{{Incoming: true, Match: MainNumber, Block: true}}},
 		{name: "a caller id without a route", caller: api.CallerChange{CallerID: direct}, shown: direct},
+		{name: "an emergency caller id", caller: api.CallerChange{CallerID: "+4780000021", EmergencyCallerID: direct}, shown: direct},
 		{name: "the number is closed", routes: []api.Route{own}, closed: direct, shown: direct},
 		{name: "the extension is closed", routes: []api.Route{own}, closed: n.Caller, shown: direct},
 		withDID("do not disturb", api.ServicesChange{DoNotDisturb: yes}),
@@ -206,7 +207,7 @@ func (n Network) apply(t *testing.T, c condition) (undo []func()) {
 	ok(n.Admin().SetCaller(ctx, c.caller))
 	undo = append(undo, func() {
 		ok(n.Admin().SetUserServices(ctx, api.ServicesChange{User: n.Caller, Forward: off, DoNotDisturb: no, Withhold: no, BlockAnonymous: no, Unblock: []string{"all"}}))
-		ok(n.Admin().SetCaller(ctx, api.CallerChange{User: n.Caller, Class: reset, CallerID: reset, MaxCalls: reset, MaxMinutes: reset}))
+		ok(n.Admin().SetCaller(ctx, api.CallerChange{User: n.Caller, Class: reset, CallerID: reset, EmergencyCallerID: reset, MaxCalls: reset, MaxMinutes: reset}))
 	})
 	for _, r := range c.routes {
 		ok(n.Admin().PutRoutes(ctx, api.RouteChange{Routes: []api.Route{r}}))

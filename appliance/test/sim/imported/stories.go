@@ -1,0 +1,94 @@
+package imported
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"bellwether/appliance/lab/phone"
+	"bellwether/controller/api"
+	"bellwether/controller/provisioning"
+)
+
+// wantRefused checks a phone that has the password, but is outside its user's networks.
+func (o *office) wantRefused(name, user string, p *phone.Phone) {
+	o.Helper()
+	if p.Register(o.Context()) == nil {
+		o.Errorf("%s: the phone registers from %s", name, p.Addr())
+	}
+	time.Sleep(time.Second)
+	shown, err := o.Admin.User(o.Context(), user)
+	cause := fmt.Sprint(err)
+	if shown.LastRefusal != nil {
+		cause = shown.LastRefusal.Cause
+	}
+	if want := p.Addr().Addr().String() + ", outside the user's networks"; !strings.Contains(cause, want) {
+		o.Errorf("%s: user show says %q, want %q", name, cause, want)
+	}
+	o.want(name+": a call from outside", o.dial(p, mobile), forbidden)
+	o.want(name+": 112 from outside", o.dial(p, "112"), "112 as "+mainNumber)
+}
+
+// repeatImport imports a file again after the user and the operator have changed what it says.
+func (o *office) repeatImport(colleague *phone.Phone) {
+	const file = "extension,secret,class,forward,mailbox,networks\n21," + password + ",international," + mobile + ",yes,any\n"
+	o.importFile(file)
+	own := o.registered("21", lan)
+	o.want("a call to the forwarded user", o.dial(colleague, "21"), mobile+" as "+mainNumber)
+	o.dial(own, "*73")
+	o.setCaller(api.CallerChange{User: "21", Class: "national", Networks: "private"})
+
+	wider := strings.NewReplacer("networks\n", "networks,pin,email,dnd\n", "any\n", "any,481516,ann@example.org,on\n").Replace(file)
+	result := o.importFile(wider)
+	o.want("the second import", result.Summary(), "0 subscribers added, 0 updated, 1 unchanged")
+	o.want("what it keeps", fmt.Sprint(result.Kept), "[pin of 21 email of 21 class of 21 networks of 21 forward of 21 dnd of 21]")
+	o.want("a call to the user", o.dial(colleague, "21"), "200")
+	o.want("a call abroad", o.dial(own, abroad), forbidden)
+	o.want("messages", o.mail("21"), "not mailed")
+	o.wantRefused("after the second import", "21", o.phone("21", outside))
+
+	result = o.importFile(wider, "class", "email")
+	o.want("what --overwrite keeps", fmt.Sprint(result.Kept), "[pin of 21 networks of 21 forward of 21 dnd of 21]")
+	o.want("a call abroad after --overwrite", o.dial(own, abroad), abroad+" as "+mainNumber)
+	o.want("messages after --overwrite", o.mail("21"), "mailed to ann@example.org")
+	o.want("a call to the user after --overwrite", o.dial(colleague, "21"), "200")
+}
+
+// narrowNetworks takes the registration from one of two phones.
+func (o *office) narrowNetworks(colleague *phone.Phone) {
+	o.importFile("extension,secret\n22," + password + "\n")
+	thief, desk := o.registered("22", outside), o.registered("22", lan, phone.Busy)
+	o.want("a call that the outside phone answers", o.dial(colleague, "22"), "200")
+	o.setCaller(api.CallerChange{User: "22", Networks: string(lan) + "0/24"})
+	shown, err := o.Admin.User(o.Context(), "22")
+	if err != nil || len(shown.Contacts) != 1 || !strings.Contains(shown.Contacts[0].URI, desk.Addr().String()) {
+		o.Errorf("the contacts are %+v, %v; want only the desk's", shown.Contacts, err)
+	}
+	o.want("a call that only the busy desk gets", o.dial(colleague, "22"), "486")
+	o.want("a call of the desk", o.dial(desk, mobile), mobile+" as "+mainNumber)
+	o.want("a call of the outside phone", o.dial(thief, mobile), forbidden)
+	o.wantRefused("after the narrowing", "22", thief)
+	o.setCaller(api.CallerChange{User: "22", Networks: api.AnyNetwork})
+	o.must(thief.Register(o.Context()))
+}
+
+// handOver moves the settings by an export, and then gives the number to another holder.
+func (o *office) handOver() {
+	o.importFile("extension,secret,networks,emergency_caller_id,withhold\n23," + password + ",10.0.0.0/8 2001:db8::/32,+498912345678,on\n")
+	var export strings.Builder
+	o.must(provisioning.Export(o.Context(), o.Admin, &export, provisioning.ExportOptions{Details: true}))
+	o.must(o.Admin.RemoveSubscriber(o.Context(), "23@"+o.Domain))
+	time.Sleep(5 * time.Second)
+	o.importFile("extension,secret\n23," + password + "\n")
+	next := o.registered("23", outside)
+	o.want("112 of the next holder", o.dial(next, "112"), "112 as "+mainNumber)
+
+	heads, rows, _ := strings.Cut(export.String(), "\n")
+	_, row, _ := strings.Cut(rows, "\n23@")
+	row, _, _ = strings.Cut(row, "\n")
+	o.importFile(heads+"\n23@"+row+"\n", api.OverwriteAll)
+	o.want("a call from outside after the export", o.dial(next, mobile), forbidden)
+	desk := o.registered("23", lan)
+	o.want("a call after the export", o.dial(desk, mobile), mobile+" as "+mainNumber+", withheld")
+	o.want("112 after the export", o.dial(desk, "112"), "112 as +498912345678")
+}
