@@ -135,6 +135,7 @@ func Start(ctx context.Context, cfg Config) (*PN, error) {
 		return nil, err
 	}
 	p.Directory.Configure(&cfg.Ring)
+	cfg.Ring.Expendable = audio.Expendable
 	cfg.Ring.Receive = func(from chord.Peer, payload []byte) { p.post(func() { p.fromRing(from, payload) }) }
 	cfg.Ring.Down = func(peer chord.Peer) {
 		p.post(func() { // behind what the peer has sent

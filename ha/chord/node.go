@@ -47,6 +47,9 @@ type Config struct {
 	// IsUser reports whether a record, unless deleted or expired, makes its key count as a
 	// user; nil: every record does.
 	IsUser func(key, name string) bool
+	// Expendable reports whether a deleted record had better return than keep its key from being
+	// written; nil: none had.
+	Expendable func(name string) bool
 	// TimeOfDay gives the versions of records; nil: the time that the methods are given, by
 	// which records expire.
 	TimeOfDay func() time.Time

@@ -61,14 +61,17 @@ func (n *Node) Put(now time.Time, key string, records ...Record) (seq uint64, er
 	return n.replicate(v, Message{Records: records}, n.report), nil
 }
 
-// makeRoom has all peers forget the older deletions of a key that is nearly full. It waits until the
-// ring is settled, as a peer that has missed a deletion would bring the record back.
+// makeRoom has all peers forget the older deletions of a key that is nearly full. A peer that has
+// missed a deletion would bring the record back, so until the ring is settled only expendable ones go.
 func (n *Node) makeRoom(v *vnode, key string) {
 	e := n.store.get(Hash(key))
-	if e == nil || e.size(n.now) <= nearlyFull || !n.Settled() {
+	if e == nil || e.size(n.now) <= nearlyFull {
 		return
 	}
 	forgotten := e.olderDeletions(n.now)
+	if !n.Settled() {
+		forgotten = slices.DeleteFunc(forgotten, func(r Record) bool { return n.cfg.Expendable == nil || !n.cfg.Expendable(r.Name) })
+	}
 	if len(forgotten) == 0 {
 		return
 	}

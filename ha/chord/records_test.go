@@ -319,6 +319,38 @@ func TestDeletionsDoNotFillAKey(t *testing.T) {
 	}
 }
 
+//test:long
+func TestExpendableDeletionsDoNotFillAKeyWhileAPeerIsDown(t *testing.T) {
+	w := sim.New(chord.Config{VirtualNodes: 1, Successors: 8, Expendable: func(name string) bool { return name != "deleted" }}, 1)
+	w.Grow(3)
+	settle(t, w)
+	owner := w.Peer(w.Lookup(w.Any(), chord.Hash(key(0))).Owner.Peer)
+	away := w.Live()[slices.IndexFunc(w.Live(), func(p *sim.Peer) bool { return p != owner })]
+	write := func(name, value string, ttl time.Duration) {
+		t.Helper()
+		seq, err := owner.Put(w.Now(owner), key(0), chord.Record{Name: name, Value: []byte(value), TTL: ttl})
+		must(t, err)
+		must(t, w.Await(owner, seq).Err)
+	}
+	write("kept", "1", 0)
+	write("deleted", "1", 0)
+	w.Run(chord.RepublishTicks)
+	away.Side = 1
+	w.Run(2 * chord.RoundTicks)
+	write("deleted", "", 0)
+	for i := range 1500 {
+		name := fmt.Sprintf("message/%0200d", i)
+		write(name, "1", time.Hour)
+		write(name, "", 0)
+		w.Run(1)
+	}
+	away.Side = 0
+	w.Run(2 * chord.RepublishTicks)
+	if records, err := w.Get(key(0)); err != nil || show(records) != "kept=1" {
+		t.Errorf("the key has %q, %v", show(records), err)
+	}
+}
+
 // Once its successor has stopped serving its keys, a peer that is back must have what was written.
 //
 //test:long -run ^one_virtual_node,_seed_0$

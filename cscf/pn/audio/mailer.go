@@ -25,6 +25,9 @@ func (a *Audio) newMailer() *voicemail.Mailer {
 
 func (a *Audio) MediaOptions() options.Options { return options.Read(a.dir.Shared(options.Key)) }
 
+// Expendable is that of chord.Config: a deleted message may return, so that its user can still register.
+func Expendable(name string) bool { return voicemail.IsMessage(name) || voicemail.IsDelivery(name) }
+
 func (a *Audio) unmailed() []string { return a.keysWith(voicemail.IsDelivery) }
 
 // keysWith returns the keys that this PN owns, and that have a record with such a name.

@@ -18,7 +18,7 @@
 // takes up to 7 s more. While the journal fails, a Put that needs this peer fails, and
 // lookups go on.
 //
-// No lock is held during a callback but IsUser and MayForward, which must not block.
+// No lock is held during a callback but IsUser, Expendable and MayForward, which must not block.
 package overlay
 
 import (
@@ -65,6 +65,8 @@ type Config struct {
 	// IsUser reports whether a record, unless deleted or expired, makes its key count as a
 	// user; nil: every record does. It is called with a lock held.
 	IsUser func(key, name string) bool
+	// Expendable is that of chord.Config. It is called with a lock held.
+	Expendable func(name string) bool
 	// Receive, if not nil, gets what another peer has given to Send, in order.
 	Receive func(from chord.Peer, payload []byte)
 	// Down, if not nil, hears that messages to a peer may have been lost.
@@ -121,7 +123,7 @@ func Start(ctx context.Context, cfg Config) (*Overlay, error) {
 		refusal: rate.Sometimes{First: 5, Interval: 10 * time.Second},
 		node: chord.New(chord.Config{
 			Self: cfg.Self, VirtualNodes: virtualNodes, FirstSeq: rand.Uint64() >> 1, IsUser: cfg.IsUser, PromoteAbove: cfg.PromoteAbove,
-			TimeOfDay: time.Now,
+			TimeOfDay: time.Now, Expendable: cfg.Expendable,
 		}),
 		lookups: map[uint64]func(chord.Result){}, puts: map[uint64]func(error){},
 		links:   newLinks(),
