@@ -29,6 +29,8 @@ const (
 	Recovery = 3 * time.Minute
 	// Restart is how long a node may stay down after an orderly stop.
 	Restart = 10 * time.Minute
+	// Forgotten is how long a drain or a pause counts as maintenance. Failover is off meanwhile.
+	Forgotten = 24 * time.Hour
 )
 
 // Node is what recently happened to a node.
@@ -174,6 +176,9 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 			return r, false
 		}
 	case alarm.Drained.Code, alarm.Paused.Code:
+		if !a.Since.IsZero() && !c.recent(a.Since, Forgotten) {
+			return root{}, true
+		}
 		return c.maintenance(a.Node), false
 	case alarm.TakenOver.Code:
 		return cmp.Or(c.fault(w.Node), c.movedByPlan(w), c.recovery(w.Node)), true

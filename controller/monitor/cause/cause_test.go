@@ -81,3 +81,15 @@ func TestWhatPages(t *testing.T) {
 		})
 	}
 }
+
+func TestAPauseThatIsForgottenPages(t *testing.T) {
+	now := time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
+	for _, code := range []string{"paused:s1", "drained:s1"} {
+		for age, pages := range map[time.Duration]bool{23 * time.Hour: false, 25 * time.Hour: true} {
+			a := Correlate([]api.Alarm{{Code: code, Node: "n1", Since: now.Add(-age)}}, Facts{Now: now, State: state.New()})[0]
+			if a.Suppressed == pages || a.Planned == pages {
+				t.Errorf("after %v: %+v", age, a)
+			}
+		}
+	}
+}
