@@ -25,6 +25,11 @@ func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress f
 	if err != nil {
 		return result, err
 	}
+	if len(routes) == 1 {
+		if err := a.checkUnshared(&routes[0]); err != nil {
+			return result, err
+		}
+	}
 	var stale []state.Route
 	early := 0
 	if in.Replace {

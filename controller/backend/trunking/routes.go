@@ -158,11 +158,39 @@ func (a *Admin) trunkName(name string) string {
 	return name
 }
 
+// rivals returns the stored routes that an incoming route would share its calls with, or replace.
+func (a *Admin) rivals(r *state.Route) []state.Route {
+	return a.findRoutes(func(o *state.Route) bool {
+		return r.Incoming && o.Incoming && o.Match == r.Match && o.From == r.From && o.Priority == r.Priority
+	})
+}
+
+// checkUnshared refuses a new route to users that would take a random part of other users' calls,
+// unless its weight says that this is meant.
+func (a *Admin) checkUnshared(r *state.Route) error {
+	if len(r.Users) == 0 || r.Weight > 1 || a.Rule.Restoring {
+		return nil
+	}
+	rivals := a.rivals(r)
+	if slices.ContainsFunc(rivals, func(o state.Route) bool { return o.ID() == r.ID() }) {
+		return nil
+	}
+	for _, other := range rivals {
+		rings := func(user string) bool { return dialplan.Exists(a.State, user) && !a.State.Lapsed(&other, user) }
+		if slices.ContainsFunc(other.Users, rings) {
+			return api.Errorf(api.Conflict, "%s already rings %s, and two routes would each get a random part of its calls", r.Match, other.Target()).
+				Advise("remove that one first with 'bellwether route remove'; for an overflow give a higher --priority, and to share the calls give each a --weight of 2 or more")
+		}
+	}
+	return nil
+}
+
 // sharedWith warns of the routes that an incoming route may have been meant to replace.
 func (a *Admin) sharedWith(r *state.Route) (warnings []string) {
-	for _, other := range a.findRoutes(func(o *state.Route) bool {
-		return r.Incoming && o.Incoming && o.Match == r.Match && o.From == r.From && o.Priority == r.Priority && o.ID() != r.ID()
-	}) {
+	for _, other := range a.rivals(r) {
+		if other.ID() == r.ID() {
+			continue
+		}
 		warnings = append(warnings, fmt.Sprintf("the route to %s has the same priority, and gets a share of these calls; remove it, or give another --priority", other.Target()))
 	}
 	return warnings
