@@ -3,10 +3,12 @@
 package branches
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,14 +20,20 @@ import (
 	"bellwether/media/mediaserver/ivr/ivrtest"
 )
 
+//test:long
 func TestAFullMailboxHasItsAlarmUntilItIsMailed(t *testing.T) {
 	simulate(t, 3, 0, 1, func(f *firm) {
-		ctx, b := f.Context(), f.branches[0]
+		b := f.branches[0]
 		b.setPassword("away", password)
-		for _, other := range f.branches[1:] {
-			other.admin() // which reports its alarms
-		}
+		ctx, cancel := context.WithCancel(f.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer cancel()
 		source := b.admin()
+		running.Go(func() { source.Run(ctx) })
+		for _, other := range f.branches[1:] {
+			running.Go(func() { other.admin().Run(ctx) })
+		}
 		callUntil := func(want string) {
 			f.Helper()
 			_, err := b.desks[0].Call(ctx, "sip:away@"+domain, phone.CallOptions{Hold: 3 * time.Second})
