@@ -2,7 +2,6 @@ package p2p
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -53,13 +52,7 @@ func restoreRoutes(source *pnadmin.Source, domain string) []admin.Route {
 
 func (c Client) restoreRing(ctx context.Context, b backup.Backup, user string, dryRun bool) (directory.Restoration, error) {
 	q := ringRestore{b.Ring.Domain, directory.Saved{Users: b.Ring.Users, Shared: b.Ring.Shared, Only: user, OldCredentials: b.OldCredentials}, dryRun}
-	r, err := post[directory.Restoration](ctx, c, restoreRingPath, nil, q)
-	if lacksRoute(err) {
-		return r, errors.New("the PN still runs an earlier version; restart it first")
-	} else if refused, ok := errors.AsType[refusal](err); ok {
-		return r, api.Errorf(refused.code, "%s", refused.text)
-	}
-	return r, err
+	return post[directory.Restoration](ctx, c, restoreRingPath, nil, q)
 }
 
 // PlanRestore returns what Restore would do to users, or RestoreUser if a user is given.

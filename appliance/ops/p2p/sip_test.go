@@ -137,8 +137,7 @@ func credentialRules(t *testing.T, ring []*node, alice, bob *phone) {
 	if wrong, unknown := alice.register(403), stranger.register(403); wrong.Reason() != unknown.Reason() {
 		t.Errorf("a wrong password gets %q, and a stranger %q", wrong.Reason(), unknown.Reason())
 	}
-	_, err := ring[2].Remove(t.Context(), bob.user, false)
-	must(t, err)
+	must(t, adminOf(t, ring[2]).RemoveSubscriber(t.Context(), bob.user))
 	bob.register(403)
 }
 

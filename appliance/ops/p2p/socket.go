@@ -86,8 +86,8 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 	<-ctx.Done() // phones are served without it
 }
 
-// Admin returns a client of the PN's admin API. It fails with api.Unsupported if the PN is too old to have one.
-func (c Client) Admin(ctx context.Context) (*api.Client, error) {
+// Admin returns a client of the PN's admin API, which connects when it is first used.
+func (c Client) Admin(context.Context) (*api.Client, error) {
 	client := api.Over(c.Socket(), func(ctx context.Context) (net.Conn, error) {
 		conn, err := c.dial(ctx)
 		if errors.Is(err, fs.ErrPermission) {
@@ -97,12 +97,5 @@ func (c Client) Admin(ctx context.Context) (*api.Client, error) {
 		}
 		return conn, nil
 	})
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_, err := client.Version(ctx) // any other error recurs with the caller's request
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.Internal {
-		client.Close()
-		return nil, api.Errorf(api.Unsupported, "the PN of %s runs an earlier version, which has only the commands of bellwether pn", c.Dir).Advise("restart it")
-	}
 	return client, nil
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/netip"
 	"os"
@@ -36,11 +37,16 @@ func TestAppliesTheFilesToAnEmptyCluster(t *testing.T) {
 	for _, imsi := range []string{"001010000000001", "001010000000002", "001010000000009"} {
 		hss.setPassword(t, "add", imsi, e2e.Password)
 	}
+	collector, err := net.ListenUDP("udp", &net.UDPAddr{IP: localhost.AsSlice()})
+	check(t, err)
+	t.Cleanup(func() { check(t, collector.Close()) })
 	apply := func(t *testing.T, file string) *node {
 		spec := localSpec(domain, 1)
+		spec.Nodes[0].Workers = append(spec.Nodes[0].Workers, "w1")
 		spec.Nodes[0].Setup = []string{
 			fmt.Sprintf("diameter: {host: core.test, peers: [{host: hss.test, role: hss, connect: %v}]}", hssAddress),
-			"hep: {collector: '127.0.0.6:9060'}",
+			fmt.Sprintf("hep: {collector: '%v'}", collector.LocalAddr()),
+			"webcall: {server: 127.0.0.9}",
 		}
 		n := r.nodeOf(e2e.Start(t, spec), 0)
 		checkSoon(t, "the HSS answers", func() error { _, err := n.run(t, "hss probe 001010000000009"); return err })

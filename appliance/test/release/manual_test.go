@@ -221,7 +221,7 @@ func TestKeepsRareNames(t *testing.T) {
 	m.wantNames(t, "alarm code", codes, m.AlarmCodes)
 	program := readFile(t, e2e.Binary(t))
 	for _, name := range m.Metrics.InTheProgram {
-		metrics[name] = strings.Contains(program, name)
+		metrics[name] = strings.Contains(program, strings.TrimPrefix(name, "bellwether_")) // which some get at run time
 	}
 	m.wantNames(t, "metric", metrics, m.Metrics.InTheProgram)
 }

@@ -14,7 +14,6 @@ import (
 	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
-	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -150,7 +149,7 @@ func (dir *Directory) checkRemoval(aor string) error {
 	return nil
 }
 
-// RemoveSubscriber is Remove for a user who is not the cluster's, but sets the mailbox aside.
+// RemoveSubscriber deletes a user who is not the cluster's, with its contacts, and sets the mailbox aside.
 func (dir *Directory) RemoveSubscriber(ctx context.Context, aor string) error {
 	if err := dir.checkRemoval(aor); err != nil {
 		return err
@@ -178,28 +177,4 @@ func deletions(records []kv.Record, match func(name string) bool) (changes []kv.
 		}
 	}
 	return changes
-}
-
-// Remove deletes a subscriber with its contacts and its mailbox, and returns the user as
-// before. Without force the mailbox must be empty.
-func (dir *Directory) Remove(ctx context.Context, name string, force bool) (api.RingUser, error) {
-	u, a, err := dir.ownUser(ctx, name)
-	if err != nil || !u.Subscriber {
-		return u, err
-	}
-	if err := dir.checkRemoval(u.AOR); err != nil {
-		return u, err
-	}
-	admin := mediaserver.Admin{Store: dir, Domain: dir.cfg.Home.Domain}
-	box, err := admin.Mailbox(ctx, u.AOR)
-	if len(box.Messages) > 0 && !force {
-		return u, fmt.Errorf("the mailbox of %s has messages (%d); give --force to delete them, too", u.AOR, len(box.Messages))
-	}
-	if box.Enabled {
-		err = admin.RemoveMailbox(ctx, u.AOR) // with its audio, which is under other keys
-	}
-	if err != nil {
-		return u, err
-	}
-	return u, dir.succeed(ctx, u.AOR, succession{}, deletions(a.Records, func(string) bool { return true })...)
 }

@@ -65,8 +65,7 @@ func TestAnOrdinaryNodeThatIsCutOffAddsARouteAndRemovesNoMailbox(t *testing.T) {
 		f.cutOff(b)
 		time.Sleep(3 * time.Second)
 
-		_, err = b.Directory.Remove(f.Context(), d.user, true)
-		if err == nil || b.Directory.RemoveSubscriber(f.Context(), d.uri()) == nil {
+		if b.Directory.RemoveSubscriber(f.Context(), d.uri()) == nil {
 			f.Error("a subscriber is removed")
 		}
 		if box, err := b.voicemail().Mailbox(f.Context(), d.user); err != nil || !box.Enabled {
