@@ -103,6 +103,10 @@ func (a *app) attendantCheck() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			plan, _ := attendant.Parse(change.Menu) // readMenu has read it
+			if doubts := plan.Doubts(nil, ""); len(doubts) > 0 {
+				return fmt.Errorf("%s: %w", args[0], doubts[0])
+			}
 			n := len(change.Files)
 			if a.json {
 				return a.print(map[string]any{"file": args[0], "prompts": n})

@@ -51,7 +51,7 @@ func showPN(ctx context.Context, pn p2p.Client, figures func() string) error {
 	}
 	defer admin.Close()
 	return screens.Run(ctx, screens.Config{
-		Client: admin, Ring: pn, Voicemail: pnadmin.NewMedia(pn, r.Domain),
+		Client: admin, Ring: pn, Voicemail: ringCatalog{pnadmin.NewMedia(pn, r.Domain), pn},
 		Name: "at PN " + r.Names().Of(r.Self), Aside: figures, CommandLine: commandLine(onPN),
 	})
 }

@@ -112,4 +112,6 @@ type AttendantPrompt struct {
 type AttendantChange struct {
 	Menu  []byte            `json:"menu"`            // a YAML file
 	Files map[string][]byte `json:"files,omitempty"` // the WAV files, by their names in the menu
+	// Restoring says that a system had stored this menu, so that a newer check does not refuse it.
+	Restoring bool `json:"restoring,omitempty"`
 }

@@ -55,6 +55,8 @@ type VoicemailSettingsChange struct {
 	SMTPUser     *string `json:"smtp_user,omitempty"`     // of the login
 	SMTPPassword string  `json:"smtp_password,omitempty"` // needed with a new server, CA or user
 	SMTPCA       *string `json:"smtp_ca,omitempty"`       // certificates in PEM
+	// Restoring says that a system had stored this operator, so that a newer check does not refuse it.
+	Restoring bool `json:"restoring,omitempty"`
 }
 
 // TestEmail asks for a mail that tests the settings.

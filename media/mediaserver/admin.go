@@ -37,6 +37,8 @@ type Admin struct {
 	Exists func(ctx context.Context, aor string) bool
 	// Holder, if not nil, returns that of an identity. What names a user means no later holder.
 	Holder func(ctx context.Context, aor string) state.Holder
+	// DialPlan, if not nil, returns the state by which outside numbers are read.
+	DialPlan func() *state.State
 	// NameOf, if not nil, returns the name of a user, or "". A ring has it among the records of the user's key.
 	NameOf func(aor string, records []kv.Record) string
 }
@@ -236,6 +238,9 @@ func (a Admin) SetAttendant(ctx context.Context, number string, change api.Atten
 	}
 	draft, err := attendant.NewDraft(change.Menu, change.Files)
 	if err != nil {
+		return api.Attendant{}, coded(api.Invalid, err)
+	}
+	if err := a.checkMenu(ctx, aor, change); err != nil {
 		return api.Attendant{}, coded(api.Invalid, err)
 	}
 	draft.MarkInternal(a.finder(ctx))

@@ -38,6 +38,9 @@ func (a Admin) SetVoicemailSettings(ctx context.Context, change api.VoicemailSet
 	if o, err = o.With(change); err != nil {
 		return api.VoicemailSettings{}, coded(api.Invalid, err)
 	}
+	if err := a.checkOperator(o.Operator, before.Operator, change.Restoring); err != nil {
+		return api.VoicemailSettings{}, coded(api.Invalid, err)
+	}
 	if h, _ := a.finder(ctx)(o.Operator); h != 0 && change.Operator != nil { // it is named again
 		before.Marks = nil
 	}

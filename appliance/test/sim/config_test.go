@@ -45,6 +45,14 @@ func TestTheExampleOfAnOfficeApplies(t *testing.T) {
 	})
 }
 
+func TestOnlyAValueThatChangesIsChecked(t *testing.T) {
+	inBubble(t, func(t *testing.T, story *story) {
+		c := newCluster(t, setup{1, 1, methods[0]}, story)
+		c.boot()
+		roundtrip.Doubts(t, c.all[0].admin)
+	})
+}
+
 // applyText plans and applies a file at a node.
 func (n *node) applyText(text string, progress func(api.ConfigProgress)) error {
 	file, err := configfile.Parse("file", []byte(text))

@@ -47,6 +47,7 @@ var Calls = []struct {
 	{api.Administrator, "POST /v1/import/merge", ""},
 	{api.Administrator, "GET /v1/export", ""},
 	{api.Administrator, "GET /v1/config", ""},
+	{api.Administrator, "GET /v1/config/doubts", ""},
 	{api.Administrator, "POST /v1/config/plan", "{}"},
 	{api.Administrator, "POST /v1/config/apply", "{}"},
 	{api.Administrator, "PUT /v1/settings", `{"name":"x","value":"y"}`},

@@ -66,6 +66,7 @@ func (d *draft) doubts() []api.ConfigDoubt {
 	for _, g := range st.AgentGroups() {
 		add("agent group "+g.Name, hours.CheckZone(g.Timezone))
 	}
+	add("voicemail operator", dialplan.CheckTarget(st, d.domain, d.media.Voicemail.Operator))
 	for _, identity := range slices.Sorted(maps.Keys(d.attendants)) {
 		if plan, err := attendant.Parse([]byte(d.attendants[identity].Menu)); err == nil {
 			for _, doubt := range plan.Doubts(st, d.domain) {

@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning/configtext"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/media/mediaserver"
 	"bellwether/media/mediaserver/attendant"
 )
@@ -142,6 +143,7 @@ func (t *trial) checkAttendant(name string, at *api.ConfigAttendant) (*attendant
 	if err == nil {
 		_, err = attendant.NewDraft([]byte(at.Menu), at.Prompts)
 	}
+	err = cmp.Or(err, plan.Check(t.plan.Rule, old.Menu, t.plan.State, t.domain))
 	t.warn(mapped(plan.Warnings(), func(text string) string { return name + ": " + text })...)
 	return plan, err
 }
@@ -166,7 +168,7 @@ func (t *trial) noteMenuChanges(name string, old api.ConfigAttendant, at *api.Co
 func (t *trial) storeAttendant(at *api.ConfigAttendant) {
 	identity := t.long(at.Number)
 	t.attendants[identity] = api.ConfigAttendant{Number: identity, Menu: at.Menu, Prompts: at.Prompts}
-	t.addMedia("attendant "+at.Number, api.MediaQuery{Op: api.SetAttendant, User: identity, Attendant: api.AttendantChange{Menu: []byte(at.Menu), Files: at.Prompts}})
+	t.addMedia("attendant "+at.Number, api.MediaQuery{Op: api.SetAttendant, User: identity, Attendant: api.AttendantChange{Menu: []byte(at.Menu), Files: at.Prompts, Restoring: true}}) // checkAttendant has checked it
 }
 
 // tryMailboxes returns those of the file's groups, by number, and tries the others.
@@ -293,6 +295,8 @@ func (t *trial) setVoicemail(v api.ConfigVoicemail) {
 	const name, field = "voicemail", "smtp-password"
 	password := *cmp.Or(valueOf(v.SMTPPassword), new(string))
 	change, next, err := mediaserver.VoicemailOf(v, password)
+	change.Restoring = true // the draft checks the operator
+	err = cmp.Or(err, t.plan.Rule.Check(dialplan.CheckTarget(t.plan.State, t.domain, v.Operator), t.media.Voicemail.Operator))
 	if failed := t.fail(name, "", err); failed {
 		return
 	}

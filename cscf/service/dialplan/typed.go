@@ -109,6 +109,14 @@ func ParseTarget(st *state.State, domain, text string) (string, error) {
 	return target, nil
 }
 
+// CheckTarget doubts what ParseTarget refuses, for a target that is stored as it is written.
+func CheckTarget(st *state.State, domain, text string) error {
+	if _, err := ParseTarget(st, domain, strings.TrimSuffix(text, "@"+domain)); err != nil {
+		return vet.Doubtf(text, "%v", err)
+	}
+	return nil
+}
+
 // target reads digits as a call would. completed says that they have got the area code.
 func (r reader) target(dialled string) (target string, completed bool) {
 	if r.isInternal(dialled) {

@@ -2,7 +2,6 @@ package attendant
 
 import (
 	"errors"
-	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
@@ -23,8 +22,8 @@ func (p *Plan) Doubts(st *state.State, domain string) (all []error) {
 		return all
 	}
 	for _, target := range p.TransferTargets() {
-		if _, err := dialplan.ParseTarget(st, domain, strings.TrimSuffix(target, "@"+domain)); err != nil {
-			all = append(all, vet.Doubtf(target, "%v", err))
+		if err := dialplan.CheckTarget(st, domain, target); err != nil {
+			all = append(all, err)
 		}
 	}
 	return all

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"bellwether/controller/state"
-	"bellwether/cscf/service/hours"
 	"bellwether/media/codec/g711"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/kv"
@@ -95,13 +94,10 @@ type Draft struct {
 	find    Finder
 }
 
-// NewDraft checks a menu file and converts its WAV files.
+// NewDraft reads a menu file and converts its WAV files. Plan.Check has the checks that depend on what is stored.
 func NewDraft(menu []byte, files map[string][]byte) (*Draft, error) {
 	plan, err := Parse(menu)
 	if err != nil {
-		return nil, err
-	}
-	if err := hours.CheckZone(plan.hours.Zone.String()); err != nil {
 		return nil, err
 	}
 	names, err := plan.Files()

@@ -90,6 +90,7 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 	g.lamps = startLamps(g.store)
 	g.store.useFiles(g.ctx, files)
 	g.admin = mediaserver.Admin{Store: g.store, Domain: cfg.Domain, Email: email.Client{Machine: env.Machine}}
+	g.admin.DialPlan = env.State
 	g.admin.NameOf = func(aor string, _ []kv.Record) string { return env.State().NameOf(aor) }
 	g.admin.Exists = func(_ context.Context, aor string) bool {
 		user := dialplan.UserOf(aor)

@@ -20,7 +20,9 @@ type MediaHost interface {
 
 // Media is that of admin.Source.
 func (s *Source) Media(ctx context.Context, q api.MediaQuery) (any, error) {
-	return q.Ask(ctx, NewMedia(s.pn.RingSource(), s.cfg.Domain))
+	r := newRingMedia(s.pn.RingSource(), s.cfg.Domain)
+	r.DialPlan = s.pn.Directory.State
+	return q.Ask(ctx, r)
 }
 
 // ringMedia is the media server of a ring. Like a cluster, it gives mailboxes only to subscribers
@@ -31,7 +33,9 @@ type ringMedia struct {
 }
 
 // NewMedia returns the mailboxes and attendants of a ring.
-func NewMedia(host MediaHost, domain string) api.MediaCatalog {
+func NewMedia(host MediaHost, domain string) api.MediaCatalog { return newRingMedia(host, domain) }
+
+func newRingMedia(host MediaHost, domain string) ringMedia {
 	r := ringMedia{pn: host}
 	r.Admin = mediaserver.Admin{Store: host, Domain: domain, Storage: r.storage, Vacant: func(ctx context.Context, aor string) bool {
 		u, err := host.LookupUser(ctx, aor)

@@ -50,6 +50,10 @@ func TestAFileGivesARemovedUsersNumberAway(t *testing.T) {
 	simulate(t, 3, 0, 0, func(f *firm) { roundtrip.GiveAway(f.T, f.branches[1].adminClient(), soak.Seed(t), 6) })
 }
 
+func TestOnlyAValueThatChangesIsChecked(t *testing.T) {
+	simulate(t, 3, 0, 0, func(f *firm) { roundtrip.Doubts(f.T, f.branches[1].adminClient()) })
+}
+
 func TestPNsPassTheirNamesOnInOneApply(t *testing.T) {
 	simulate(t, 3, 0, 0, func(f *firm) { roundtrip.Rename(f.T, f.branches[1].adminClient()) })
 }

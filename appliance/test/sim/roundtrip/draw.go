@@ -63,6 +63,7 @@ var values = map[string][]any{
 	"RingGroupChange.Overflow": targets, "RingGroupChange.Members": {[]string{"22", "21"}, []string{"007", "+491712345678"}, []string{"61", "21"}, []string{"50"}},
 	"RoomChange.Number": nil, "RoomChange.Name": names, "RoomChange.PIN": {"0815"},
 	"AttendantChange.Menu": nil, "AttendantChange.Files": nil,
+	"AttendantChange.Restoring": nil, "VoicemailSettingsChange.Restoring": nil, "PNSettings.Restoring": nil,
 	"HoursChange.Number": nil, "HoursChange.Timezone": {"Europe/Berlin"}, "HoursChange.Closed": targets, "HoursChange.ClosedDays": {"12-24..12-26, 2030-08-01"},
 	"HoursChange.Hours": {"mon-fri 09:00-17:00; sat 10:00-12:00"}, "HoursChange.NightBy": {[]string{"anybody"}, []string{"nobody"}, []string{"callees", "21"}},
 	"NightSwitch.Number": nil, "NightSwitch.On": {true},
