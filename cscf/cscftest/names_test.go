@@ -134,6 +134,7 @@ func TestALampAndAMailboxAreShownTheName(t *testing.T) {
 		registered(carol)
 		c.rename("alice", awkwardName)
 		c.rename("bob", "Bob")
+		c.sharePickupGroup("bob", "carol")
 		w := watches(t, carol, "dialog", bob.AOR)
 		w.sees("terminated")
 		alice.Call("INVITE", bob.AOR)

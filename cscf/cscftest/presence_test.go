@@ -56,6 +56,12 @@ func TestPresence(t *testing.T) {
 	})
 }
 
+func (c *ims) sharePickupGroup(impis ...string) {
+	for _, impi := range impis {
+		c.Apply(state.MMTel{IMPI: impi, PickupGroup: "office"}.Put())
+	}
+}
+
 // RFC 4235 (§3.7): a busy lamp follows a call, and does not name a caller who asks for privacy.
 func TestBusyLamps(t *testing.T) {
 	for _, tt := range []struct{ name, watched, header, early, confirmed string }{
@@ -67,6 +73,7 @@ func TestBusyLamps(t *testing.T) {
 		run(t, tt.name, func(t *testing.T, c *ims) {
 			alice, bob, carol := c.alice(), c.bob(), c.carol()
 			registered(alice, bob, carol)
+			c.sharePickupGroup("bob", "carol")
 			w := watches(t, carol, "dialog", tt.watched)
 			w.sees("terminated")
 			invite := alice.Call("INVITE", bob.AOR, tt.header)
@@ -77,6 +84,23 @@ func TestBusyLamps(t *testing.T) {
 			w.sees("terminated")
 		})
 	}
+	run(t, "only a watcher who may pick the call up is told the caller", func(t *testing.T, c *ims) {
+		alice, bob, carol := c.alice(), c.bob(), c.carol()
+		registered(alice, bob, carol)
+		w := watches(t, carol, "dialog", bob.AOR)
+		w.sees("terminated")
+		ring := func(want string) {
+			t.Helper()
+			invite := alice.Call("INVITE", bob.AOR)
+			w.sees(want)
+			accept(alice, bob, invite).calleeHangsUp(alice, bob)
+			w.sees("confirmed recipient")
+			w.sees("terminated")
+		}
+		ring("early recipient")
+		c.Apply(state.Extension{Number: "60", Group: &state.RingGroup{Members: []state.Target{"bob", "carol"}, Strategy: state.RingAll, RingSeconds: 20}}.Put())
+		ring("early sip:alice@ims.test recipient")
+	})
 	run(t, "a call in progress is shown, and a second one that rings comes first", func(t *testing.T, c *ims) {
 		alice, bob, carol := c.alice(), c.bob(), c.carol()
 		registered(alice, bob, carol)
@@ -84,7 +108,7 @@ func TestBusyLamps(t *testing.T) {
 		w := watches(t, carol, "dialog", bob.AOR)
 		w.sees("confirmed initiator")
 		alice.Call("INVITE", bob.AOR)
-		w.sees("early sip:alice@ims.test recipient confirmed initiator")
+		w.sees("early recipient confirmed initiator")
 		bob.Answer(bob.Expect(0, "INVITE"), 486)
 		w.sees("confirmed initiator")
 	})

@@ -10,6 +10,7 @@ import (
 	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/notifier"
+	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -25,6 +26,9 @@ func (p *PN) notifierConfig() notifier.Config {
 		},
 		Send:       p.sendNotify,
 		Credential: func(w notifier.Watcher) (state.Credential, bool) { return p.Directory.KnownCredential(w.IMPI) },
+		SeesCallers: func(w notifier.Watcher, identity string) bool {
+			return pickup.Allowed(p.Directory.State(), p.cfg.Home.Domain, w.IMPI, identity)
+		},
 	}
 }
 

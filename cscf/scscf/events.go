@@ -9,6 +9,7 @@ import (
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/notifier"
+	"bellwether/cscf/service/pickup"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -19,6 +20,9 @@ func newNotifier(c *CSCF) *notifier.Notifier {
 		State: c.core.State, After: c.core.After, Do: c.cfg.Do, Query: c.cfg.Query,
 		Mailboxes: watched{c}, MessageAccount: service.MessageAccount(c.cfg.Domain), Moved: c.watcherMoved,
 		Credential: c.credentialOf,
+		SeesCallers: func(w notifier.Watcher, identity string) bool {
+			return pickup.Allowed(c.core.State(), c.cfg.Domain, w.Identity, identity)
+		},
 		Send: func(l *transaction.Layer, m *sipmsg.Message, done func(int)) {
 			if to, err := c.next(m); err == nil {
 				l.Send(m, to, done)

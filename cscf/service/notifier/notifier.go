@@ -59,6 +59,8 @@ type Config struct {
 	// Credential, if not nil, returns the present one of a watcher; false if the host cannot tell.
 	// Update ends the subscriptions that began under a revoked one.
 	Credential func(Watcher) (state.Credential, bool)
+	// SeesCallers reports whether a watcher may know who calls an identity. It is needed for the event dialog.
+	SeesCallers func(w Watcher, identity string) bool
 	// Groups, if not nil, lists the groups to poll, in place of the S-CSCF groups of State.
 	Groups       func() []state.GroupID
 	QueryTimeout time.Duration // 0: a second

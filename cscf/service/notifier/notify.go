@@ -44,6 +44,7 @@ func (n *Notifier) notify(s *subscription) {
 	if !s.Owed && now.Before(s.Expires) && fingerprint == s.Fingerprint {
 		return
 	}
+	r.Dialogs = n.visibleTo(s, r.Dialogs)
 	body, reason := s.content(r, n.denial(s), now)
 	if body == nil && !s.deactivated && s.Topic.Event == SummaryEvent && n.cfg.Mailboxes.Mailbox(s.Topic.Identity) == (Mailbox{}) {
 		body = r.summary // the lamp of a removed subscriber goes out
@@ -56,6 +57,19 @@ func (n *Notifier) notify(s *subscription) {
 	s.busy++
 	m := s.request(body, reason, now)
 	n.persist(s, n.sendWhenStored(m, func(status int) { n.notified(s, status, fingerprint, shown) }))
+}
+
+// visibleTo returns dialogs without their callers, unless the watcher may know those. It does not modify dialogs.
+func (n *Notifier) visibleTo(s *subscription, dialogs []Dialog) []Dialog {
+	named := slices.ContainsFunc(dialogs, func(d Dialog) bool { return d.Remote != "" })
+	if !named || n.cfg.SeesCallers(s.Watcher, s.Topic.Identity) {
+		return dialogs
+	}
+	bare := make([]Dialog, len(dialogs))
+	for i, d := range dialogs {
+		bare[i] = Dialog{ID: d.ID, Recipient: d.Recipient, State: d.State}
+	}
+	return bare
 }
 
 // sendWhenStored returns the callback of a write, which sends a NOTIFY.

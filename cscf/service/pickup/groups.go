@@ -33,6 +33,26 @@ func fellows(st *state.State, domain, self string) iter.Seq2[string, string] {
 	}
 }
 
+// Allowed reports whether the user of one identity is that of another, or may pick up the other's calls.
+func Allowed(st *state.State, domain, picker, ringing string) bool {
+	self, known := st.PrivateIdentity(picker)
+	other, _ := st.PrivateIdentity(ringing)
+	if !known {
+		return false
+	}
+	own, _ := st.MMTel(self)
+	theirs, _ := st.MMTel(other)
+	if self == other || own.PickupGroup != "" && own.PickupGroup == theirs.PickupGroup {
+		return true
+	}
+	for e := range st.Extensions() {
+		if members := membersOf(st, domain, e); slices.Contains(members, self) && slices.Contains(members, other) {
+			return true
+		}
+	}
+	return false
+}
+
 // membersOf returns the subscribers in the group of an extension, if it is one.
 func membersOf(st *state.State, domain string, e state.Extension) (impis []string) {
 	if e.Group == nil {

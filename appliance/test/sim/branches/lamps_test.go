@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"bellwether/controller/machine"
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/ua/dialog"
 )
@@ -142,8 +144,13 @@ func TestARingingLampNamesTheCaller(t *testing.T) {
 	simulate(t, 3, 0, 2, func(f *firm) {
 		a, b, c := f.branches[0], f.branches[1], f.branches[2]
 		absent := b.newSilentDesk()
-		l := c.watch(c.desks[0], "dialog", absent.uri())
+		f.must(c.Directory.ChangeDialPlan(f.Context(), []state.Command{
+			state.MMTel{IMPI: absent.user + "@" + domain, PickupGroup: "a"}.Put(), state.MMTel{IMPI: c.desks[0].user + "@" + domain, PickupGroup: "a"}.Put(),
+		}, dialplan.Sites{}))
+		time.Sleep(time.Second)
+		l, stranger := c.watch(c.desks[0], "dialog", absent.uri()), c.watch(c.desks[1], "dialog", absent.uri())
 		ringing := f.dial(a.desks[0], absent.uri())
+		stranger.shows(time.Second, early+"/state></dialog>")
 		l.shows(time.Second, early, "recipient", "<remote><identity>"+a.desks[0].uri())
 		f.listsCalls(c, 0, a.desks[0].user+">"+absent.user+" ringing 1>2")
 		f.hangUp(c, absent)
