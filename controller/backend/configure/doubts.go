@@ -2,6 +2,7 @@ package configure
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -55,7 +56,7 @@ func (d *draft) doubts() []api.ConfigDoubt {
 	}
 	for r := range st.Routes() {
 		if err := dialplan.CheckRoute(st, r); err != nil {
-			add("route "+r.Match, err)
+			add("route "+r.Match, fmt.Errorf("%w; then run 'bellwether route remove %s'", err, api.ShellQuote(r.Match)))
 		}
 	}
 	for e := range st.Extensions() {

@@ -106,8 +106,13 @@ func (a *Admin) routesOf(text string) (number string, routes []*state.Route, err
 	if err := a.Rule.Check(err, a.storedMatches(true, number)...); err != nil {
 		return "", nil, apiError(err)
 	}
-	routes = slices.Concat(a.State.MatchRoutes(nil, true, number)...)
-	return number, slices.DeleteFunc(routes, func(r *state.Route) bool { return r.Match != number }), nil
+	return number, a.incomingRoutes(number), nil
+}
+
+// incomingRoutes returns those with exactly one match.
+func (a *Admin) incomingRoutes(match string) []*state.Route {
+	routes := slices.Concat(a.State.MatchRoutes(nil, true, match)...)
+	return slices.DeleteFunc(routes, func(r *state.Route) bool { return r.Match != match })
 }
 
 // hasEnded reports whether all users that a route was made for have been removed.
@@ -155,7 +160,10 @@ func (a *Admin) AddPublicNumber(ctx context.Context, identity, text string) (res
 
 // RemovePublicNumber removes the routes of a number that lead to an identity alone, or to its mailbox.
 func (a *Admin) RemovePublicNumber(ctx context.Context, identity, text string) (result api.DialPlanResult, err error) {
-	number, routes, err := a.routesOf(text)
+	number, routes := text, a.incomingRoutes(text) // what is stored need not be a public number
+	if len(routes) == 0 {
+		number, routes, err = a.routesOf(text)
+	}
 	if err != nil {
 		return result, err
 	}

@@ -61,6 +61,9 @@ func (r reader) completions(dialled string) []string {
 		return nil
 	}
 	all := r.withLostPrefix(dialled)
+	if slices.Equal(all, []string{"+" + dialled}) {
+		return all
+	}
 	if n, ok := r.country.local(r.st, dialled); ok && !slices.Contains(all, n.text) {
 		all = append(all, n.text)
 	}
@@ -269,7 +272,7 @@ func parseAreaCode(st *state.State, text string) (string, error) {
 
 // CheckAreaCode doubts a stored area code that has kept a part of an international prefix.
 func CheckAreaCode(st *state.State, area string) error {
-	if c := countryOf(st); c.national == "0" && strings.HasPrefix(area, "0") {
+	if c := countryOf(st); c.national == "0" && strings.HasPrefix(area, "0") || c.exits.matches(area) {
 		return vet.Doubtf(area, "the area code %s has the rest of a country code; write the area code alone, such as 030", area)
 	}
 	return nil

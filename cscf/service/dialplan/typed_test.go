@@ -84,7 +84,7 @@ func TestATextWithTwoReadingsIsRefusedWithBoth(t *testing.T) {
 		{"public", "+4930", "wrong country code or length"},
 		{"public", "+1212555012", "wrong country code or length"},
 		{"incoming", "0305550107 0305550108", `"0305550107" and "0305550108"`},
-		{"incoming", "49305550104", "write +49305550104", "--from-trunk"},
+		{"incoming", "49305550104", "write +49305550104, or name", "--from-trunk"},
 		{"incoming", "5550105", "write +49305550105", "--from-trunk"},
 		{"incoming", "7001 7002", `"7001" and "7002"`},
 		{"block", "0900 0137", `"0900" and "0137"`, "+499000137"},

@@ -50,7 +50,7 @@ func Doubts(t *testing.T, c *api.Client) {
 		}
 	}
 
-	edited := strings.NewReplacer("server:", "max-calls: 3, server:", "caller-id:", "class: premium, caller-id:", "17:00", "18:00",
+	edited := strings.NewReplacer("server:", "max-calls: 3, server:", " caller-id:", " class: premium, caller-id:", "17:00", "18:00",
 		"22: {number: 5550122}", "22: {}\n  23: {number: 5550122}", "{emergency", "{name: north, emergency").Replace(text)
 	s.run(parse(edited), -1, edited)
 	s.expectSame("the system's own export", s.export())
