@@ -560,6 +560,23 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Error'
+  /v1/config/doubts:
+    get:
+      operationId: listConfigDoubts
+      summary: List the first 100 stored values that would be refused as new ones
+      tags: [configuration]
+      x-role: administrator
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/ConfigDoubt'
+                type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
   /v1/config/plan:
     post:
       operationId: planConfig
@@ -1343,6 +1360,38 @@ paths:
                 items:
                   $ref: '#/components/schemas/Node'
                 type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/numbers/check:
+    get:
+      operationId: checkPublicNumbers
+      summary: List the public numbers that reach neither a person nor a mailbox with room
+      description: With a parameter, it lists those that a removal would add. Nothing is changed.
+      tags: [dial plan]
+      x-role: viewer
+      parameters:
+        - name: without_user
+          in: query
+          description: A user to be removed.
+          schema: {type: string}
+          example: alice
+        - name: without_mailbox
+          in: query
+          description: The user of a mailbox to be removed.
+          schema: {type: string}
+          example: alice
+        - name: without_attendant
+          in: query
+          description: The number of an attendant to be removed.
+          schema: {type: string}
+          example: "100"
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/NumberReport'
           description: Success.
         default:
           $ref: '#/components/responses/Error'
@@ -3226,6 +3275,8 @@ components:
           format: byte
           nullable: true
           type: string
+        restoring:
+          type: boolean
       type: object
     AttendantPage:
       properties:
@@ -4095,6 +4146,19 @@ components:
         while:
           type: string
       type: object
+    ConfigDoubt:
+      properties:
+        object:
+          type: string
+        text:
+          type: string
+        what_to_do:
+          type: string
+      required:
+        - object
+        - text
+        - what_to_do
+      type: object
     ConfigGroup:
       properties:
         line:
@@ -4498,6 +4562,8 @@ components:
           type: string
         config:
           $ref: '#/components/schemas/ConfigInput'
+        exported:
+          type: boolean
         prune:
           type: boolean
         rollback:
@@ -4803,6 +4869,8 @@ components:
           type: string
         dnd:
           type: string
+        emergency_caller_id:
+          type: string
         external:
           type: boolean
         forward:
@@ -4826,6 +4894,10 @@ components:
           type: string
         name:
           type: string
+        networks:
+          items:
+            type: string
+          type: array
         number:
           items:
             type: string
@@ -4873,6 +4945,8 @@ components:
           type: string
         dnd:
           type: string
+        emergency_caller_id:
+          type: string
         external:
           type: boolean
         forward:
@@ -4896,6 +4970,10 @@ components:
           type: string
         name:
           type: string
+        networks:
+          items:
+            type: string
+          type: array
         number:
           items:
             type: string
@@ -4990,6 +5068,21 @@ components:
         sha256:
           description: The same with SHA-256.
           type: string
+      type: object
+    DeadEnd:
+      properties:
+        cause:
+          type: string
+        number:
+          type: string
+        what_to_do:
+          type: string
+        when:
+          type: string
+      required:
+        - number
+        - cause
+        - what_to_do
       type: object
     Deregistration:
       properties:
@@ -6181,6 +6274,8 @@ components:
           type: boolean
         enabled:
           type: boolean
+        full:
+          type: boolean
         has_pin:
           type: boolean
         locked_until:
@@ -6284,6 +6379,8 @@ components:
         bytes:
           format: int64
           type: integer
+        full:
+          type: boolean
         has_pin:
           type: boolean
         max_messages:
@@ -6294,6 +6391,8 @@ components:
           type: integer
         name:
           type: string
+        nearly_full:
+          type: boolean
         new:
           format: int64
           type: integer
@@ -6751,6 +6850,23 @@ components:
         - executors
         - delay_ms
       type: object
+    NumberReport:
+      properties:
+        dead_ends:
+          items:
+            $ref: '#/components/schemas/DeadEnd'
+          nullable: true
+          type: array
+        more:
+          format: int64
+          type: integer
+        routed:
+          format: int64
+          type: integer
+      required:
+        - routed
+        - dead_ends
+      type: object
     Offload:
       properties:
         cause:
@@ -6857,6 +6973,8 @@ components:
           type: string
         name:
           type: string
+        restoring:
+          type: boolean
         site:
           type: string
       type: object
@@ -8759,6 +8877,8 @@ components:
           type: boolean
         id:
           type: string
+        mailed:
+          type: boolean
         received:
           format: date-time
           type: string
@@ -8813,6 +8933,8 @@ components:
           type: string
         operator:
           type: string
+        restoring:
+          type: boolean
         smtp_ca:
           type: string
         smtp_from:
@@ -8838,9 +8960,21 @@ components:
           type: string
         error:
           type: string
+        expiring_mailboxes:
+          items:
+            type: string
+          type: array
         files:
           format: int64
           type: integer
+        filling_mailboxes:
+          items:
+            type: string
+          type: array
+        full_mailboxes:
+          items:
+            type: string
+          type: array
         in_memory_bytes:
           format: int64
           type: integer
@@ -8862,6 +8996,10 @@ components:
         uncopied_files:
           format: int64
           type: integer
+        unheard_mailboxes:
+          items:
+            type: string
+          type: array
         unmailed_messages:
           format: int64
           type: integer
