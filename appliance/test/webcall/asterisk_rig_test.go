@@ -115,7 +115,7 @@ func startAsterisk(t *testing.T, s asteriskSetup) *asteriskOffice {
 	}
 	o.pbx = asterisk.Start(t, company.NewHost(t, asteriskHost), "PBX", asterisk.Config{
 		Endpoints: endpoints, DialPlan: fmt.Sprintf(officeDialPlan, features, noMailbox) + messages,
-		Modules: "app_exec app_voicemail func_callerid res_adsi res_smdi res_pjsip_header_funcs",
+		Modules: "app_exec app_voicemail bridge_builtin_features func_callerid res_adsi res_smdi res_pjsip_header_funcs",
 		Files: process.Files{
 			"voicemail.conf": "[general]\nformat=wav\n[default]\n1001 => 4711,Alice\n",
 			"features.conf":  "[featuremap]\natxfer=*2\n",
