@@ -122,7 +122,7 @@ func TestAnEmergencyCallShowsItsBranchsNumberAndIsCalledBackThere(t *testing.T) 
 		shows(laptop, own, munich)
 		rings(own, munich, laptop)
 		laptop.dial(number("112"))
-		own.refuses(503)
+		own.refusesAll(503, "112", "110")
 		shows(laptop, hq, munich)
 		desk.dial(number("112"))
 		shows(desk, hq, direct) // and so the desk has had no INVITE
