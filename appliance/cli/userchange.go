@@ -53,6 +53,7 @@ func (f *userFlags) add(cmd *cobra.Command) {
 	offerWords(cmd, "site")
 	offerWords(cmd, "class", append(api.CallClasses(), "default")...)
 	offerWords(cmd, "caller-id", "default")
+	locationFlags(cmd, &f.caller)
 }
 
 func parseName(text string) (string, error) { return provisioning.TypedName(text), nil }

@@ -60,3 +60,18 @@ func (n Networks) validate() error {
 func (s *State) Admits(impi string, source netip.Addr) bool {
 	return s.Caller(impi).Networks.Contains(source)
 }
+
+// ConfinedSince returns the users who have a list of networks that they lacked in an earlier state.
+// Its cost is linear in the changes between the two states.
+func (s *State) ConfinedSince(before *State) (callers []Caller) {
+	if before.dial.callers.root == s.dial.callers.root {
+		return nil
+	}
+	diffTrees(before.dial.callers, s.dial.callers, func(a, b Caller) bool { return a.Networks == b.Networks }, func(impi string) bool {
+		if c := s.Caller(impi); c.Networks != "" {
+			callers = append(callers, c)
+		}
+		return true
+	})
+	return callers
+}

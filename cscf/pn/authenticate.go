@@ -102,7 +102,7 @@ func (p *PN) source(r *transaction.Request, m *sipmsg.Message) netip.AddrPort {
 	return flow.Remote
 }
 
-// authenticate reports whether a request is the user's, and else answers it. Somebody
+// authenticate reports whether a request is the user's and from the user's networks, and else answers it. Somebody
 // who is no subscriber gets the same answers as one with a wrong password.
 func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a directory.Account) bool {
 	status, challenge, answer := 407, sipmsg.ProxyAuthenticate, sipmsg.ProxyAuthorization
@@ -121,7 +121,7 @@ func (p *PN) authenticate(r *transaction.Request, m *sipmsg.Message, a directory
 		switch verdict := p.auth.digest.CheckFrom(source, c, m.Method(), ha1, uses, now); {
 		case verdict == digest.Right:
 			p.auth.uses[a.AOR] = uses
-			return true
+			return p.checkNetworks(r, m, a)
 		case verdict == digest.Stale:
 			now = uses.NonceTime(now)
 		case !p.Peers.Ring.Settled() || !p.Directory.Authoritative(a): // it may have been changed at a PN that is cut off

@@ -42,6 +42,11 @@ func (c *CSCF) register(r *transaction.Request) {
 	st := c.core.State() // not newer than the one that authenticates
 	c.authenticate(r, impu, list, func(a hss.MultimediaAuthAnswer, sim bool) {
 		impi, proved := a.IMPI, st.Credential(a.IMPI, "")
+		if no := c.checkNetworks(m, impi, list); no != nil {
+			c.users.note(impi)
+			c.reject(r, impi, no)
+			return
+		}
 		if sim {
 			c.limitForSIM(list)
 		}

@@ -50,6 +50,9 @@ func (c *CSCF) StateChanged() {
 	if !now.SameSubscribers(before) {
 		go c.endAccess(before, now)
 	}
+	if confined := now.ConfinedSince(before); len(confined) > 0 {
+		go c.confine(confined)
+	}
 }
 
 // endAccess ends what the users had who were revoked between two states. It blocks.
@@ -77,6 +80,7 @@ func (c *CSCF) endLoadedAccess(impis []string) {
 		go func() {
 			c.dialogs.endRevoked(func(*dialogSet) bool { return true })
 			c.endRegistrations(impis)
+			c.confine(c.core.State().ConfinedSince(state.New()))
 		}()
 	})
 }

@@ -25,6 +25,8 @@ const (
 	class         = "class"
 	site          = "site"
 	ims           = "ims"
+	emergencyID   = "emergency id"
+	networks      = "networks"
 )
 
 const (
@@ -43,6 +45,9 @@ type record struct {
 	numbers []string
 	class   string   // "": the default
 	sites   []string // of a ring
+
+	emergencyID string
+	networks    string // as in the form; "": any
 }
 
 // load adds the details to a subscriber.
@@ -58,6 +63,8 @@ func load(ctx context.Context, c *api.Client, name string) (r record, err error)
 	if caller := services.Line.Caller; caller.OwnClass {
 		r.class = caller.Class
 	}
+	r.emergencyID = services.Line.Caller.EmergencyCallerID
+	r.networks = strings.Join(services.Line.Caller.Networks, ", ")
 	if r.mailbox {
 		box, _ := c.Mailbox(ctx, r.IMPI) // without its worker, the rest can still be changed
 		r.email = box.Email
@@ -78,7 +85,10 @@ func (r record) fields() []form.Field {
 		{Name: publicNumbers, Label: "Public numbers", Value: strings.Join(r.numbers, ", "), Hint: "that ring the user", List: true},
 		{Name: class, Label: "May call", Value: cmp.Or(r.class, defaultClass), Choice: append([]string{defaultClass}, api.CallClasses()...)},
 		{Name: site, Label: "Site", Value: r.Site, Choice: r.sites, If: func(form.Values) bool { return len(r.sites) > 1 }},
-	}, credentialFields(r.Subscriber))
+	}, credentialFields(r.Subscriber), []form.Field{
+		{Name: emergencyID, Label: "Emergency id", Value: r.emergencyID, Hint: "the usual caller id"},
+		{Name: networks, Label: "Networks", Value: r.networks, Hint: "any; private or 192.0.2.0/24", List: true},
+	})
 }
 
 // change returns what the fields change of the name and the details.
@@ -101,13 +111,29 @@ func (r record) change(v form.Values) (u api.SubscriberUpdate) {
 		}
 	}
 	u.Details.PublicNumbers, u.Details.RemovePublicNumbers = without(numbers, r.numbers), without(r.numbers, numbers)
-	if v[class] != cmp.Or(r.class, defaultClass) {
-		u.Details.Caller = &api.CallerChange{Class: v[class]}
-	}
+	u.Details.Caller = r.callerChange(v)
 	if len(r.sites) > 1 && (v[site] != r.Site || r.IMPI == "") {
 		u.Details.Site = v[site]
 	}
 	return u
+}
+
+// callerChange returns nil if the fields change nothing of the class, the emergency caller id and the networks.
+func (r record) callerChange(v form.Values) *api.CallerChange {
+	var c api.CallerChange
+	if v[class] != cmp.Or(r.class, defaultClass) {
+		c.Class = v[class]
+	}
+	if text := strings.TrimSpace(v[emergencyID]); text != r.emergencyID {
+		c.EmergencyCallerID = cmp.Or(text, "default")
+	}
+	if text := strings.TrimSpace(v[networks]); text != r.networks {
+		c.Networks = cmp.Or(text, api.AnyNetwork)
+	}
+	if c == (api.CallerChange{}) {
+		return nil
+	}
+	return &c
 }
 
 // in returns the record with the sites that a status has. A new user is at that of the PN which answers.
@@ -134,6 +160,9 @@ func (r record) check(domain string) func(form.Values) map[string]string {
 		_, faults := read(v, r.Subscriber, domain)
 		if err := api.CheckName(provisioning.TypedName(v[userName])); err != nil {
 			faults[userName] = err.Error()
+		}
+		if _, err := api.ParseNetworks(cmp.Or(strings.TrimSpace(v[networks]), api.AnyNetwork)); err != nil {
+			faults[networks] = err.Error()
 		}
 		return faults
 	}

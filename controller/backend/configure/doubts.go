@@ -53,6 +53,7 @@ func (d *draft) doubts() []api.ConfigDoubt {
 	}
 	for c := range st.Callers() {
 		addPublic("caller id of "+d.userName(c.IMPI), c.Number)
+		addPublic("emergency caller id of "+d.userName(c.IMPI), c.EmergencyNumber)
 	}
 	for r := range st.Routes() {
 		if err := dialplan.CheckRoute(st, r); err != nil {

@@ -38,8 +38,8 @@ func (dir *Directory) KnownCredential(aor string) (state.Credential, bool) {
 func (dir *Directory) WatchRevocations(fn func(aor string)) { dir.revoked = append(dir.revoked, fn) }
 
 // revocation reports whether changes revoke the password of a user whom this PN owns. It returns them
-// with the deletion of the contacts that a replaced password has registered. A contact that the owner
-// lacks now is passed over later, for its Credential.
+// with the deletion of the contacts that a replaced password has registered, and its fingerprints. A
+// contact that the owner lacks now is passed over later, for its Credential.
 func (dir *Directory) revocation(key string, changes []kv.Record) (_ []kv.Record, revokes bool) {
 	ends := slices.ContainsFunc(changes, func(r kv.Record) bool { return isNamed(r.Name, formerName) && r.Value != nil })
 	if !ends && !slices.ContainsFunc(changes, func(r kv.Record) bool { return IsPassword(r.Name) }) {
@@ -56,5 +56,8 @@ func (dir *Directory) revocation(key string, changes []kv.Record) (_ []kv.Record
 		return changes, false
 	}
 	contacts := deletions(records, func(name string) bool { return strings.HasPrefix(name, ContactPrefix) })
+	if !old.OfCluster { // whose passwords no import at the ring changes
+		changes = append(slices.Clip(changes), formerPasswordsRecord(old, next.Password))
+	}
 	return slices.Concat(changes, contacts), true
 }

@@ -43,6 +43,8 @@ type User struct {
 	Name     string     `cbor:"9,keyasint,omitzero"`
 	Site     string     `cbor:"10,keyasint,omitzero"` // for dialplan.Sites.SiteOf; "": none
 
+	Former state.FormerPasswords `cbor:"11,keyasint,omitzero"` // only beside the hashes
+
 	Refusal *api.Refusal `cbor:"-"` // the last one for the user's networks; nil in a list
 }
 
@@ -141,6 +143,9 @@ func readUser(aor string, owner chord.Peer, records []kv.Record, secrets bool) U
 	if a.Password != nil {
 		u.Password = Password{}
 		_ = peers.Decoding.Unmarshal(a.Password, &u.Password) // a damaged one has no hashes
+	}
+	if secrets {
+		u.Former = formerPasswordsIn(records)
 	}
 	for _, hashes := range u.Password {
 		for name := range hashes {

@@ -81,6 +81,7 @@ func Run(t *testing.T, s System) {
 	o.repeatImport(colleague)
 	o.narrowNetworks(colleague)
 	o.handOver()
+	time.Sleep(time.Second) // the relay has released the last call
 }
 
 func (o *office) must(err error) {
@@ -127,7 +128,7 @@ func (o *office) phone(user string, at place, mode ...phone.Mode) *phone.Phone {
 	host := o.Net.AddHost(address)
 	p, err := phone.New(phone.Config{
 		Machine: machine.Machine{Virtual: host.Start("phone")}, AOR: "sip:" + user + "@" + o.Domain, Password: password, Domain: o.Domain,
-		Proxy: o.Proxy, LocalIP: address, Quiet: true, Ring: time.Millisecond, Mode: cmp.Or(mode...),
+		Proxy: o.Proxy, LocalIP: address, Instance: address.String(), Quiet: true, Ring: time.Millisecond, Mode: cmp.Or(mode...),
 	})
 	o.must(err)
 	o.Cleanup(host.PowerOff)

@@ -54,6 +54,22 @@ func (o *office) repeatImport(colleague *phone.Phone) {
 	o.want("a call to the user after --overwrite", o.dial(colleague, "21"), "200")
 }
 
+// keepNewPassword imports a file again after its password has been stolen and replaced.
+func (o *office) keepNewPassword() {
+	const file = "extension,secret\n25," + password + "\n"
+	o.importFile(file)
+	u := api.SubscriberUpdate{IMPI: "25@" + o.Domain, Realm: o.Domain, Intent: api.SetUser}
+	provisioning.Algorithms{}.SetPassword(&u.NewSubscriber, provisioning.NewPassword())
+	_, err := o.Admin.MergeUser(o.Context(), u, false)
+	o.must(err)
+	o.want("what the import keeps", fmt.Sprint(o.importFile(file).Kept), "[password of 25]")
+	if o.phone("25", outside).Register(o.Context()) == nil {
+		o.Error("the stolen password registers again")
+	}
+	o.importFile(file, "password")
+	o.registered("25", lan)
+}
+
 // narrowNetworks takes the registration from one of two phones.
 func (o *office) narrowNetworks(colleague *phone.Phone) {
 	o.importFile("extension,secret\n22," + password + "\n")
