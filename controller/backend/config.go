@@ -6,7 +6,6 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/configure"
-	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
 	"bellwether/cscf/service/vet"
 )
@@ -17,7 +16,6 @@ func (s *Backend) Configuration() api.ConfigSource { return s.configuration }
 func (s *Backend) newConfiguration() *configure.System {
 	return &configure.System{
 		Source: s, Node: s.cfg.Node, Plan: s.dialPlan, ParseSetting: parseSetting, Saved: s.cfg.SavedConfig,
-		Initial: map[string]string{membership.WaitSetting: "on"},
 		Identity: func(st *state.State, name string) (string, error) {
 			aor, err := resolveIdentity(st, s.home(), name)
 			return publicFor(st, aor), err

@@ -30,7 +30,7 @@ var settings = append([]api.Setting{
 	{Name: state.SpreadSetting, Value: strconv.Itoa(state.DefaultSpread), Text: "Maximum users per second moved at re-registration to the workers of a new node, or a new worker; 0: off"},
 	{Name: state.TakeoversSetting, Value: strconv.Itoa(state.DefaultTakeovers), Text: "Automatic failovers of a group per hour, after which it is not given back automatically"},
 	{Name: rx.RequiredSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: a handset's call is ended if the PCRF gives it no voice bearer; off: it goes on, with an alarm"},
-	{Name: membership.WaitSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the voter of two nodes serves after a start only when the other answers, or after a takeover; on in new clusters"},
+	{Name: membership.WaitSetting, Value: "on", Words: []string{"on", "off"}, Text: "on: the voter of two nodes serves after a start only when the other answers, or after a takeover"},
 	{Name: ipsec.ModeSetting, Value: ipsec.Off, Words: []string{ipsec.Off, ipsec.On, ipsec.PreferNull}, Text: "on: a SIM must register with IPsec; null: the same without encryption, so that captures can be read"},
 	{Name: ipsec.OptionalSetting, Value: "", Text: "IMSIs of the SIMs that may register without IPsec although ipsec.mode requires it; empty: none"},
 	trunking.DSCPSetting,

@@ -230,7 +230,7 @@ func TestTheVoterOfTwoMachinesAsksBeforeItServes(t *testing.T) {
 		}
 		s.rejoin(s.b)
 
-		s.set(membership.WaitSetting, "") // as in a cluster of an earlier release
+		s.set(membership.WaitSetting, "off")
 		startsAlone(s.a, true)
 		otherStarts()
 		startsAlone(s.b, false)

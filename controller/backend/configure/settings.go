@@ -1,7 +1,6 @@
 package configure
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"reflect"
@@ -12,9 +11,6 @@ import (
 	"bellwether/cscf/service/dialplan"
 )
 
-// initial returns the value of a setting in a new system.
-func (d *draft) initial(s api.Setting) string { return cmp.Or(d.sys.Initial[s.Name], s.Otherwise) }
-
 func (d *draft) exportSettings(e *export) {
 	for _, s := range d.settings {
 		value, set := d.setting(s.Name)
@@ -24,9 +20,9 @@ func (d *draft) exportSettings(e *export) {
 		case !set:
 			value = s.Otherwise
 		}
-		if value != d.initial(s) && s.Name == api.WebhookSetting {
+		if value != s.Otherwise && s.Name == api.WebhookSetting {
 			e.Settings = append(e.Settings, api.ConfigSetting{Name: s.Name, Secret: new(api.Secret)})
-		} else if value != d.initial(s) {
+		} else if value != s.Otherwise {
 			e.Settings = append(e.Settings, api.ConfigSetting{Name: s.Name, Value: value})
 		}
 	}
@@ -75,7 +71,7 @@ func (t *trial) set(name, value string) error {
 		return api.Errorf(api.Conflict, "a new value waits to be confirmed").Advise("run 'bellwether settings confirm " + name + "', or 'settings rollback'")
 	}
 	was, _ := t.setting(name)
-	parsed, err := t.sys.ParseSetting(t.plan.State, s, cmp.Or(value, t.sys.Initial[name]))
+	parsed, err := t.sys.ParseSetting(t.plan.State, s, value)
 	if err == nil {
 		err = t.plan.Stage(state.Command{Set: &state.Set{Name: name, Value: parsed}})
 	}

@@ -6,13 +6,13 @@ import (
 	"bellwether/controller/state"
 )
 
-// WaitSetting is "on" if the only voter of two nodes waits at its start until the other answers.
+// WaitSetting says whether the only voter of two nodes waits at its start until the other answers. The default is "on".
 const WaitSetting = "ha.wait_for_all"
 
-// Waits reports whether WaitSetting is on.
+// Waits reports whether WaitSetting is on. Nobody can have taken over a cluster that is not founded yet.
 func Waits(st *state.State) bool {
 	v, _ := st.Setting(WaitSetting)
-	return v == "on"
+	return v != "off" && st.ClusterID() != ""
 }
 
 // Peer returns the other member of a cluster of two.
