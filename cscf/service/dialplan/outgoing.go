@@ -142,6 +142,8 @@ func (c *call) owner(number string) string {
 	for _, routes := range incomingRoutes(c.st, number, func(r *state.Route) bool { return r.Exact() || r.Subscribers }) {
 		if users := c.users(routes[0], number); len(users) == 1 {
 			return users[0]
+		} else if code := c.mailboxCode(routes[0]); code != "" {
+			return code
 		} else if routes[0].Exact() {
 			break
 		}
@@ -150,6 +152,15 @@ func (c *call) owner(number string) string {
 		return "sip:" + number + "@" + c.domain
 	}
 	return ""
+}
+
+// mailboxCode returns the identity by which a phone reaches the mailbox of a route, or "". The login
+// for outside callers has none.
+func (c *call) mailboxCode(r *state.Route) string {
+	if !strings.HasSuffix(r.Mailbox, "@"+c.domain) || service.IsAnyMailbox(r.Mailbox) || c.st.Lapsed(r, r.Mailbox) {
+		return ""
+	}
+	return "sip:" + service.OwnMailboxCode + strings.TrimPrefix(r.Mailbox, "sip:")
 }
 
 // Dialled returns the number of a URI without its punctuation, or else its user part.

@@ -3,6 +3,7 @@ package reach
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
@@ -60,7 +61,7 @@ func (c Call) internal(identity string, name state.Target, marks state.Names) Ta
 // is. It is "" for a public number that only a route leads to a user.
 func (c Call) identityOf(t Target) string {
 	user := cmp.Or(t.Decision.Number, t.Name)
-	if box := DialledMailbox(c.State, t.URI); box != "" {
+	if box := DialledMailbox(c.State, t.URI); box != "" && !strings.HasPrefix(user, "+") {
 		user, _ = box.Mailbox()
 	}
 	return dialplan.Identity(c.State, c.Domain, user)

@@ -14,6 +14,7 @@ import (
 
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/media/codec/wav"
 	"bellwether/media/mediaserver/email"
 	"bellwether/media/mediaserver/email/emailtest"
@@ -82,6 +83,15 @@ func TestAFullMailboxHasItsAlarmUntilItIsMailed(t *testing.T) {
 		server.Next()
 		time.Sleep(time.Second)
 		callUntil("2 false")
+		server.Next()
+
+		// A phone reaches the mailbox's public number without a trunk.
+		const public = "+4930555100"
+		f.must(b.store(state.Command{Set: &state.Set{Name: state.CountrySetting, Value: "DE"}}))
+		_, err = source.DialPlan().PutRoutes(ctx, api.RouteChange{Routes: []api.Route{{Match: public, Voicemail: "away"}}})
+		f.must(err)
+		_, err = b.desks[0].Call(ctx, "sip:"+public+"@"+domain, phone.CallOptions{Hold: 3 * time.Second})
+		f.must(err)
 		server.Next()
 	})
 }
