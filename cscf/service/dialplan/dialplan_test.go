@@ -198,7 +198,7 @@ func TestIncomingCalls(t *testing.T) {
 			t.Errorf("%s from %s: got %q by %q, want %q", tt[1], tt[0], summary(d), d.Caller, tt[2])
 		}
 	}
-	expect(t, st, map[string]string{"0405550100": bob, "0305550121": "sip:21@ims.test", "030555010": "a +4930555010"})
+	expect(t, st, map[string]string{"0405550100": bob, "0305550121": "sip:21@ims.test", "030555010": "sip:+4930555010@ims.test"})
 }
 
 func TestCallerID(t *testing.T) {
