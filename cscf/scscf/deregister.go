@@ -57,7 +57,7 @@ func (c *CSCF) unbind(u *user) {
 	defer cancel()
 	for _, a := range u.Contacts {
 		t := c.tokenIn(a.Path[0])
-		if t.Mode != token.Binding {
+		if t.Mode != token.Binding || c.cfg.Query == nil {
 			continue
 		}
 		if _, err := role.Ask(ctx, c.cfg.Query.To(t.Group), service.UnbindQuery, t.Binding); err != nil {

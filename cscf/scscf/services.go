@@ -192,5 +192,6 @@ func (l *dialogs) releaseCallee(e *dialogSet) {
 	l.table.rung.move(e.rings(), "")
 	l.indexContacts(e, -1)
 	e.Callee, e.CalleeExternal, e.PCSCF.Term = "", false, 0
+	e.CalleeCredential = state.Credential{}
 	l.indexContacts(e, 1)
 }
