@@ -183,6 +183,9 @@ func (h *handler) addSubscriber(r *http.Request, impi string) (any, error) {
 		return nil, err
 	}
 	result := api.SubscriberResult{Warnings: h.clashTexts(r.Context(), s)}
+	if replace {
+		result.Warnings = append(result.Warnings, h.forwardingTexts(r.Context(), s)...)
+	}
 	return result, h.src.AddSubscriber(r.Context(), s, replace)
 }
 

@@ -86,18 +86,24 @@ func importPassword(password string) func(*chainStage, []string) error {
 	}
 }
 
+// configWith returns the present configuration with a password, and a name, for some users.
+func (s *chainStage) configWith(password string, users ...string) (api.Config, error) {
+	config, err := s.admin.Config(s.t.Context(), false)
+	for i, u := range config.Users {
+		if n := withPassword(u.User, password); slices.Contains(users, u.User) {
+			config.Users[i].Name = "Applied"
+			config.Users[i].Password = &api.Secret{HA1: []string{n.HA1.MD5, n.HA1.SHA256, n.ShortHA1.MD5, n.ShortHA1.SHA256}}
+		}
+	}
+	return config, err
+}
+
 func applyPassword(password string) func(*chainStage, []string) error {
 	return func(s *chainStage, users []string) error {
 		ctx := s.t.Context()
-		config, err := s.admin.Config(ctx, false)
+		config, err := s.configWith(password, users...)
 		if err != nil {
 			return err
-		}
-		for i, u := range config.Users {
-			if n := withPassword(u.User, password); slices.Contains(users, u.User) {
-				config.Users[i].Name = "Applied"
-				config.Users[i].Password = &api.Secret{HA1: []string{n.HA1.MD5, n.HA1.SHA256, n.ShortHA1.MD5, n.ShortHA1.SHA256}}
-			}
 		}
 		plan, err := s.admin.PlanConfig(ctx, api.ConfigRequest{Config: config})
 		if err != nil {

@@ -59,6 +59,8 @@ func (s store) Owner(uri string) (string, bool) { return s.src.owner(uri) }
 
 func (store) Service(string) string { return "" }
 
+func (store) Plan() *state.State { return state.New() }
+
 func (s store) Subscriber(impi string) (api.NewSubscriber, bool) {
 	if _, ok := s.src.subscribers[impi]; !ok {
 		return api.NewSubscriber{}, false

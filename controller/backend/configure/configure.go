@@ -29,7 +29,6 @@ import (
 // Source is the part of an admin.Source that a configuration needs, and its audit log.
 type Source interface {
 	admin.SubscriberSource
-	Deregister(ctx context.Context, identity string, reregister bool) (api.Deregistration, error)
 	AskRing(ctx context.Context, q api.RingQuery) (json.RawMessage, error)
 	Media(ctx context.Context, q api.MediaQuery) (any, error)
 	Settings(ctx context.Context) ([]api.Setting, error)

@@ -126,6 +126,7 @@ func (t *trial) tryUsers() {
 			updates, changed = append(updates, update), append(changed, *next)
 		}
 	}
+	t.warn(imported.Result.Warnings.Of(api.OutsideForwarding)...)
 	t.stageUsers(changed)
 	if len(updates) > 0 {
 		t.addAll("the users", func(ctx context.Context) error { return t.storeUsers(ctx, updates) })

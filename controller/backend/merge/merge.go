@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -23,6 +24,8 @@ type Store interface {
 	Owner(uri string) (impi string, ok bool)
 	// Service names what else than a subscriber answers the calls for a public identity; "" if nothing does.
 	Service(uri string) string
+	// Plan returns a state with the dial plan and the users' services.
+	Plan() *state.State
 }
 
 // Import merges the rows of one file, in one or more batches.
@@ -61,6 +64,9 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 		}
 		if u.Staged && !exists {
 			next = m.stage(next)
+		}
+		if exists && u.HasPassword() && !old.HA1.Locked() && !samePassword(old, next) {
+			m.warnOfForwardings(store.Plan(), next, u.Details.Services)
 		}
 		if m.record(old, next, exists) {
 			changed = append(changed, next)

@@ -10,6 +10,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/merge"
+	"bellwether/controller/state"
 )
 
 // store holds one subscriber.
@@ -29,6 +30,8 @@ func (s store) Owner(uri string) (string, bool) {
 func (store) Service(uri string) string {
 	return map[string]string{"sip:60@a.test": "a ring group"}[uri]
 }
+
+func (store) Plan() *state.State { return state.New() }
 
 func hex32(digit string) string { return strings.Repeat(digit, 32) }
 

@@ -21,6 +21,9 @@ func (s State) Owner(uri string) (string, bool) {
 // Service is that of Store.
 func (s State) Service(uri string) string { return trunking.ServiceAt(s.State, uri) }
 
+// Plan is that of Store.
+func (s State) Plan() *state.State { return s.State }
+
 // Subscriber leaves out the offset of the sequence numbers, which the state keeps
 // for as long as the keys are the same.
 func (s State) Subscriber(impi string) (api.NewSubscriber, bool) {

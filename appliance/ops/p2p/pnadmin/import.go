@@ -65,6 +65,8 @@ func (stored) Owner(string) (string, bool) { return "", false }
 
 func (s stored) Service(uri string) string { return trunking.ServiceAt(s.plan, uri) }
 
+func (s stored) Plan() *state.State { return s.plan }
+
 // checkAll refuses an import of which a ring cannot store a line.
 func (s *Source) checkAll(have stored, all []api.NewSubscriber) error {
 	for _, n := range all {
