@@ -104,7 +104,7 @@ func (a *Admin) CheckFree(ctx context.Context, identity string) error {
 func (a *Admin) routesOf(text string) (number string, routes []*state.Route, err error) {
 	number, err = dialplan.ParseNumber(a.State, text)
 	if err := a.Rule.Check(err, a.storedMatches(true, number)...); err != nil {
-		return "", nil, apiError(err)
+		return number, nil, apiError(err)
 	}
 	return number, a.incomingRoutes(number), nil
 }
@@ -126,11 +126,11 @@ func (a *Admin) AddPublicNumber(ctx context.Context, identity, text string) (res
 		return result, api.Errorf(api.Conflict, "%s is an emergency number", text).Advise("give a number that a provider sends to a trunk")
 	}
 	number, routes, err := a.routesOf(text)
-	if err != nil {
-		return result, err
-	}
 	if other := dialplan.Identity(a.State, a.Home.Domain, number); other != "" && !a.sameParty(other, identity) {
 		return result, api.Errorf(api.Conflict, "%s is an identity of somebody else", number).Advise("see 'bellwether subscriber show " + number + "'")
+	}
+	if err != nil {
+		return result, err
 	}
 	ended := slices.DeleteFunc(slices.Clone(routes), func(r *state.Route) bool { return !a.hasEnded(r) || slices.Contains(r.Users, identity) })
 	for _, r := range ended {
