@@ -221,6 +221,7 @@ func (a *app) voicemailDelete() *cobra.Command {
 
 func (a *app) voicemailRemove() *cobra.Command {
 	var force bool
+	var cutOff []string
 	c := askMedia(a, &cobra.Command{
 		Use: "remove USER", Short: "Remove a mailbox", Args: exactly(pnUserArg), SuggestFor: []string{"disable"},
 		Annotations: runs(onNode | bySSH | onPN),
@@ -233,8 +234,9 @@ func (a *app) voicemailRemove() *cobra.Command {
 		if n := len(b.Messages); n > 0 && !force {
 			return b, api.Errorf(api.Conflict, "the mailbox of %s has %d message%s", b.User, n, ending(n)).Advise("delete them first").OrForce()
 		}
+		cutOff = deadEnds(ctx, s, api.NumberQuery{WithoutMailbox: b.User}).Warnings()
 		return b, s.RemoveMailbox(ctx, args[0])
-	}, func(b api.Mailbox) error { return a.printLine("the mailbox of %s is removed", clean(b.User)) })
+	}, func(b api.Mailbox) error { return a.printWithWarnings(cutOff, "the mailbox of "+b.User+" is removed") })
 	c.Flags().BoolVar(&force, "force", false, "also delete its messages")
 	return c
 }

@@ -14,7 +14,7 @@ func (s *Backend) dialPlan() *trunking.Admin {
 	st := s.cfg.Controller.State()
 	return &trunking.Admin{
 		State: st, Home: s.home(), EmergencyNumbers: s.cfg.EmergencyNumbers, Propose: s.commitDialPlan, Refusal: refused, Status: s.cfg.Monitor.Trunks,
-		EndCalls: s.endTrunkCalls,
+		EndCalls: s.endTrunkCalls, Numbers: s.numbers,
 		Identity: func(name string) (string, error) {
 			aor, err := resolveIdentity(st, s.home(), name)
 			return publicFor(st, aor), err

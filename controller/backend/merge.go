@@ -113,6 +113,11 @@ func (s *Backend) checkMerge(ctx context.Context, all []api.SubscriberUpdate, dr
 		done += len(batch)
 		progress(api.MergeProgress{Phase: api.MergeChecked, Done: done, Total: len(all)})
 	}
+	if dryRun {
+		draft := s.dialPlan()
+		draft.State = st
+		m.Result.Warnings = m.Result.Warnings.With(draft.NewDeadEnds(ctx, nil).ImportWarnings())
+	}
 	return m.Result, nil
 }
 

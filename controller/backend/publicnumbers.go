@@ -19,7 +19,7 @@ import (
 
 // Numbers is that of admin.Source.
 func (s *Backend) Numbers() admin.NumberSource {
-	return trunking.NumberCheck{Plan: s.dialPlan(), Watch: s.numbers}
+	return trunking.NumberCheck{Plan: s.dialPlan()}
 }
 
 func (s *Backend) newNumberWatch() *deadend.Watch {
@@ -55,6 +55,6 @@ func (s *Backend) warnOfDeadEnds(ctx context.Context, p *plan.Plan) {
 		}
 	}
 	if removes {
-		p.Warnings = append(p.Warnings, trunking.NumberCheck{Plan: draft, Watch: s.numbers}.NewDeadEnds(ctx, nil).Warnings()...)
+		p.Warnings = append(p.Warnings, draft.NewDeadEnds(ctx, nil).Warnings()...)
 	}
 }

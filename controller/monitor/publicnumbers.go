@@ -27,7 +27,7 @@ func NumberAlarms(r api.NumberReport) (out []api.Alarm) {
 // FullMailboxes returns the identities of those that some alarms name.
 func FullMailboxes(alarms []api.Alarm) (identities []string) {
 	for _, a := range alarms {
-		if name, ok := strings.CutPrefix(a.Code, "mailbox_full:"); ok {
+		if name, ok := strings.CutPrefix(a.Code, alarm.MailboxFull.Code+":"); ok {
 			identities = append(identities, "sip:"+name)
 		}
 	}

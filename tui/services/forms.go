@@ -71,7 +71,7 @@ func dialog(spec form.Spec, send func(context.Context, *api.Client, edits) (api.
 		}
 		result, err := send(ctx, c, e)
 		if len(result.Warnings) > 0 {
-			return "done, but " + result.Warnings[0], err
+			return "done, but " + strings.Join(result.Warnings, "; "), err
 		}
 		return result.Text, err
 	}

@@ -65,7 +65,7 @@ func change(spec form.Spec, send func(context.Context, *api.Client, values) (api
 	spec.Send = func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
 		result, err := send(ctx, c, values(v))
 		if len(result.Warnings) > 0 {
-			return "done, but " + result.Warnings[0], err
+			return "done, but " + strings.Join(result.Warnings, "; "), err
 		}
 		return result.Text, err
 	}

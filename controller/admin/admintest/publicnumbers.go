@@ -15,12 +15,12 @@ import (
 // Numbers is the real implementation, on the state of DialPlan. No menu can be read, and no mailbox is full.
 func (s *Source) Numbers() admin.NumberSource {
 	plan := s.DialPlan().(*trunking.Admin)
-	watch := &deadend.Watch{
+	plan.Numbers = &deadend.Watch{
 		DialPlan: func() (*state.State, dialplan.Network) { return s.DialPlan().(*trunking.Admin).State, plan.Network() },
 		Menu: func(context.Context, string) (api.MenuChoices, error) {
 			return api.MenuChoices{}, errors.ErrUnsupported
 		},
 		Full: func() []string { return nil },
 	}
-	return trunking.NumberCheck{Plan: plan, Watch: watch}
+	return trunking.NumberCheck{Plan: plan}
 }

@@ -28,6 +28,7 @@ func (t *trial) conclude() {
 	worse, others := t.plan.EmergencyChanges(t.ctx, t.earlier)
 	t.result.Risks = append(t.truncation(after), worse...)
 	t.warn(others...)
+	t.result.Warnings = append(t.deadEnds(), t.result.Warnings...)
 	t.warnOfDoubts()
 	t.result.Basis = fingerprint(t.before.Config, t.result.Changes)
 }

@@ -15,13 +15,12 @@ import (
 
 // NumberCheck implements admin.NumberSource, for a cluster or a ring.
 type NumberCheck struct {
-	Plan  *Admin
-	Watch *deadend.Watch
+	Plan *Admin // with its Numbers
 }
 
 // PublicNumbers returns the dead ends, or those that a removal would add.
 func (n NumberCheck) PublicNumbers(ctx context.Context, q api.NumberQuery) (api.NumberReport, error) {
-	now := n.Watch.Current(ctx, true)
+	now := n.Plan.Numbers.Current(ctx, true)
 	if q == (api.NumberQuery{}) {
 		return now.Report(), nil
 	}
@@ -35,18 +34,18 @@ func (n NumberCheck) PublicNumbers(ctx context.Context, q api.NumberQuery) (api.
 
 // BeginChange is that of admin.NumberSource.
 func (n NumberCheck) BeginChange(ctx context.Context, menus bool) func() api.NumberReport {
-	before := n.Watch.Current(ctx, menus)
-	return func() api.NumberReport { return n.Watch.Current(ctx, menus).Since(before) }
+	before := n.Plan.Numbers.Current(ctx, menus)
+	return func() api.NumberReport { return n.Plan.Numbers.Current(ctx, menus).Since(before) }
 }
 
 // NewDeadEnds returns the public numbers that lead nowhere in the staged dial plan, and not in the
 // stored one. menus has the attendants that would get another.
-func (n NumberCheck) NewDeadEnds(ctx context.Context, menus map[string]api.MenuChoices) api.NumberReport {
-	if n.Watch == nil {
+func (a *Admin) NewDeadEnds(ctx context.Context, menus map[string]api.MenuChoices) api.NumberReport {
+	if a.Numbers == nil {
 		return api.NumberReport{}
 	}
-	now := n.Watch.Current(ctx, true)
-	f := n.Plan.facts(now)
+	now := a.Numbers.Current(ctx, false)
+	f := a.facts(now)
 	f.Menus = maps.Clone(f.Menus)
 	maps.Copy(f.Menus, menus)
 	return now.Update(f).Since(now)

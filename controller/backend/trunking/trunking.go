@@ -17,6 +17,7 @@ import (
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service/deadend"
 	"bellwether/cscf/service/vet"
 )
 
@@ -33,6 +34,8 @@ type Admin struct {
 	EndCalls func(ctx context.Context, trunk string) (int, error)
 	// Ring, if not nil, takes the place of Propose.
 	Ring *Ring
+	// Numbers, if not nil, has the dead ends of the stored dial plan.
+	Numbers *deadend.Watch
 	// Rule lets the values pass that are stored already.
 	Rule vet.Rule
 

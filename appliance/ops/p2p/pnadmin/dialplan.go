@@ -27,7 +27,7 @@ func (s *Source) MergeDetails(ctx context.Context, all []api.SubscriberUpdate, d
 func (s *Source) dialPlan() *trunking.Admin {
 	st, sites := s.pn.Directory.DialPlan()
 	a := &trunking.Admin{
-		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.trunkReport, Record: s.Record,
+		State: st, Home: home.Network{Domain: s.cfg.Domain}, Refusal: trunking.Refused, Status: s.trunkReport, Record: s.Record, Numbers: s.numbers,
 		Ring: &trunking.Ring{
 			Network: s.pn.Directory.Network(sites), Members: s.members, PhonesOf: s.phonesOf, Warnings: s.pn.Directory.Overrides,
 			Names: s.pn.Directory.Names(),

@@ -15,7 +15,7 @@ import (
 
 // Numbers is that of admin.Source.
 func (s *Source) Numbers() admin.NumberSource {
-	return trunking.NumberCheck{Plan: s.dialPlan(), Watch: s.numbers}
+	return trunking.NumberCheck{Plan: s.dialPlan()}
 }
 
 func (s *Source) newNumberWatch() *deadend.Watch {
