@@ -118,17 +118,13 @@ var losses = []loss{{
 		return s.warned(s.admin.RemoveExtension(s.Context, api.ExtensionRemoval{Number: "61", Part: "group"}))
 	}},
 }, {
-	name: "group that nobody answers", target: "61", cause: "group 61 leads to 70, which takes no call of a group",
+	name: "group that rings itself", target: "61", cause: "the forwarding of 25 leads to 61, which would be a loop",
 	provide: func(s numberStage) {
 		s.warned(s.admin.SetRingGroup(s.Context, api.RingGroupChange{Number: "61", Members: []string{"24"}}))
+		s.forward("25", "61")
 	},
 	commands: map[string]func(numberStage) [][]string{"group set": func(s numberStage) [][]string {
-		s.warned(s.admin.RemoveExtension(s.Context, api.ExtensionRemoval{Number: chain.Room, Part: "room"}))
-		s.warned(s.admin.SetRingGroup(s.Context, api.RingGroupChange{Number: chain.Room, Members: []string{"24"}}))
-		s.warned(s.admin.SetRingGroup(s.Context, api.RingGroupChange{Number: "61", Members: []string{chain.Room}}))
-		said := s.warned(s.admin.RemoveExtension(s.Context, api.ExtensionRemoval{Number: chain.Room, Part: "group"}))
-		s.warned(s.admin.SetRoom(s.Context, api.RoomChange{Number: chain.Room}))
-		return said
+		return s.warned(s.admin.SetRingGroup(s.Context, api.RingGroupChange{Number: "61", Members: []string{"25"}}))
 	}},
 }, {
 	name: "removed room", target: "71", cause: "71, which does not exist", provide: numberStage.provideRoom,
@@ -179,24 +175,33 @@ var losses = []loss{{
 		return [][]string{setting.Notes}
 	}},
 }, {
-	name: "no voicemail worker", target: "71", cause: "", clusterOnly: true, provide: numberStage.provideRoom,
+	name: "no voicemail worker", target: "71", cause: "needs a voicemail worker", clusterOnly: true, provide: numberStage.provideRoom,
 	commands: map[string]func(numberStage) [][]string{"worker remove": func(s numberStage) [][]string {
 		workers, err := s.admin.Workers(s.Context)
 		s.must(err)
 		last := workers[slices.IndexFunc(workers, func(w api.Worker) bool { return w.Kind == string(state.Voicemail) })]
-		request := api.PlanRequest{Kind: api.WorkerRemove, Target: last.ID, Force: true}
-		p, err := s.admin.Plan(s.Context, request)
-		s.must(err)
-		_, err = s.admin.RunPlan(s.Context, api.PlanRun{Request: request, Basis: p.Basis}, func(api.PlanProgress) {})
-		s.must(err)
+		var p api.Plan
+		for _, kind := range []string{api.WorkerDrain, api.WorkerRemove} {
+			request := api.PlanRequest{Kind: kind, Target: last.ID, Force: true}
+			p, err = s.admin.Plan(s.Context, request)
+			s.must(err)
+			_, err = s.admin.RunPlan(s.Context, api.PlanRun{Request: request, Basis: p.Basis}, func(api.PlanProgress) {})
+			s.must(err)
+		}
 		return [][]string{p.Warnings}
 	}},
 }}
 
 var blockMobiles = api.Route{Match: "+4917", Block: true}
 
-//test:soak -run (cluster|ring)/mailbox_of_a_removed_user
+//test:long
 func TestANumberThatLeadsNowhereIsNamed(t *testing.T) {
+	playLosses(t, slices.DeleteFunc(slices.Clone(losses), func(l loss) bool {
+		return l.name != "mailbox of a removed user" && l.name != "loop"
+	}))
+}
+
+func playLosses(t *testing.T, losses []loss) {
 	for mode, habits := range map[string]chain.Habits{"cluster": {"nodes=1"}, "ring": {"ring", "nodes=2"}} {
 		for _, l := range losses {
 			for command, cause := range l.commands {

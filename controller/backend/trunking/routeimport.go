@@ -63,6 +63,7 @@ func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress f
 	switch {
 	case in.DryRun:
 		result.Text, result.Warnings = "dry run: "+text, a.changeWarnings(ctx)
+		result.Warnings = append(result.Warnings, a.NewDeadEnds(ctx, nil).Warnings()...)
 		result.Changes = diff(before, routes, lines, index, stale, kept)
 	case len(routes) == 1 && len(stale) == 0:
 		result.DialPlanResult, err = a.commit(ctx, "route add", routes[0].Match, apiRoute(&routes[0]).String())

@@ -89,7 +89,25 @@ func (s Store) Merge(ctx context.Context, all []api.SubscriberUpdate, dryRun boo
 			m.result.Changes = append(m.result.Changes, api.MergeChange{Line: r.Line, IMPI: r.IMPI, What: strings.Join(r.changes, "; ")})
 		}
 	}
+	if dryRun && len(rows) > 0 {
+		err := m.warnOfDeadEnds(ctx, plan, rows)
+		return m.result, err
+	}
 	return m.result, nil
+}
+
+// warnOfDeadEnds names the public numbers that the details of a dry run would cut off.
+func (m *merger) warnOfDeadEnds(ctx context.Context, plan *trunking.Admin, rows []*row) error {
+	for _, r := range rows {
+		if !r.Details.RemoveMailbox {
+			continue
+		}
+		if err := plan.StageWithoutMailbox(r.identity); err != nil {
+			return err
+		}
+	}
+	m.result.Warnings = m.result.Warnings.With(plan.NewDeadEnds(ctx, nil).ImportWarnings())
+	return nil
 }
 
 func (m *merger) mergeSite(ctx context.Context, r *row) error {

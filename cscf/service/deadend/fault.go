@@ -12,6 +12,7 @@ type fault struct {
 	cause, remedy string
 	key           string // of the first menu, if the caller has pressed one
 	afterHours    bool   // only the menu of a closed attendant leads to it
+	meant         bool   // a member is closed, so another fault says more
 }
 
 // placeKind is a kind of record that names targets.

@@ -212,8 +212,11 @@ func (w *walker) enter(c reach.Call, identity string, from place) *fault {
 		return w.follow(c, p, from)
 	case len(p.Steps) > 0:
 		return w.follow(c, p, w.placeOf(identity, p))
-	case w.moment.closed:
-		return from.leadsTo(user, "is closed")
+	}
+	if e, _ := w.State.Extension(user); e.Hours != nil && w.isClosed(e) {
+		f := from.leadsTo(user, "is closed")
+		f.meant = true
+		return f
 	}
 	return from.leadsTo(user, "takes no call of a group")
 }
@@ -251,7 +254,9 @@ func (w *walker) follow(c reach.Call, p reach.Plan, at place) (first *fault) {
 			if f == nil {
 				return nil
 			}
-			first = cmp.Or(first, f)
+			if first == nil || first.meant && !f.meant {
+				first = f
+			}
 		}
 	}
 	return first
