@@ -416,7 +416,7 @@ func (s numberStage) applied(edit func(*api.Config)) [][]string {
 }
 
 func details(user string, d api.UserDetails) api.SubscriberUpdate {
-	return api.SubscriberUpdate{IMPI: impiOf(user), Details: d}
+	return api.SubscriberUpdate{IMPI: impiOf(user), Details: d, Overwrite: []string{api.OverwriteAll}}
 }
 
 func (s numberStage) forward(user, target string) [][]string {

@@ -99,7 +99,7 @@ func (s Store) Merge(ctx context.Context, all []api.SubscriberUpdate, dryRun boo
 // warnOfDeadEnds names the public numbers that the details of a dry run would cut off.
 func (m *merger) warnOfDeadEnds(ctx context.Context, plan *trunking.Admin, rows []*row) error {
 	for _, r := range rows {
-		if !r.Details.RemoveMailbox {
+		if !r.Details.RemoveMailbox || !r.Overwrites("mailbox") {
 			continue
 		}
 		if err := plan.StageWithoutMailbox(r.identity); err != nil {
