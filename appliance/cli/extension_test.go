@@ -114,7 +114,7 @@ func TestWrongServicesAreRefusedAndChangeNothing(t *testing.T) {
 		"user services carol --dnd on":                  "no subscriber",
 		"user services bob --dnd on --forward carol":    "carol does not exist",
 		"user services bob --forward alice@example.net": "not a target",
-		"user services bob --forward '60;61'":           "not a target",
+		"user services bob --forward '60;61'":           "more than one number",
 		"user services bob --forward 112":               "emergency number",
 		"user services bob --forward *97":               "feature code",
 		"user services bob --forward bob":               "to itself",
