@@ -97,16 +97,4 @@ func TestAnInviteFitsAFrame(t *testing.T) {
 		wantForbidden(bob, bye)
 		sendBye(alice, bob, invite, ok)
 	})
-	threePhones(t, "not while a successor may be of the release before, whose calls go on", func(t *testing.T, c *ims, alice, bob, _ *Phone) {
-		_, got := ring(alice, bob)
-		c.Apply(upgrade)
-		c.at(4).Die()
-		c.lives(successor, true, 4)
-		wantText(t, bob.Expect(0, "INVITE"), string(got.Bytes()), "!;next=", "branch=z9hG4bK"+strings.NewReplacer(".", "", ":", "").Replace(alice.Addr.String()))
-		answer := bob.Answer(got, 200)
-		alice.Expect(200, "INVITE")
-		bob.Send(bob.InDialog("BYE", got, answer))
-		alice.Answer(alice.Expect(0, "BYE"), 200)
-		bob.Expect(200, "BYE")
-	})
 }

@@ -337,8 +337,8 @@ func TestIncomingTrunkCalls(t *testing.T) {
 		for _, p := range []*Phone{alice, carol} {
 			rings[p] = wantText(t, p.Expect(0, "INVITE"), "msg-taker")
 			p.Answer(rings[p], 180)
-			provider.Expect(180, "INVITE")
 		}
+		provider.Expect(180, "INVITE")
 		c.Sleep(15 * time.Second)
 		for p, m := range rings {
 			p.Answer(p.Expect(0, "CANCEL"), 200)

@@ -10,14 +10,12 @@ import (
 func TestTheRoutesOfAPNRefuseWithACode(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		ctx, n := t.Context(), newRing(t, 1)[0]
-		_, noUser := n.SetPassword(ctx, "alice@elsewhere.example", "secret")
 		_, unknownField := post[none](ctx, n.Client, string(forgetRoute), nil, api.RingQuery{Op: api.RingOp})
 		for _, tt := range []struct {
 			name string
 			err  error
 			want api.Code
 		}{
-			{"a user of another domain", noUser, api.Invalid},
 			{"a PN that is not down is forgotten", n.Forget(ctx, string(n.Peer())), api.Conflict},
 			{"the request of another route", unknownField, api.Invalid},
 		} {

@@ -169,11 +169,11 @@ func TestTheRingFollowsTheClustersSubscribers(t *testing.T) {
 		_, err := branch.SetPassword(t.Context(), "1000", password)
 		must(t, err)
 		eventually.NoError(t, soak.HangTimeout, func() error {
+			page, err := adminOf(t, branch).Subscribers(t.Context(), api.SubscriberQuery{Limit: api.MaxPage})
 			var all []string
-			err := adminOf(t, branch).ExportSubscribers(t.Context(), func(s api.Subscriber) error {
+			for _, s := range page.Subscribers {
 				all = append(all, "sip:"+s.IMPI)
-				return nil
-			})
+			}
 			if got := strings.ReplaceAll(fmt.Sprint(all), "@"+domain, ""); got != "[sip:1000 sip:1001 sip:1002 sip:1004]" {
 				return fmt.Errorf("the subscribers are %s, %v", got, err)
 			}

@@ -66,7 +66,10 @@ func TestAStallOfItsOwnDoesNotMakeAPNTakeAPeerForDown(t *testing.T) {
 		go func() { _, _ = peer.Write([]byte{0}) }() // its last heartbeat
 		var m meter
 		m.start(stalling{ours, new(sync.Once)}, 0, false)
-		_, err := io.Copy(io.Discard, &m)
+		_, err := m.Read(make([]byte, 1))
+		must(t, err)
+		m.expect(time.Now())
+		_, err = io.Copy(io.Discard, &m)
 		heard, _, _ := m.state()
 		if !errors.Is(err, os.ErrDeadlineExceeded) || heard.Sub(start) != 3*heartbeatTimeout || time.Since(heard) != heartbeatTimeout {
 			t.Errorf("heard after %v, and down %v later: %v", heard.Sub(start), time.Since(heard), err)
