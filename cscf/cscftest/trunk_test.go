@@ -347,7 +347,7 @@ func TestIncomingTrunkCalls(t *testing.T) {
 		}
 		rejects(bob, 302, "Contact: <sip:carol@ims.test>")
 		answers(provider, carol, invite).end(provider, carol)
-		c.wantTrunks(t, "200 t1>", "487 t1>", "487 t1>") // the S-CSCF follows the 302
+		c.wantTrunks(t, "200 t1>", "487 >", "487 >") // the call, and each member who has missed it
 	})
 	runTrunks(t, "of two members who answer at once, the second is hung up", func(t *testing.T, c *ims) {
 		alice, carol, provider := c.alice(), c.carol(), c.trunk(1, state.Trunk{})
