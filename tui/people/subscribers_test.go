@@ -239,11 +239,11 @@ func TestAFileIsSeenBeforeItIsImported(t *testing.T) {
 		}
 	}
 	st := newStage(t, src, NewSubscribers(nil))
-	st.do(key("i"), viewtest.Type(file+"x"), key("enter"), key("enter"), key("enter"))
+	st.do(key("i"), viewtest.Type(file+"x"), key("enter"), key("enter"), key("enter"), key("enter"))
 	st.shows("no such file")
 	st.do(key("backspace"))
 	write("impi,impus,password\nb ob,sip:bob@example.org,hush\ncarol@example.org,,#N/A\n")
-	st.do(key("enter"), key("enter"), key("enter"))
+	st.do(key("enter"), key("enter"), key("enter"), key("enter"))
 	st.shows("Nothing can be imported", "2  the column impi holds no IMPI", "3  the column password has a spreadsheet's error mark")
 	st.hides("hush")
 

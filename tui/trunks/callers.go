@@ -75,10 +75,10 @@ func SetCaller(user string) view.Ask {
 			{Name: "user", Label: "User", Value: user, Hint: "alice"},
 			choice("class", "Class", "", append([]string{unchanged, byDefault}, api.CallClasses()...)...),
 			{Name: "id", Label: "Caller id", Hint: "unchanged; a number, or default"},
-			{Name: "emergency", Label: "Emergency id", Hint: "unchanged; a number, or default"},
-			{Name: "networks", Label: "Networks", Hint: "unchanged; 192.0.2.0/24, private or any"},
 			{Name: "calls", Label: "Max calls", Hint: "unchanged; a number, unlimited or default"},
 			{Name: "minutes", Label: "Max minutes", Hint: "unchanged; a number, unlimited or default"},
+			{Name: "emergency", Label: "Emergency id", Hint: "unchanged; a number, or default"},
+			{Name: "networks", Label: "Networks", Hint: "unchanged; 192.0.2.0/24, private or any"},
 		},
 	}, func(ctx context.Context, c *api.Client, v values) (api.DialPlanResult, error) {
 		return c.SetCaller(ctx, api.CallerChange{

@@ -29,6 +29,7 @@ func (d *draft) exportUsers(e *export) {
 		u := d.account(e, sub)
 		caller := d.plan.State.Caller(sub.IMPI)
 		u.Class, u.CallerID, u.MaxCalls, u.MaxMinutes = caller.Class, caller.Number, limitText(caller.MaxCalls), limitText(caller.MaxMinutes)
+		u.EmergencyCallerID, u.Networks = caller.EmergencyNumber, caller.Networks.List()
 		if s, any := services[sub.IMPI]; any {
 			addServices(e, &u, s)
 		}

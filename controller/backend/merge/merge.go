@@ -24,7 +24,7 @@ type Store interface {
 	Owner(uri string) (impi string, ok bool)
 	// Service names what else than a subscriber answers the calls for a public identity; "" if nothing does.
 	Service(uri string) string
-	// Plan returns a state with the dial plan and the users' services.
+	// Plan returns a state with the dial plan, and the users' services and former passwords.
 	Plan() *state.State
 }
 
@@ -53,6 +53,10 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 			old.HA1, old.AKA = api.Credentials{}, nil
 			exists = false // an import has begun to add the user, and this one goes on with that
 		}
+		if exists && u.KeepPassword && isFormer(store, old, u.NewSubscriber) {
+			u.HA1, u.ShortHA1, u.Realm = api.Credentials{}, api.Credentials{}, ""
+			m.Result.Kept.Add("password", old.IMPI)
+		}
 		next, err := apply(old, u)
 		if err = cmp.Or(checkIntent(old, exists, u), err); err == nil {
 			err = cmp.Or(m.claim(next), checkFree(store, old, next))
@@ -73,6 +77,14 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 		}
 	}
 	return changed, nil
+}
+
+// isFormer reports whether a row has a password that its user has had, and that was replaced.
+func isFormer(store Store, old, row api.NewSubscriber) bool {
+	if samePassword(old, row) {
+		return false
+	}
+	return store.Plan().FormerPasswords(old.IMPI).Has([]string{row.HA1.MD5, row.HA1.SHA256, row.ShortHA1.MD5, row.ShortHA1.SHA256})
 }
 
 // stage returns a new subscriber with secrets that nobody knows, so that no phone registers

@@ -39,9 +39,14 @@ func (s *Source) readStored(ctx context.Context, only string) (stored, error) {
 	}
 	plan, _ := s.pn.Directory.DialPlan()
 	all := stored{s.cfg.Domain, make(map[string]directory.User, len(users)), plan}
+	var former []state.Command // the ring has them with the users, and not in its dial plan
 	for _, u := range users {
 		all.users[impiOf(u)] = u
+		if u.Former != "" {
+			former = append(former, state.Command{DialPlan: &state.DialPlanChange{PutFormer: &state.UserFormerPasswords{IMPI: impiOf(u), Passwords: u.Former}}})
+		}
 	}
+	all.plan, _ = plan.Apply(plan.Index()+1, former)
 	return all, nil
 }
 

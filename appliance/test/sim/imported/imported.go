@@ -79,6 +79,7 @@ func Run(t *testing.T, s System) {
 		o.tryColumn(c, fmt.Sprint(300+i), colleague)
 	}
 	o.repeatImport(colleague)
+	o.keepNewPassword()
 	o.narrowNetworks(colleague)
 	o.handOver()
 	time.Sleep(time.Second) // the relay has released the last call

@@ -43,7 +43,7 @@ var values = map[string][]any{
 
 	"CallerChange.User": nil, "CallerChange.Class": {"international", "premium", "internal"}, "CallerChange.CallerID": {"+49305550199"},
 	"CallerChange.MaxCalls": {"2", "unlimited"}, "CallerChange.MaxMinutes": {"90", "unlimited"},
-	"CallerChange.EmergencyCallerID": nil, "CallerChange.Networks": nil,
+	"CallerChange.EmergencyCallerID": {"+49895550177"}, "CallerChange.Networks": {"private", "192.0.2.7, 2001:db8::/32"},
 
 	"ServicesChange.User": nil, "ServicesChange.Unblock": nil, "ServicesChange.Forward": targets, "ServicesChange.ForwardBusy": targets,
 	"ServicesChange.ForwardNoAnswer": targets, "ServicesChange.ForwardUnreachable": targets, "ServicesChange.AlsoRing": targets,
