@@ -160,7 +160,7 @@ func TestProblemsNameLineFaultAndRemedy(t *testing.T) {
 		{"a mapping as key", edit("p_cscf: 5070", "{a: b}: 5070"), `f:12: unknown key (a mapping); remove it, or write one of address, address6, aliases, default_expires, digest_without_qop, domain, emergency_numbers, i_cscf, interface, max_expires, min_expires, min_se, nat_keepalive, p_cscf, s_cscf, session_expires, t1_ms, without_challenge, without_ims_headers`},
 		{"no challenge at an address that others reach", edit("p_cscf: 5070", "without_challenge: true"), "f:12: sip.without_challenge would let anybody register as any subscriber; remove it; it is for measuring, on loopback addresses"},
 		{"a key written twice", edit("p_cscf: 5070", "domain: other.test"), "f:12: sip.domain is written twice, first on line 10; write it once"},
-		{"an anchor", edit("IMS.Example.test", "&d IMS.Example.test"), "f:10: a value begins with &, and YAML drops that word as an anchor; put the value in quotes"},
+		{"an anchor", edit("IMS.Example.test", "&d IMS.Example.test"), "f:10: sip.domain uses a YAML anchor or alias; write the value itself"},
 		{"an alias", edit("node: {name: n2,", "node: {name: &n n2,") + "x: *n\n", "f:1: node.name uses a YAML anchor or alias; write the value itself\nf:31: unknown key \"x\"; remove it, or write one of alarms, backup, cdr, cluster, console, diameter, flood, hep, log, metrics, node, pn, sip, tls, trace, voicemail, webcall, websocket, workers"},
 		{"a list for a scalar", edit("p_cscf: 5070", "p_cscf: [5070]"), "f:12: sip.p_cscf is a list; write one value"},
 		{"a scalar for a list", edit("metrics:", "log: {}\nmetrics:"), "f:27: log is written twice, first on line 25; write it once"},
@@ -346,4 +346,14 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("accepted an incomplete configuration: %+v", c)
 		}
 	})
+}
+
+func TestANodeStartsWithAFileInWhichYAMLCutsAValue(t *testing.T) {
+	text := []byte(strings.Replace(full, "IMS.Example.test", "IMS.Example.test #2nd site", 1))
+	if _, err := Parse("f", text); err != nil {
+		t.Errorf("the node's own file is refused: %v", err)
+	}
+	if _, err := WholeDocument("f", text); err == nil || !strings.Contains(err.Error(), "f:10: a value has a # after a space") {
+		t.Errorf("got %v, want the line of the cut", err)
+	}
 }

@@ -23,7 +23,7 @@ import (
 // Document parses a YAML file that a person wrote, the configuration or the answers
 // of setup, and returns its root node: nil if the file has no content. It accepts
 // UTF-8 and UTF-16, a Markdown code fence around the text, and no-break spaces in
-// place of the spaces that YAML's syntax needs. It refuses a value of which YAML drops a part.
+// place of the spaces that YAML's syntax needs.
 //
 // The error is Problems. They quote no value, since the file may hold a secret.
 func Document(name string, data []byte) (*yaml.Node, error) {
@@ -53,11 +53,22 @@ func Document(name string, data []byte) (*yaml.Node, error) {
 			fallthrough
 		default:
 			root = doc.Content[0]
-			if loss, lost := yamlvalue.FirstLoss(root, lines); lost {
-				return fail(Problem{Line: loss.Line, What: loss.What, Write: loss.Write})
-			}
 		}
 	}
+}
+
+// WholeDocument is Document, and also refuses a value of which YAML drops a part. It is not for
+// a node's own file, with which the node must start after an upgrade; "bellwether check" judges that.
+func WholeDocument(name string, data []byte) (*yaml.Node, error) {
+	root, err := Document(name, data)
+	if root == nil {
+		return nil, err
+	}
+	lines, _ := plainLines(data) // Document has read them
+	if loss, lost := yamlvalue.FirstLoss(root, lines); lost {
+		return nil, Problems{{File: name, Line: loss.Line, What: loss.What, Write: loss.Write}}
+	}
+	return root, nil
 }
 
 // plainLines returns the lines of a file without what editors and web pages add, or why it is no text.

@@ -73,6 +73,9 @@ func All(file string) (all []Finding) {
 		return []Finding{failure("config", err, "run this as root"), Clock(), buffers()}
 	}
 	all = append([]Finding{{What: "config", Result: OK, Text: file}}, Machine(cfg)...)
+	if _, err := config.WholeDocument(file, []byte(cfg.Text)); err != nil {
+		all = append(all, Finding{"config", Warning, err.Error(), "fix the file"})
+	}
 	if err := cfg.WebCall.CheckFiles(); err != nil {
 		all = append(all, failure("config", err, "name a PEM file of certificates, or remove the key"))
 	}

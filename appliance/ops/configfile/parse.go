@@ -160,7 +160,7 @@ func (d *decoder) piece(p piece) {
 		d.problem(p.skipped+1, "from here on, over 1 MB is one object, or is not indented as the objects before", "write each object on lines of its own")
 		return
 	}
-	root, err := config.Document(d.Name, []byte(p.text))
+	root, err := config.WholeDocument(d.Name, []byte(p.text))
 	if problems, ok := errors.AsType[config.Problems](err); ok {
 		d.problem(problems[0].Line+p.skipped, problems[0].What, problems[0].Write)
 	}

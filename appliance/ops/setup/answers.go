@@ -24,7 +24,7 @@ var answerKeys = []string{
 // addresses. No error shows the token.
 func ParseAnswers(text []byte) (wizard.Answers, error) {
 	const file, help = "answers", "'bellwether setup --help' shows such files"
-	root, err := config.Document(file, text)
+	root, err := config.WholeDocument(file, text)
 	switch {
 	case err != nil:
 		return nil, err

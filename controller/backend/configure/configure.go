@@ -47,9 +47,7 @@ type System struct {
 	Identity func(st *state.State, name string) (string, error)
 	// ParseSetting returns the value to store.
 	ParseSetting func(st *state.State, s api.Setting, value string) (string, error)
-	// Initial has the settings that a new system has in place of their defaults.
-	Initial map[string]string
-	Saved   Store
+	Saved        Store
 
 	// One of these is nil.
 	Cluster *Cluster
