@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"bellwether/controller/api"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
@@ -14,7 +15,10 @@ import (
 	"bellwether/media/mediaserver/voicemail"
 )
 
-const readTimeout = 10 * time.Second
+const (
+	readTimeout = 10 * time.Second
+	storeFailed = "the store has failed" // a cause of a hang-up
+)
 
 func serviceOf(invite *sipmsg.Message) ivr.Service {
 	caller := callerOf(invite)
@@ -56,9 +60,7 @@ func (s *Server) route(asked *ivr.Service) (func(ivr.Call), int) {
 	case asked.Asserted == "":
 		return nil, 403
 	}
-	return s.withMailbox(asked.Asserted, func(b *voicemail.Mailbox) func(ivr.Call) {
-		return func(c ivr.Call) { s.voicemail.Retrieve(c, b.User) }
-	})
+	return s.retrieve(asked.Asserted)
 }
 
 // deposit takes a message, unless the mailbox is full. *98, which a route or a menu may name as the
@@ -67,24 +69,28 @@ func (s *Server) deposit(user string, caller voicemail.Caller, busy bool) (dialo
 	if service.IsAnyMailbox(user) && (s.cfg.State == nil || !dialplan.HasUser(s.cfg.State(), user)) {
 		return s.voicemail.RetrieveFromOutside, false, 0
 	}
-	dialogue, status = s.withMailbox(user, func(b *voicemail.Mailbox) func(ivr.Call) {
-		full = b.Full()
-		return func(c ivr.Call) { s.voicemail.Deposit(c, b, caller, busy) }
-	})
-	return dialogue, full, status
-}
-
-func (s *Server) withMailbox(user string, dialogueOf func(*voicemail.Mailbox) func(ivr.Call)) (func(ivr.Call), int) {
 	if user == "" {
-		return nil, 404
+		return nil, false, 404
 	}
 	switch b, err := s.voicemail.Open(user); {
 	case err != nil:
-		return s.apologise(err), 0
+		return s.apologise(err, api.MessageNotSaved), false, 0
+	case !b.Enabled:
+		return nil, false, 404
+	default:
+		return func(c ivr.Call) { s.voicemail.Deposit(c, b, caller, busy) }, b.Full(), 0
+	}
+}
+
+// retrieve lets a user into the own mailbox.
+func (s *Server) retrieve(user string) (func(ivr.Call), int) {
+	switch b, err := s.voicemail.Open(user); {
+	case err != nil:
+		return s.apologise(err, storeFailed), 0
 	case !b.Enabled:
 		return nil, 404
 	default:
-		return dialogueOf(b), 0
+		return func(c ivr.Call) { s.voicemail.Retrieve(c, b.User) }, 0
 	}
 }
 
@@ -98,7 +104,7 @@ func (s *Server) attend(number string, caller voicemail.Caller) (func(ivr.Call),
 	if errors.Is(err, attendant.ErrNone) {
 		return nil, 404
 	} else if err != nil {
-		return s.apologise(err), 0
+		return s.apologise(err, storeFailed), 0
 	}
 	return func(c ivr.Call) {
 		attendant.Dialogue{Call: c, Attendant: a, Store: s.cfg.Store, Log: s.cfg.Log, Outside: s.outside, Holder: s.holder, Deposit: func(user string) bool {
@@ -121,7 +127,11 @@ func (s *Server) outside(number string) bool {
 	return dialplan.Outgoing(st, domain, "", uri, "").Local == "" || dialplan.IsEmergency(st, domain, uri)
 }
 
-func (s *Server) apologise(err error) func(ivr.Call) {
+// apologise ends a call with a cause.
+func (s *Server) apologise(err error, cause string) func(ivr.Call) {
 	s.cfg.Log.Error("the media server cannot serve a call", "err", err)
-	return func(c ivr.Call) { c.Say(prompt.Unavailable, prompt.Goodbye) }
+	return func(c ivr.Call) {
+		c.Say(prompt.Unavailable, prompt.Goodbye)
+		c.Hangup(cause)
+	}
 }
