@@ -161,12 +161,20 @@ type ledger struct {
 
 func (l *ledger) isDelivered(number string) bool { return !l.delivered[number].IsZero() }
 
-func (l *ledger) noteMails() {
-	mails := l.mails()
-	for _, number := range mails[l.mailsSeen:] {
-		l.delivered[number] = time.Now()
+// settle notes the mails until none has come for 5 s. The report follows a change within a second.
+func (l *ledger) settle() {
+	for {
+		time.Sleep(5 * time.Second)
+		synctest.Wait()
+		mails := l.mails()[l.mailsSeen:]
+		if len(mails) == 0 {
+			return
+		}
+		for _, number := range mails {
+			l.delivered[number] = time.Now()
+		}
+		l.mailsSeen += len(mails)
 	}
-	l.mailsSeen = len(mails)
 }
 
 // call lets some callers dial at once. With failOver, the first is moved to another server while speaking.
@@ -220,9 +228,7 @@ func (l *ledger) listen() {
 // check compares the mailbox with the ledger after a step in which some callers have left a message.
 func (l *ledger) check(admitted int) {
 	earlier := slices.DeleteFunc(slices.Clone(l.stored), func(number string) bool { return !l.isDelivered(number) })
-	time.Sleep(5 * time.Second)
-	synctest.Wait()
-	l.noteMails()
+	l.settle()
 	now := l.callers()
 	undelivered := 0
 	for number, at := range l.left {
