@@ -77,7 +77,7 @@ var imports = map[string][]string{
 	"controller/hub":         {"controller/api", "controller/failover/membership", "controller/front", "controller/link/...", "controller/machine/...", "controller/mesh", "controller/state", "cscf/role", "cscf/sipmsg", "ha/pair"},
 
 	"controller/admin":           {"controller/api"},
-	"controller/admin/admintest": {"controller/...", "cscf/ibcf/trunkstatus", "cscf/routing/..."},
+	"controller/admin/admintest": {"controller/...", "cscf/ibcf/trunkstatus", "cscf/routing/...", "cscf/service/deadend", "cscf/service/dialplan"},
 	"controller/consensus":       {"controller/consensus/unary", "controller/failover/membership", "controller/fitness", "controller/machine/...", "controller/mesh", "controller/state"},
 	"controller/failover/...":    {"controller/failover/...", "controller/api", "controller/fitness", "controller/mesh", "controller/monitor/alarm", "controller/state"},
 	"controller/front/...":       {"controller/front/...", "controller/link/...", "controller/machine/...", "controller/state", "cscf/eventrouter/...", "cscf/ipsec", "cscf/report/trace", "cscf/routing/home", "cscf/routing/token", "cscf/sipmsg"},

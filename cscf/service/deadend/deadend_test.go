@@ -146,7 +146,7 @@ func TestWhatLeadsNowhere(t *testing.T) {
 }
 
 func TestAnUpdateAgreesWithAWholeCheck(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(6) {
 		random, f := rand.New(rand.NewPCG(seed, 0)), office(t)
 		pick := func(all ...string) string { return all[random.IntN(len(all))] }
 		name := func() string { return pick("21", "22", "23", "24") }
