@@ -55,6 +55,13 @@ func (d *draft) doubts() []api.ConfigDoubt {
 		addPublic("caller id of "+d.userName(c.IMPI), c.Number)
 		addPublic("emergency caller id of "+d.userName(c.IMPI), c.EmergencyNumber)
 	}
+	for u := range st.AllMMTel() {
+		for _, blocked := range u.Blocked {
+			if strings.HasSuffix(blocked, "*") { // a whole one may be a user
+				add("user "+d.userName(u.IMPI), dialplan.CheckBlock(st, blocked))
+			}
+		}
+	}
 	for r := range st.Routes() {
 		if err := dialplan.CheckRoute(st, r); err != nil {
 			add("route "+r.Match, fmt.Errorf("%w; then run 'bellwether route remove %s'", err, api.ShellQuote(r.Match)))

@@ -151,10 +151,14 @@ func (a *Admin) members(group string, before []state.Target, texts []string) (al
 	if len(texts) == 0 || len(texts) > state.MaxGroupMembers {
 		return nil, api.Errorf(api.Invalid, "a group has 1 to %d members, not %d", state.MaxGroupMembers, len(texts)).Advise("give such as --members 21,22")
 	}
+	stored := make([]string, len(before))
+	for i, member := range before {
+		stored[i] = string(member)
+	}
 	for _, text := range texts {
 		member, gone := a.goneTarget(a.identityOf(group), text)
 		if !gone {
-			number, err := a.readNumber(text, before...)
+			number, err := a.readNumber(text, stored...)
 			if err != nil {
 				return nil, err
 			}

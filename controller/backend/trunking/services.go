@@ -130,10 +130,7 @@ func (a *Admin) setBlocked(u *state.MMTel, unblock, block []string) error {
 	if max(len(unblock), len(block)) > state.MaxBlocked {
 		return api.Errorf(api.TooLarge, "a user can block at most %d callers", state.MaxBlocked).Advise("block a prefix, such as +49900*")
 	}
-	stored := make([]state.Target, len(u.Blocked))
-	for i, caller := range u.Blocked {
-		stored[i] = state.Target(caller)
-	}
+	stored := u.Blocked
 	u.Blocked = slices.Clone(u.Blocked)
 	for _, text := range unblock {
 		caller, _ := a.blockedCaller(text, stored) // one that has been removed since is found by its text
@@ -159,7 +156,7 @@ func (a *Admin) setBlocked(u *state.MMTel, unblock, block []string) error {
 }
 
 // blockedCaller returns a caller, or a prefix, in the form in which calls show it.
-func (a *Admin) blockedCaller(text string, stored []state.Target) (caller string, err error) {
+func (a *Admin) blockedCaller(text string, stored []string) (caller string, err error) {
 	if caller = strings.TrimSpace(text); !strings.HasSuffix(caller, "*") {
 		caller, err = a.readNumber(text, stored...)
 		if err != nil {
@@ -173,6 +170,9 @@ func (a *Admin) blockedCaller(text string, stored []state.Target) (caller string
 		return "", api.Errorf(api.Invalid, "%.60q is not a user, a number or a prefix", text).Advise("write one such as +4930123456 or +49900*, or see --block-anonymous")
 	}
 	if caller, err = dialplan.ParseMatch(a.State, caller, true); err != nil {
+		return "", apiError(err)
+	}
+	if err := a.Rule.Check(dialplan.CheckBlock(a.State, caller), stored...); err != nil {
 		return "", apiError(err)
 	}
 	return caller, nil

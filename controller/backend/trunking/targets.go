@@ -50,17 +50,13 @@ func (a *Admin) userPart(text string) string {
 }
 
 // readNumber returns the stored form of a user or a number as an operator writes it. stored is what the field has now.
-func (a *Admin) readNumber(text string, stored ...state.Target) (string, error) {
+func (a *Admin) readNumber(text string, stored ...string) (string, error) {
 	user, exists := a.userText(text)
 	if exists {
 		return user, nil
 	}
 	number, err := dialplan.ParseTarget(a.State, a.Home.Domain, user)
-	names := make([]string, len(stored))
-	for i, target := range stored {
-		names[i] = string(target)
-	}
-	if err := a.Rule.Check(err, names...); err != nil {
+	if err := a.Rule.Check(err, stored...); err != nil {
 		return user, apiError(err)
 	}
 	return number, nil
@@ -94,7 +90,7 @@ func (a *Admin) readTarget(owner, text string, stored state.Target) (state.Targe
 		_, err := a.readNumber(user)
 		return state.Target(state.MailboxPrefix + a.userPart(cmp.Or(user, owner))), err
 	}
-	number, err := a.readNumber(text, stored)
+	number, err := a.readNumber(text, string(stored))
 	return state.Target(number), err
 }
 

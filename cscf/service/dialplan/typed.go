@@ -215,7 +215,7 @@ func CheckRoute(st *state.State, route *state.Route) error {
 	case route.Incoming:
 		return readerOf(st, "").checkIncoming(route, digits)
 	case route.Block:
-		return countryOf(st).checkBlock(digits)
+		return CheckBlock(st, digits)
 	}
 	return nil
 }
@@ -234,13 +234,14 @@ func (r reader) checkIncoming(route *state.Route, digits string) error {
 		route.Match, strings.Join(meant, " or "))
 }
 
-// checkBlock doubts a prefix that begins as the country's public numbers do, since it blocks none of them.
-func (c *country) checkBlock(digits string) error {
+// CheckBlock doubts a blocked prefix that begins as the country's public numbers do, since it blocks none of them.
+func CheckBlock(st *state.State, match string) error {
 	const shortest = 3 // digits after the code
-	for _, code := range []string{c.code[1:], c.national} {
+	c, digits := countryOf(st), strings.TrimSuffix(match, "*")
+	for _, code := range []string{strings.TrimPrefix(c.code, "+"), c.national} {
 		rest, ok := strings.CutPrefix(digits, code)
-		if ok && code != "" && len(rest) >= shortest && !c.short.matches(digits) {
-			return vet.Doubtf(digits, "%s blocks only internal numbers that begin so, and no public one; write %s", digits, c.code+rest)
+		if ok && code != "" && len(rest) >= shortest && rest[0] != '0' && !c.short.matches(digits) {
+			return vet.Doubtf(match, "%s blocks only internal numbers that begin so, and no public one; write %s", match, c.code+match[len(code):])
 		}
 	}
 	return nil

@@ -73,6 +73,7 @@ func Doubts(t *testing.T, c *api.Client) {
 		"users: {24: {number: 0305550124; 0305550125}}":                              `"0305550124" and "0305550125"`,
 		"users: {22: {forward: 1712345678}}":                                         "+491712345678",
 		"users: {22: {block: 0900 0137*}}":                                           `"0900" and "0137"`,
+		"users: {22: {block: 49137*}}":                                               "write +49137*",
 		"groups: {60: {members: 21 22}}":                                             `"21" and "22"`,
 		"routes: [{match: 0900 0137, block: true}]":                                  `"0900" and "0137"`,
 		"hours: {22: {closed: 21, timezone: GMT}}":                                   "no summer time",
