@@ -29,7 +29,9 @@ func (c *calls) answer(i int) func(context.Context, string, []byte) ([]byte, err
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return rpc.Encode(m.Pick(c.all[i])), nil
+		reply := m.Pick(c.all[i])
+		reply.Served = everyGroup
+		return rpc.Encode(reply), nil
 	}
 }
 
@@ -351,7 +353,9 @@ func large(b *testing.B) (p *Process) {
 			if method != rpc.Calls || rpc.Decode(payload, &m) != nil {
 				return nil, nil
 			}
-			return rpc.Encode(m.Pick(halves[i])), nil
+			reply := m.Pick(halves[i])
+			reply.Served = everyGroup
+			return rpc.Encode(reply), nil
 		})
 	}
 	return p
