@@ -22,7 +22,10 @@ type holder struct {
 // watchCredentials follows this PN's copies of users.
 func (cs *Calls) watchCredentials() {
 	cs.dir.WatchShared(func(key string) {
-		if cs.checkCredential(key) {
+		switch changed, removed := cs.checkCredential(key); {
+		case removed: // this PN is no keeper any more
+			cs.Lamps.Reject(key)
+		case changed:
 			cs.Lamps.Update(key)
 		}
 	})
@@ -32,15 +35,15 @@ func (cs *Calls) watchCredentials() {
 }
 
 // checkCredential ends the calls of a user that began under a credential that the copy revokes.
-// It reports whether the credential has changed.
-func (cs *Calls) checkCredential(aor string) bool {
+// It reports whether the credential has changed, and whether the user is gone.
+func (cs *Calls) checkCredential(aor string) (changed, removed bool) {
 	cs.sipMu.Lock()
 	defer cs.sipMu.Unlock()
 	a := cs.dir.KnownAccount(aor)
 	was, held := cs.users[aor]
 	now := holder{a.Since, a.Credential()}
 	if held && now == was {
-		return false
+		return false, false
 	}
 	if a.Password == nil {
 		delete(cs.users, aor)
@@ -54,7 +57,7 @@ func (cs *Calls) checkCredential(aor string) bool {
 	for _, h := range slices.Clone(cs.halves.byUser[aor]) {
 		cs.checkHalf(h, now.credential, cause)
 	}
-	return held
+	return held, held && a.Password == nil
 }
 
 // checkHalf ends a call whose credential is revoked. One that has begun before the copy came, or

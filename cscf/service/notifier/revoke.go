@@ -6,11 +6,24 @@ import (
 	"bellwether/cscf/service/notifier/document"
 )
 
-// The methods of this file are called with Notifier.mu held.
+// Reject ends the subscriptions of a removed subscriber, at a host whose Config.Credential cannot tell any more.
+func (n *Notifier) Reject(impi string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, s := range n.owned[impi] {
+		s.rejected = true
+		n.endIfRevoked(s)
+	}
+}
+
+// The methods below are called with mu held.
 
 // revocation returns why the credential of a subscription is revoked, or "": Deactivated if the
 // watcher has another one, and else Rejected. A subscription without one gets the present one.
 func (n *Notifier) revocation(s *subscription) document.ContactEvent {
+	if s.rejected {
+		return document.Rejected
+	}
 	if n.cfg.Credential == nil {
 		return ""
 	}

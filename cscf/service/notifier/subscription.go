@@ -55,6 +55,7 @@ type subscription struct {
 	key         string
 	stored      []byte // the record
 	deactivated bool   // the next NOTIFY is the last
+	rejected    bool   // see Reject
 	busy        int    // transactions in progress, which the next NOTIFY waits for
 	terminated  bool   // the last NOTIFY was sent
 	failures    int    // of NOTIFYs in a row
