@@ -71,7 +71,7 @@ func (c *ims) wantCause(t *testing.T, cause string) {
 
 func (c *ims) removeSubscriber(impi string) {
 	c.Apply(state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: impi}})
-	c.Sleep(10 * time.Second)
+	c.Sleep(time.Second)
 }
 
 func (c *ims) removeTrunk() {

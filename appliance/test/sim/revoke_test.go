@@ -34,6 +34,7 @@ const (
 type credentialWrite struct {
 	name        string
 	keeps       bool // it revokes nothing
+	renews      bool // the users get nextPassword
 	clusterOnly bool
 	sim         bool // the users have a SIM beside the password, and only that is written
 	write       func(s *chainStage, users []string) error
@@ -119,21 +120,22 @@ func removeSubscriber(s *chainStage, user string) error {
 }
 
 var credentialWrites = []credentialWrite{
-	{name: "subscriber password", write: replacePassword(nextPassword)},
-	{name: "subscriber import", write: importPassword(nextPassword)},
-	{name: "config apply", write: applyPassword(nextPassword)},
-	{name: "user set", write: eachUser(func(s *chainStage, user string) error {
+	{name: "subscriber password", renews: true, write: replacePassword(nextPassword)},
+	{name: "subscriber import", renews: true, write: importPassword(nextPassword)},
+	{name: "config apply", renews: true, write: applyPassword(nextPassword)},
+	{name: "user set", renews: true, write: eachUser(func(s *chainStage, user string) error {
 		_, err := provisioning.SetUser(s.t.Context(), s.admin, api.SubscriberUpdate{NewSubscriber: withPassword(user, nextPassword)})
 		return err
 	})},
 	{name: "user remove", write: eachUser(removeSubscriber)},
-	{name: "a new holder", write: eachUser(func(s *chainStage, user string) error {
+	{name: "a new holder", renews: true, write: eachUser(func(s *chainStage, user string) error {
 		return errors.Join(removeSubscriber(s, user), s.admin.AddSubscriber(s.t.Context(), withPassword(user, nextPassword), false))
 	})},
-	{name: "barring", clusterOnly: true, write: replaceWith(func(user string) api.NewSubscriber {
-		n := withPassword(user, chainPassword)
-		n.Identities[0].Barred = true
-		return n
+	{name: "barring", clusterOnly: true, write: eachUser(func(s *chainStage, user string) error {
+		profile := fmt.Appendf(nil, "<IMSSubscription><PrivateID>%s</PrivateID><ServiceProfile><PublicIdentity><BarringIndication>1</BarringIndication>"+
+			"<Identity>sip:%[1]s</Identity></PublicIdentity></ServiceProfile></IMSSubscription>", impiOf(user))
+		_, err := s.admin.ImportIFC(s.t.Context(), api.IFCImport{File: profile})
+		return err
 	})},
 	{name: "new SIM keys", clusterOnly: true, sim: true, write: replaceWith(func(user string) api.NewSubscriber { return withSIM(user, "b", "8000") })},
 
@@ -195,7 +197,7 @@ var openedThings = []opened{
 	{name: "a call that rings the phone", user: "24", open: func(s *chainStage) { s.dial(caller2, "24") }, lasts: anyInCall("24", caller2)},
 	{name: "a call that rings a colleague", user: "26", open: func(s *chainStage) { s.dial("26", callee1) }, lasts: anyInCall("26", callee1)},
 	{name: "a call without a registration", user: "27", ringOnly: true, open: func(s *chainStage) { s.connect("27", callee2, callee2) }, lasts: anyInCall("27", callee2)},
-	{name: "busy lamps", user: watcher, open: func(*chainStage) {}, lasts: subscribed(watcher)},
+	{name: "a busy lamp", user: "40", open: func(s *chainStage) { s.agents["40"].Watch(caller1) }, lasts: subscribed("40")},
 	{name: "a message lamp", user: "41", open: func(s *chainStage) { s.agents["41"].WatchSelf("message-summary") }, lasts: subscribed("41")},
 	{name: "a subscription to reg", user: "42", open: func(s *chainStage) { s.agents["42"].WatchSelf("reg") }, lasts: subscribed("42")},
 	{name: "an emergency callback", user: "25", spared: true, lasts: allInCall("25", "x3"), open: func(s *chainStage) {
@@ -294,6 +296,8 @@ func playRevocation(t *testing.T, story *story, system string, w credentialWrite
 	}()
 	if w.sim {
 		s.must(replaceWith(func(user string) api.NewSubscriber { return withSIM(user, "a", "8000") })(s, users))
+		s.agents["21"].RegisterAnew() // so that the registration has both secrets
+		s.must(s.awaitRegistration("21"))
 	}
 	if c.restore != nil {
 		s.must(s.backUp())
@@ -331,6 +335,11 @@ func playRevocation(t *testing.T, story *story, system string, w credentialWrite
 			s.party(o.user).HangUp(true)
 		}
 		works = c.restore(s) || works
+	}
+	if w.renews && c.restore == nil { // the old phone must not share the registration of the next
+		s.passwords["21"] = nextPassword
+		s.openParty("21b", len(s.parties))
+		s.must(s.awaitRegistration("21b"))
 	}
 	s.checkOldPhone(works, w.keeps && c.restore == nil)
 }
