@@ -27,7 +27,8 @@ it, an .xlsx workbook, or the JSON of Open5GS. One line names the columns; other
               each; ki in place of k, op in place of opc
   amf         of the USIM: 4 hex digits; default: ` + provisioning.DefaultAMF + `
   realm       default: the domain of the IMPI
-  enabled     or disabled, active, status: a disabled account is skipped
+  enabled     or disabled, active, status: a disabled user is not added,
+              and one who exists loses access
   name        or first name and last name
   mailbox     yes or no; with it: pin, email, email_only
   number      a public number that rings the user

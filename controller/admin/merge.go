@@ -58,6 +58,7 @@ func (h *handler) merge(ctx context.Context, all []api.SubscriberUpdate, dryRun 
 		all[i].KeepPassword = !all[i].Overwrites("password")
 	}
 	res, err := h.src.MergeSubscribers(ctx, all, dryRun, progress)
+	all = slices.DeleteFunc(all, func(u api.SubscriberUpdate) bool { return u.Disabled })
 	if err != nil || !single && !slices.ContainsFunc(all, func(u api.SubscriberUpdate) bool { return !u.Details.IsZero() }) {
 		return res, err
 	}

@@ -42,6 +42,10 @@ type UpdateOptions struct {
 	Intent  Intent      `json:"intent,omitempty"` // "": the row of an import
 	// Overwrite names the ImportSettings that the row of an import replaces for an existing user.
 	Overwrite []string `json:"overwrite,omitempty"`
+	// Disabled ends the access of a user who exists, and adds none. Only the IMPI counts beside it.
+	Disabled bool `json:"disabled,omitempty"`
+	// Enabled lets the SIM of a disabled user work again. A secret does that without it.
+	Enabled bool `json:"enabled,omitempty"`
 	// KeepPassword has a user keep the password if the row has one that it has replaced.
 	KeepPassword bool `json:"-"`
 	// Staged has the node store a new user with PendingCredentials in place of the secrets.
@@ -67,6 +71,8 @@ func (u SubscriberUpdate) Check() error {
 	switch {
 	case u.Intent != "" && u.Intent != AddUser && u.Intent != SetUser:
 		return Errorf(Invalid, "the intent is %.40q", u.Intent).Advise("write add or set, or leave it out")
+	case u.Disabled && (u.Enabled || u.Intent != ""):
+		return Errorf(Invalid, "a disabled user is also enabled, added or set").Advise("ask for one of the two")
 	case u.NoName && u.Name != "":
 		return Errorf(Invalid, "the name is both given and removed").Advise("ask for one of the two")
 	case u.Details.RemoveMailbox && u.Details.Mailbox != nil:

@@ -103,6 +103,13 @@ func keep(st *state.State, sub *state.Subscriber) error {
 	if !ok {
 		return noSubscriber(sub.IMPI)
 	}
+	if len(userNames(*sub)) > 0 || sub.AKA != nil { // a new secret enables a disabled user
+		enabled, err := merge.Stored(merge.Enabled(merge.Loaded(old)), old.Realm)
+		if err != nil {
+			return err
+		}
+		old = enabled
+	}
 	if len(userNames(*sub)) == 0 && len(userNames(old)) > 0 {
 		if sub.Realm != old.Realm {
 			return api.Errorf(api.Invalid, "the password of %s is stored for the realm %s", sub.IMPI, old.Realm).Advise("give the password again")

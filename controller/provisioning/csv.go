@@ -63,6 +63,7 @@ type importer struct {
 
 	skipped, lastSkipped int // how many subscribers, and the index of the last one's warning
 	affected             []affected
+	disabled             []api.SubscriberUpdate
 }
 
 // headings has the file's own name for each of its columns.
@@ -78,6 +79,8 @@ type record struct {
 	exported bool
 	skip     string // why the subscriber is left out
 	doubt    string // why it may be disabled, though it is imported
+	disabled string // why it clearly is disabled, which ends the access of a user who exists
+	enabled  bool   // a column says so
 
 	details   []sheet.Cell // in the order of the file's detailColumns; nil: none
 	spansRows bool         // as in sheet.Row
@@ -136,6 +139,7 @@ func (p *importer) read(file sheet.File) {
 		}
 	}
 	p.warnOfFallbacks()
+	p.addDisabled()
 }
 
 // records returns the rows below the header that hold a subscriber, at most one more
@@ -202,7 +206,7 @@ func (p *importer) subscriber(r *record) {
 		return
 	}
 	if r.skip != "" {
-		p.warnOfSkipped(r)
+		p.skip(r)
 		return
 	}
 	u, errs := (&row{record: r, headings: &p.headings, domain: p.domain, keep: p.keep, warnings: &p.Warnings}).update()
@@ -223,6 +227,7 @@ func (p *importer) subscriber(r *record) {
 		}
 		p.seen[name] = r.line
 	}
+	u.Enabled = r.enabled && r.doubt == "" && !u.HasPassword() && u.AKA == nil
 	p.Updates = append(p.Updates, u)
 	if r.details != nil && !p.addDetails(r) {
 		return
@@ -242,7 +247,7 @@ func (p *importer) addDetails(r *record) (stays bool) {
 	row.fill(&p.Updates[last])
 	if r.skip != "" {
 		p.Updates = p.Updates[:last]
-		p.warnOfSkipped(r)
+		p.skip(r)
 		return false
 	}
 	p.noteFallbacks(&row)

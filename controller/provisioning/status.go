@@ -119,6 +119,12 @@ func (c statusColumn) apply(r *record, cell string) {
 	switch v := c.sense.read(cell); {
 	case v == disabled:
 		r.skip = fmt.Sprintf("the column %s says that it is disabled", c.heading)
+		// In a column status, 0 or off may mean something else than the end of an account.
+		if c.sense != meansStatus || meansState.read(cell) == disabled {
+			r.disabled = r.skip
+		}
+	case v == enabled && c.sense != meansState:
+		r.enabled = true
 	case v == unreadable && c.sense != meansStatus:
 		r.skip = fmt.Sprintf("the column %s does not say whether it is enabled (write yes or no)", c.heading)
 	case v == unreadable, v == blank && c.sense == meansEnabled:

@@ -15,6 +15,8 @@ func outcome(t *testing.T, text string) string {
 	check(t, err)
 	warnings := fmt.Sprint(f.Warnings)
 	switch {
+	case len(f.Updates) == 1 && f.Updates[0].Disabled && strings.Contains(warnings, "its access ends"):
+		return "disabled"
 	case len(f.Updates) == 0 && strings.Contains(warnings, "@"+home+" is skipped"):
 		return "skipped"
 	case len(f.Updates) == 1 && strings.Contains(warnings, "is imported as a working account"):
@@ -28,13 +30,16 @@ func outcome(t *testing.T, text string) string {
 func TestADisabledAccountIsSkippedAndNamed(t *testing.T) {
 	for _, tt := range []struct{ headings, values, want string }{
 		{"enabled,Active,is_active,Extension Enabled,AKTIV", "true,TRUE,t,Yes,1,1.0,x,WAHR,active", "imported"},
-		{"enabled,Active,is_active,Extension Enabled,AKTIV", "false,f,No,0,0.0,'0,FALSCH,disabled,maybe,2,-1,#N/A", "skipped"},
+		{"enabled,Active,is_active,Extension Enabled,AKTIV", "false,f,No,0,0.0,'0,FALSCH,disabled", "disabled"},
+		{"enabled,Active,is_active,Extension Enabled,AKTIV", "maybe,2,-1,#N/A", "skipped"},
 		{"enabled,Active", ",NULL", "in doubt"},
 		{"disabled,Suspended,account_locked,subscriber_status", ",0,false,no,SERVICE_GRANTED", "imported"},
-		{"disabled,Suspended,account_locked,subscriber_status", "1,true,x,OPERATOR_DETERMINED_BARRING,maybe", "skipped"},
+		{"disabled,Suspended,account_locked,subscriber_status", "1,true,x,OPERATOR_DETERMINED_BARRING", "disabled"},
+		{"disabled,Suspended,account_locked,subscriber_status", "maybe", "skipped"},
 		{"Status,account status", ",Active,enabled,1", "imported"},
-		{"Status,account status", "Inactive,Not active,SUSPENDED,0", "skipped"},
-		{"State,account state", "Disabled,suspended", "skipped"},
+		{"Status,account status", "Inactive,Not active,SUSPENDED", "disabled"},
+		{"Status,account status", "0,off", "skipped"},
+		{"State,account state", "Disabled,suspended", "disabled"},
 		{"State", ",Active,CA,NO", "imported"},
 		{"Status", "Offline", "in doubt"},
 		{"voicemail_enabled,Enabled (voicemail),forward_all_enabled,state", "false", "imported"},
@@ -47,7 +52,7 @@ func TestADisabledAccountIsSkippedAndNamed(t *testing.T) {
 			}
 		}
 	}
-	for status, want := range map[string]string{"0": "imported", "null": "imported", "1": "skipped", `{"$numberInt":"0"}`: "imported", `{"$numberInt":"1"}`: "skipped"} {
+	for status, want := range map[string]string{"0": "imported", "null": "imported", "1": "disabled", `{"$numberInt":"0"}`: "imported", `{"$numberInt":"1"}`: "disabled"} {
 		if got := outcome(t, fmt.Sprintf(`{"imsi":%q,"security":{"k":%q,"opc":%q},"subscriber_status":%s}`, imsi, k, opc, status)); got != want {
 			t.Errorf("Open5GS's status %s: %s, want %s", status, got, want)
 		}
@@ -56,11 +61,13 @@ func TestADisabledAccountIsSkippedAndNamed(t *testing.T) {
 
 func TestSkippedRowsRefuseNoFileAndAreAllNamed(t *testing.T) {
 	text := "extension,password,enabled,status\n21,first-secret,yes,active\n21,#N/A,yes,deleted\n"
+	want := []api.SubscriberUpdate{withPassword("21", "first-secret")}
 	for n := 30; n < 40; n++ {
+		want = append(want, api.SubscriberUpdate{IMPI: fmt.Sprint(n, "@", home), Disabled: true})
 		text += fmt.Sprint(n, ",,no,active\n")
 	}
-	f := wantUpdates(t, text, withPassword("21", "first-secret"))
-	if last := f.Warnings[len(f.Warnings)-1].Text; len(f.Warnings) != 11 || !strings.HasPrefix(last, "39@") || !strings.Contains(last, "keeps working") {
+	f := wantUpdates(t, text, want...)
+	if last := f.Warnings[len(f.Warnings)-1].Text; len(f.Warnings) != 11 || !strings.HasPrefix(last, "39@") || !strings.Contains(last, "its access ends") {
 		t.Errorf("got %v, want a warning for each of 11 rows", f.Warnings)
 	}
 }

@@ -8236,6 +8236,10 @@ components:
           $ref: '#/components/schemas/AKA'
         details:
           $ref: '#/components/schemas/UserDetails'
+        disabled:
+          type: boolean
+        enabled:
+          type: boolean
         ha1:
           $ref: '#/components/schemas/Credentials'
         identities:

@@ -49,6 +49,19 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 	var changed []api.NewSubscriber
 	for _, u := range batch {
 		old, exists := lookup(store, u)
+		if u.Disabled && !exists {
+			continue
+		}
+		if u.Disabled {
+			next, differs := m.disable(old, u.Line)
+			if err := m.claim(next); err != nil {
+				return nil, err
+			}
+			if differs {
+				changed = append(changed, next)
+			}
+			continue
+		}
 		if exists && u.Intent == "" && (u.HasPassword() || u.AKA != nil) && old.HA1.Pending() {
 			old.HA1, old.AKA = api.Credentials{}, nil
 			exists = false // an import has begun to add the user, and this one goes on with that
@@ -57,7 +70,11 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 			u.HA1, u.ShortHA1, u.Realm = api.Credentials{}, api.Credentials{}, ""
 			m.Result.Kept.Add("password", old.IMPI)
 		}
-		next, err := apply(old, u)
+		merged := apply
+		if isDisabled(old) {
+			merged = m.applyToDisabled
+		}
+		next, err := merged(old, u)
 		if err = cmp.Or(checkIntent(old, exists, u), err); err == nil {
 			err = cmp.Or(m.claim(next), checkFree(store, old, next))
 		}
@@ -81,10 +98,10 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 
 // isFormer reports whether a row has a password that its user has had, and that was replaced.
 func isFormer(store Store, old, row api.NewSubscriber) bool {
-	if samePassword(old, row) {
+	if samePassword(old, row) || disabledWith(old, row) {
 		return false
 	}
-	return store.Plan().FormerPasswords(old.IMPI).Has([]string{row.HA1.MD5, row.HA1.SHA256, row.ShortHA1.MD5, row.ShortHA1.SHA256})
+	return store.Plan().FormerPasswords(old.IMPI).Has(hashesOf(row))
 }
 
 // stage returns a new subscriber with secrets that nobody knows, so that no phone registers
@@ -120,13 +137,14 @@ func lookup(store Store, u api.SubscriberUpdate) (api.NewSubscriber, bool) {
 // checkIntent refuses to change somebody else than the update is meant for.
 func checkIntent(old api.NewSubscriber, exists bool, u api.SubscriberUpdate) error {
 	user := api.ShortName(u.IMPI)
-	sameSecret := old.HA1.Locked() || samePassword(old, u.NewSubscriber) || old.AKA != nil && u.AKA != nil && old.AKA.K == u.AKA.K
+	unfinished := old.HA1.Locked() && !isDisabled(old)
+	sameSecret := unfinished || samePassword(old, u.NewSubscriber) || old.AKA != nil && u.AKA != nil && old.AKA.K == u.AKA.K
 	switch {
 	case u.Intent == api.SetUser && !exists:
 		return api.Errorf(api.NotFound, "there is no user %s", user).Advise("add one with 'bellwether user add'")
 	case u.Intent != api.AddUser || !exists || sameSecret && old.Name == u.Name:
 		return nil
-	case old.HA1.Locked():
+	case unfinished:
 		return api.Errorf(api.Conflict, "an addition of %s was cut off", user).Advise("repeat that command, or first run 'bellwether user remove " + api.ShellQuote(user) + "'")
 	}
 	return api.Errorf(api.Conflict, "%s", strings.TrimSuffix(user+" is already a user: "+old.Name, ": ")).
@@ -247,8 +265,7 @@ func mergeHashes(oldFull, oldShort, full, short string) (string, string) {
 
 // samePassword reports whether a and b have a hash in common.
 func samePassword(a, b api.NewSubscriber) bool {
-	ofA := []string{a.HA1.MD5, a.HA1.SHA256, a.ShortHA1.MD5, a.ShortHA1.SHA256}
-	ofB := []string{b.HA1.MD5, b.HA1.SHA256, b.ShortHA1.MD5, b.ShortHA1.SHA256}
+	ofA, ofB := hashesOf(a), hashesOf(b)
 	return slices.ContainsFunc(ofA, func(hash string) bool { return hash != "" && slices.Contains(ofB, hash) })
 }
 

@@ -29,6 +29,18 @@ func (m *Import) record(old, next api.NewSubscriber, exists bool) bool {
 
 	res.Replaced++
 	var changes, kept []string
+	switch was, is := isDisabled(old), isDisabled(next); {
+	case is && !was:
+		m.list(next, false, []string{"disabled"}, "")
+		return true
+	case was && !is:
+		changes = append(changes, "enabled")
+		noNewPassword := disabledWith(old, next) || next.HA1.Locked()
+		old = Enabled(old)
+		if noNewPassword {
+			old.HA1, old.ShortHA1 = next.HA1, next.ShortHA1
+		}
+	}
 	if old.Name != next.Name {
 		changes = append(changes, "name "+cmp.Or(next.Name, "removed"))
 	}

@@ -80,6 +80,7 @@ func Run(t *testing.T, s System) {
 	}
 	o.repeatImport(colleague)
 	o.keepNewPassword()
+	o.disableLeaver(colleague)
 	o.narrowNetworks(colleague)
 	o.handOver()
 	time.Sleep(time.Second) // the relay has released the last call

@@ -70,6 +70,42 @@ func (o *office) keepNewPassword() {
 	o.registered("25", lan)
 }
 
+// disableLeaver imports the nightly export while it marks a user as disabled, and afterwards.
+func (o *office) disableLeaver(colleague *phone.Phone) {
+	export := func(secret, enabled string) string {
+		return "extension,secret,name,mailbox,email,enabled\n26," + secret + ",Ann,yes,ann@example.org," + enabled + "\n27,,Ben,,,no\n"
+	}
+	o.importFile(export("a-stolen-secret", "yes"))
+	o.importFile(export(password, "yes"))
+	own := o.registered("26", lan)
+	o.importFile(export(password, "maybe"))
+	file, err := provisioning.Read("export.csv", strings.NewReader(export(password, "no")), o.Domain, nil)
+	o.must(err)
+	plan, err := o.Admin.MergeSubscribers(o.Context(), file.Updates, true, nil)
+	o.must(err)
+	o.want("the dry run", fmt.Sprint(plan.Changes), "[{2 26@"+o.Domain+" false disabled}]")
+	o.want("a call after a row in doubt and a dry run", o.dial(colleague, "26"), "200")
+
+	if warnings := fmt.Sprint(o.importFile(export(password, "no")).Warnings); !strings.Contains(warnings, "26@"+o.Domain+" loses its access") {
+		o.Errorf("the warnings do not name the leaver: %s", warnings)
+	}
+	if shown, err := o.Admin.User(o.Context(), "26"); !strings.Contains(fmt.Sprint(err), "is not registered") {
+		o.Errorf("the leaver has the contacts %+v, %v", shown.Contacts, err)
+	}
+	if got := o.dial(own, mobile); strings.HasPrefix(got, mobile) {
+		o.Errorf("the leaver calls %s", got)
+	}
+	o.want("the leaver's messages", o.mail("26"), "mailed to ann@example.org")
+	o.want("the next night", o.importFile(export(password, "no")).Summary(), "0 subscribers added, 0 updated, 1 unchanged")
+	o.want("a file with a replaced password", fmt.Sprint(o.importFile(export("a-stolen-secret", "yes")).Kept), "[password of 26]")
+	if o.phone("26", lan).Register(o.Context()) == nil {
+		o.Error("the leaver registers")
+	}
+
+	o.want("the return", o.importFile(export(password, "yes")).Summary(), "0 subscribers added, 1 updated")
+	o.want("a call after the return", o.dial(o.registered("26", lan), mobile), mobile+" as "+mainNumber)
+}
+
 // narrowNetworks takes the registration from one of two phones.
 func (o *office) narrowNetworks(colleague *phone.Phone) {
 	o.importFile("extension,secret\n22," + password + "\n")
