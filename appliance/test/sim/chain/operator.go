@@ -21,8 +21,9 @@ const (
 
 	formerSuffix = "old"
 	gonePrefix   = "gone:"
-	// releaseTime is how long the calls of a user may outlast the removal.
-	releaseTime = 10 * time.Second
+	// releaseTime is how long a call that a user's services have in hand may outlast the removal.
+	// The calls of the user's phones end at once.
+	releaseTime = 5 * time.Second
 )
 
 // Names are those of users, by the words that stand for them in a script.
@@ -181,7 +182,7 @@ func (w *world) removeUser(a Action) {
 	w.services[user], w.messages[user] = map[string]string{}, &count{}
 	phones := slices.DeleteFunc(slices.Clone(w.parties), func(p *party) bool { return UserOf(p.name) != user })
 	own := slices.DeleteFunc(w.hunts(), func(h *hunt) bool { return h.number != user })
-	if len(own) > 0 || first(phones, func(p *party) bool { return len(p.legs) > 0 }) != nil || len(w.doubtful) > 0 {
+	if len(own) > 0 || len(w.doubtful) > 0 {
 		w.event.to += releaseTime
 	}
 	for _, p := range phones {
