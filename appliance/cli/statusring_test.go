@@ -69,6 +69,7 @@ func TestTheOrdinaryCommandsFindAPN(t *testing.T) {
 		{"backup restore --node-only --yes " + file, "has a PN already", Failed},
 		{"backup restore --yes " + file, "Adds         1 subscriber", OK},
 		{"subscriber export", "1001@example.org,sip:1001@example.org,example.org\n", OK},
+		{"backup restore --yes --user 1001 " + file, "1 user, with the passwords of then: 1001", OK},
 		{"drill --yes", "a drill is for a cluster, and this is a PN; run", Failed},
 		{"ban list", "a ring has no list of bans", Failed},
 		{"cluster srv", "is for a cluster", Failed},

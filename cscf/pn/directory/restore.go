@@ -51,7 +51,8 @@ func (dir *Directory) PlanRestore(ctx context.Context, s Saved) (Restoration, er
 		}
 		s.Only = aor
 	}
-	present, whole := dir.Users(ctx, UserQuery{})
+	present, whole := dir.Users(ctx, UserQuery{Secrets: true})
+	present = slices.DeleteFunc(present, func(u User) bool { return u.Password == nil })
 	if !whole {
 		return Restoration{}, errors.New("this PN does not reach all of the ring's subscribers now; see 'bellwether status', then try again")
 	}
@@ -83,6 +84,11 @@ func (dir *Directory) PlanRestore(ctx context.Context, s Saved) (Restoration, er
 
 func (s Saved) returnsPasswords() bool { return s.Only != "" || s.OldCredentials }
 
+// isLocked reports whether a user has api.LockedCredentials in place of a password.
+func (u User) isLocked() bool {
+	return api.Credentials{SHA256: u.Password.Credentials(strings.TrimPrefix(u.AOR, "sip:")).SHA256}.Locked()
+}
+
 // lockRemoved takes the passwords from those returning users whom this ring has removed.
 func (dir *Directory) lockRemoved(ctx context.Context, r *Restoration) error {
 	var gets errgroup.Group
@@ -97,9 +103,9 @@ func (dir *Directory) lockRemoved(ctx context.Context, r *Restoration) error {
 	}
 	err := gets.Wait()
 	for i, u := range r.users {
-		if removed[i] && len(u.Password) > 0 {
-			r.users[i].Password = Password{}
-			r.Locked = append(r.Locked, strings.TrimPrefix(u.AOR, "sip:"))
+		if impi := strings.TrimPrefix(u.AOR, "sip:"); removed[i] {
+			r.users[i].Password = PasswordOf(api.NewSubscriber{IMPI: impi, HA1: api.LockedCredentials()})
+			r.Locked = append(r.Locked, impi)
 		}
 	}
 	slices.Sort(r.Locked)
@@ -134,7 +140,7 @@ func (s Saved) plan(domain string, present []User, now *state.State, stored map[
 	held, gone := map[string]bool{}, map[string]bool{} // gone: a user of the backup who stays away
 	locked := map[string]bool{}
 	for _, u := range present {
-		locked[u.AOR] = len(u.Password) == 0 && !u.Cluster
+		locked[u.AOR] = u.isLocked() && !u.Cluster
 		was := saved.HolderOf(u.AOR)
 		if held[u.AOR] = true; was == u.Holder() && u.Since != 0 || was != u.Holder() && (was != 0 || !u.Cluster) {
 			r.Theirs[u.AOR] = was == u.Holder()
@@ -151,7 +157,7 @@ func (s Saved) plan(domain string, present []User, now *state.State, stored map[
 			if gone[impi], r.Theirs[u.AOR] = true, false; wanted {
 				r.Displaced = append(r.Displaced, impi)
 			}
-		case locked[u.AOR] && len(u.Password) > 0 && wanted && s.returnsPasswords():
+		case locked[u.AOR] && !u.isLocked() && wanted && s.returnsPasswords():
 			r.unlocked = append(r.unlocked, u)
 			r.Returning = append(r.Returning, impi)
 		case held[u.AOR]:
