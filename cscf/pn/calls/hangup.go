@@ -3,6 +3,7 @@ package calls
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"bellwether/controller/api"
@@ -66,6 +67,7 @@ func (cs *Calls) hangUpEverywhere(ctx context.Context, q hangUp) (sum release.Re
 
 func (cs *Calls) answerHangUp(q hangUp) (r release.Result, _ error) {
 	if q.IBCF && cs.peers.Serving.Load() {
+		q.Order.IMPI = strings.TrimPrefix(q.Order.IMPI, "sip:") // the halves know a user by the identity
 		return cs.cfg.ReleaseTrunkCalls(release.Query{Order: q.Order})
 	}
 	cs.sipMu.Lock()

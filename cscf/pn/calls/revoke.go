@@ -2,7 +2,6 @@ package calls
 
 import (
 	"slices"
-	"strings"
 
 	"bellwether/controller/state"
 	"bellwether/cscf/pn/peers"
@@ -81,6 +80,6 @@ func (cs *Calls) endTrunkCalls(aor string) {
 	if len(cs.dir.State().Trunks()) == 0 || cs.dir.KnownAccount(aor).Password == nil { // the IBCFs notice a removal
 		return
 	}
-	q := hangUp{Order: release.Order{IMPI: strings.TrimPrefix(aor, "sip:"), Cause: release.AccessRevoked}, IBCF: true}
+	q := hangUp{Order: release.Order{IMPI: aor, Cause: release.AccessRevoked}, IBCF: true}
 	go peers.AskAll(cs.ctx, cs.peers, hangUpService, q, func(chord.Peer, release.Result) {})
 }
