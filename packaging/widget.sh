@@ -58,7 +58,7 @@ esbuild src/*.css --minify --log-level=warning --outdir=src --allow-overwrite
 # Terser saves another 2 % after gzip.
 bundle() {
 	esbuild "src/$1.ts" --format="$2" --bundle --minify --target=es2020 --loader:.css=text --log-level=warning --outfile=bundle.js
-	terser bundle.js --ecma 2020 --toplevel --compress --mangle --output "$3"
+	terser bundle.js --ecma 2020 --toplevel --compress passes=2 --mangle --output "$3"
 }
 bundle main iife widget.js
 bundle module esm widget.mjs

@@ -19,7 +19,7 @@ func (p *tab) dials(t *testing.T, keys string) {
 func (o *asteriskOffice) transfersNothing(t *testing.T, visitor *tab, agent *phone) {
 	t.Helper()
 	visitor.dials(t, "*200331#")
-	visitor.shows(t, "Only the keys 0 to 9 work in this call.")
+	visitor.shows(t, "Only 0-9")
 	visitor.dials(t, "00331#7")
 	agent.Expect(t, `"type":"CALL_DTMF_START".*"param":"7"`)
 	talk(t, visitor, agent)

@@ -11,5 +11,5 @@ if (script instanceof HTMLScriptElement) {
   const { stack } = new Error();
   const tags = moduleTags().filter(({ src }) => stack?.includes(`${src}:`));
   tags.forEach(mountTag);
-  if (!tags.length) warn("widget.js needs a script tag; import widget.mjs instead");
+  if (!tags.length) warn("widget.js needs a script tag; import widget.mjs");
 }

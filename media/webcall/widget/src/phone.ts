@@ -18,8 +18,6 @@ const TICK = 250;
 const LONG_RINGING = 10_000;
 /** After a reload the proxy waits only briefly, so the call resumes while the browser still asks for the microphone. */
 const PROMPT_PATIENCE = 1000;
-/** How long the notice of a refused key stays, in ms. */
-const KEY_NOTICE = 8000;
 const MEDIA = ["audio", "remoteVideo", "selfVideo"] as const;
 
 export interface Output {
@@ -50,8 +48,6 @@ export class Phone {
   ended?: number;
 
   private notice?: Phrase;
-  /** The ticks for which a refused key is still mentioned. */
-  private keyNotice = 0;
   private soundBlocked = false;
   /** No widget shows the call. */
   private parked = false;
@@ -97,7 +93,7 @@ export class Phone {
       },
       dtmf: (digit) => this.events.dtmf(digit),
       keyRefused: () => {
-        this.keyNotice = KEY_NOTICE / TICK;
+        this.notice = "digitsOnly";
         this.changed();
       },
       changed: () => this.changed(),
@@ -105,7 +101,6 @@ export class Phone {
     let ticks = 0;
     this.timer = window.setInterval(() => {
       if (++ticks % 20 === 0) this.persist();
-      if (this.keyNotice > 0 && --this.keyNotice <= 0) this.changed();
       this.applyTone();
       this.events.tick();
     }, TICK);
@@ -143,7 +138,6 @@ export class Phone {
     if (this.soundBlocked) return "soundBlocked";
     if (this.silence.noAudio && !this.recording) return "noAudio";
     if (this.saved.minimized) return undefined;
-    if (this.keyNotice > 0) return "digitsOnly";
     return this.notice ?? (video && this.client.noFarVideo && !this.client.held ? "noFarVideo" : undefined);
   }
 

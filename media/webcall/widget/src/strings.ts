@@ -104,7 +104,7 @@ export const phrases: Record<Phrase, [string, string, string, string, string]> =
   noCamera: ["The camera is unavailable, so this is a voice call.", "摄像头不可用，已改为语音通话。", "Die Kamera ist nicht verfügbar: Anruf ohne Video.", "La cámara no está disponible: llamada sin vídeo.", "La caméra est indisponible\u00a0: appel sans vidéo."],
   noFarVideo: ["The agent is not sending video.", "客服未开启视频。", "Von der Gegenseite kommt kein Video.", "El agente no envía vídeo.", "Le conseiller n’envoie pas de vidéo."],
   audioOnly: ["Video is not possible on this connection, so this is a voice call.", "当前连接不支持视频，已改为语音通话。", "Diese Verbindung erlaubt kein Video.", "Esta conexión no permite vídeo.", "Cette connexion ne permet pas la vidéo."],
-  digitsOnly: ["Only the keys 0 to 9 work in this call.", "本次通话只能使用 0 到 9 键。", "In diesem Anruf gehen nur die Tasten 0 bis 9.", "En esta llamada solo funcionan las teclas del 0 al 9.", "Seules les touches 0 à 9 fonctionnent dans cet appel."],
+  digitsOnly: ["Only 0-9", "仅 0-9", "Nur 0-9", "Solo 0-9", "Seulement 0-9"],
   deviceFailed: ["That device is unavailable. Choose another under Devices.", "该设备不可用，请在“设备”中另选一个。", "Das Gerät ist nicht verfügbar. Wählen Sie ein anderes.", "El dispositivo no está disponible. Elija otro.", "L’appareil est indisponible. Choisissez-en un autre."],
 };
 

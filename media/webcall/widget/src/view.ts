@@ -86,7 +86,7 @@ export class View {
     card.onkeydown = (event) => this.key(event);
     card.onkeypress = card.onkeyup = keepTyping;
     const brand = color ? parseColor(color) : GREEN;
-    if (!brand) warn(`color is ignored: "${color}" must be a CSS colour, such as #0b7a5a`);
+    if (!brand) warn(`color is ignored: "${color}" is no CSS color`);
     for (const [name, rgb] of Object.entries(palette(brand ?? GREEN))) card.style.setProperty(`--${name}`, `rgb(${rgb.join()})`);
     set(host, "data-theme", options.theme);
     set(host, "data-corner", options.corner);
