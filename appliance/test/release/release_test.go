@@ -57,11 +57,6 @@ func releaseNames() (names []string, err error) {
 	return names, err
 }
 
-// eachRelease runs test as a subtest for every release.
-func eachRelease(t *testing.T, test func(*testing.T, *release)) {
-	eachReleaseWith(t, anyRelease, test)
-}
-
 func anyRelease(*release) bool { return true }
 
 // eachReleaseWith runs test for the releases that match, of which there must be one.
