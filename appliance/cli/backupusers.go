@@ -53,7 +53,7 @@ func (a *app) printRestoredUsers(r *api.RestoredUsers) {
 		returns = append(returns, counted(len(open), "user")+", with the passwords of then: "+users(open))
 	}
 	if len(r.Locked) > 0 {
-		returns = append(returns, counted(len(r.Locked), "removed user")+", without password or SIM: "+users(r.Locked),
+		returns = append(returns, counted(len(r.Locked), "removed user")+", without password, SIM or services: "+users(r.Locked),
 			"(--old-credentials brings those back too; afterwards, --user does so for one)")
 	}
 	for _, f := range r.Forwardings {
@@ -67,7 +67,7 @@ func (a *app) printRestoredUsers(r *api.RestoredUsers) {
 			"their mailboxes are set aside; see 'bellwether voicemail restore'")
 	}
 	if len(r.Replaced) > 0 {
-		a.printItem("Keeps", "the later password, SIM, barring or networks of "+counted(len(r.Replaced), "user")+": "+users(r.Replaced),
+		a.printItem("Keeps", "the later password, SIM or restrictions of "+counted(len(r.Replaced), "user")+": "+users(r.Replaced),
 			"(--old-credentials brings back those of the backup)")
 	}
 	if len(r.Lost) > 0 {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"os"
 	"path/filepath"
@@ -33,24 +34,23 @@ type Access struct {
 // keepRevoked returns the backup's state with the revocations that the logs of a node have.
 func (b Backup) keepRevoked(to Target) (*state.State, Access) {
 	var a Access
-	present := to.survey("raft")
+	var revoked api.RestoredUsers
+	st, present := b.State, to.survey("raft")
+	if !b.OldCredentials {
+		later := b.laterState(present, to)
+		a.Unknown = later == nil
+		if a.Unknown {
+			st = apply(st, a.suspendGrants(st)...)
+		} else {
+			st = apply(st, slices.Concat(saveduser.KeepRevoked(st, later, &revoked), a.keepGrants(st, later), a.keepRevokedNodes(to, st, later))...)
+			present = cmp.Or(present, later)
+		}
+	}
 	if present != nil {
-		a.Users = new(saveduser.Compare(b.State, present))
+		a.Users = new(saveduser.Compare(st, present))
+		a.Users.Locked, a.Users.Replaced = revoked.Locked, revoked.Replaced
 	}
-	if b.OldCredentials {
-		return b.State, a
-	}
-	later := b.laterState(present, to)
-	if later == nil {
-		a.Unknown = true
-		return apply(b.State, a.suspendGrants(b.State)...), a
-	}
-	if a.Users == nil {
-		a.Users = new(api.RestoredUsers)
-	}
-	return apply(b.State, slices.Concat(
-		saveduser.KeepRevoked(b.State, later, a.Users), a.keepGrants(b.State, later), a.keepRevokedNodes(to, b.State, later),
-	)...), a
+	return st, a
 }
 
 // survey returns the state in a log of the node, or nil if that cannot be read.

@@ -30,6 +30,10 @@ func withSIM(key byte) state.Command {
 	}}}}
 }
 
+func withClass(class string) state.Command {
+	return state.Command{DialPlan: &state.DialPlanChange{PutCaller: &state.Caller{IMPI: "alice@x", Class: class}}}
+}
+
 func granted(certificate string) state.Command {
 	return access.Put(api.Grant{Name: "leaver", Role: api.Administrator, Certificate: certificate})
 }
@@ -39,6 +43,12 @@ func admitted(st *state.State) string {
 	var all []string
 	if sub, _ := st.Subscriber("alice@x"); sub.HA1 != nil && !sub.Identities[0].Barred {
 		all = append(all, "password "+sub.HA1["MD5"][:2])
+	}
+	if services, _ := st.MMTel("alice@x"); services.ForwardAlways != "" {
+		all = append(all, "forwarding")
+	}
+	if st.Caller("alice@x").Class == state.ClassInternational {
+		all = append(all, "abroad")
 	}
 	if sub, _ := st.Subscriber("sim@x"); sub.AKA != nil {
 		all = append(all, fmt.Sprint("SIM ", sub.AKA.K[15]))
@@ -68,20 +78,21 @@ func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
 	replaced, err := membership.Replace("n2", time.Unix(1000, 0)).Apply(members)
 	must(t, err)
 	remove := state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "alice@x"}}
-	const saved = "password 0a, SIM 1, file first, node n2"
+	const saved = "password 0a, forwarding, abroad, SIM 1, file first, node n2"
 	for name, tt := range map[string]struct {
 		change []state.Command
 		want   string
 	}{
 		"nothing":       {nil, saved},
-		"new password":  {[]state.Command{withPassword("0b", false)}, "password 0b, SIM 1, file first, node n2"},
-		"barred user":   {[]state.Command{withPassword("0a", true)}, "SIM 1, file first, node n2"},
-		"removed user":  {[]state.Command{remove}, "SIM 1, file first, node n2"},
-		"next holder":   {[]state.Command{remove, withPassword("0c", false)}, "SIM 1, file first, node n2"},
-		"new SIM":       {[]state.Command{withSIM(2)}, "password 0a, SIM 2, file first, node n2"},
-		"revoked file":  {[]state.Command{access.Revoke("leaver")}, "password 0a, SIM 1, node n2"},
-		"new file":      {[]state.Command{granted("second")}, "password 0a, SIM 1, file second, node n2"},
-		"replaced node": {[]state.Command{{PutMembership: &replaced}}, "password 0a, SIM 1, file first"},
+		"new password":  {[]state.Command{withPassword("0b", false), state.MMTel{IMPI: "alice@x"}.Put()}, "password 0b, abroad, SIM 1, file first, node n2"},
+		"barred user":   {[]state.Command{withPassword("0a", true)}, "forwarding, abroad, SIM 1, file first, node n2"},
+		"removed user":  {[]state.Command{remove}, "abroad, SIM 1, file first, node n2"},
+		"next holder":   {[]state.Command{remove, withPassword("0c", false)}, "abroad, SIM 1, file first, node n2"},
+		"lower class":   {[]state.Command{withClass(state.ClassInternal)}, "password 0a, forwarding, SIM 1, file first, node n2"},
+		"new SIM":       {[]state.Command{withSIM(2)}, "password 0a, forwarding, abroad, SIM 2, file first, node n2"},
+		"revoked file":  {[]state.Command{access.Revoke("leaver")}, "password 0a, forwarding, abroad, SIM 1, node n2"},
+		"new file":      {[]state.Command{granted("second")}, "password 0a, forwarding, abroad, SIM 1, file second, node n2"},
+		"replaced node": {[]state.Command{{PutMembership: &replaced}}, "password 0a, forwarding, abroad, SIM 1, file first"},
 	} {
 		for _, way := range []string{"once", "twice", "after an earlier backup", "with old credentials", "on a new machine"} {
 			t.Run(name+"/"+way, func(t *testing.T) {
@@ -90,7 +101,7 @@ func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
 					o, want := emptyOffice(t), tt.want
 					o.commit(withPassword("09", false))
 					earlier := opened(t, o.backUp())
-					o.commit(withPassword("0a", false), withSIM(1), granted("first"))
+					o.commit(withPassword("0a", false), withSIM(1), granted("first"), withClass(state.ClassInternational), state.MMTel{IMPI: "alice@x", ForwardAlways: "+33199001234"}.Put())
 					b := opened(t, o.backUp())
 					o.commit(tt.change...)
 					backups := []Backup{b}
@@ -102,7 +113,7 @@ func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
 					case "with old credentials":
 						backups[0].OldCredentials, want = true, saved
 					case "on a new machine":
-						o, want = emptyOffice(t), "password 0a, SIM 1, node n2"
+						o, want = emptyOffice(t), "password 0a, forwarding, abroad, SIM 1, node n2"
 					}
 					to := o.target()
 					to.Members = members

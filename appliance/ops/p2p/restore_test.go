@@ -104,8 +104,15 @@ func TestARestoreGivesTheNextHolderNothing(t *testing.T) {
 		t.Error("a user is restored whose number is taken")
 	}
 	plan, err := c.PlanRestore(ctx, b, "")
-	if got := fmt.Sprint(plan); got != "{[bob@example.org] [{bob@example.org carol}] [ann@example.org] [] [bob@example.org] []}" {
+	if got := fmt.Sprint(plan); got != "{[bob@example.org] [] [ann@example.org] [] [bob@example.org] []}" {
 		t.Errorf("the plan is %s, %v", got, err)
+	}
+	must(t, c.Restore(ctx, b, nil))
+	o.hasServices("[] 60  [ann (has a new holder), bob together for 20s]")
+	b.OldCredentials = true
+	plan, err = c.PlanRestore(ctx, b, "")
+	if got := fmt.Sprint(plan); got != "{[bob@example.org] [{bob@example.org carol}] [ann@example.org] [] [] []}" {
+		t.Errorf("the plan with old credentials is %s, %v", got, err)
 	}
 	for range 2 {
 		must(t, c.Restore(ctx, b, nil))

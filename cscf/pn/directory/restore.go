@@ -79,7 +79,43 @@ func (dir *Directory) PlanRestore(ctx context.Context, s Saved) (Restoration, er
 	if err != nil || s.returnsPasswords() {
 		return r, err
 	}
-	return r, dir.lockRemoved(ctx, &r)
+	err = dir.lockRemoved(ctx, &r)
+	r.dropServices(s.replacedIn(present))
+	return r, err
+}
+
+// replacedIn returns the IMPIs of the backup's users who have another password now.
+func (s Saved) replacedIn(present []User) (impis []string) {
+	now := map[string]Password{}
+	for _, u := range present {
+		now[u.AOR] = u.Password
+	}
+	for _, u := range s.Users {
+		impi := strings.TrimPrefix(u.AOR, "sip:")
+		if password, held := now[u.AOR]; held && password.Credentials(impi) != u.Password.Credentials(impi) {
+			impis = append(impis, impi)
+		}
+	}
+	return impis
+}
+
+// dropServices leaves out those of the locked users and of some others: their forwardings may be a thief's.
+func (r *Restoration) dropServices(impis []string) {
+	dropped := map[string]bool{}
+	for _, impi := range slices.Concat(impis, r.Locked) {
+		dropped[impi] = true
+	}
+	for key, records := range r.records {
+		if !strings.HasPrefix(key, mmtelPrefix) {
+			continue
+		}
+		r.records[key] = slices.DeleteFunc(records, func(record kv.Record) bool {
+			impi, _ := cutHolder(record.Name)
+			return dropped[impi]
+		})
+	}
+	maps.DeleteFunc(r.records, func(_ string, records []kv.Record) bool { return len(records) == 0 })
+	r.Forwardings = slices.DeleteFunc(r.Forwardings, func(f api.Forwarding) bool { return dropped[f.User] })
 }
 
 func (s Saved) returnsPasswords() bool { return s.Only != "" || s.OldCredentials }

@@ -2,18 +2,22 @@ package saveduser
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
 )
 
 // KeepRevoked returns the commands after which a backup's state admits no phone that a later state
 // refuses, and notes in r whom they concern:
 //
-//   - A user who is in both keeps the password, the SIM, the barred identities and the networks of the later one.
-//   - A user who has been removed returns without password and SIM.
+//   - A user who is in both keeps the password, the SIM, the barred identities and the networks of
+//     the later one, and the lower class. With another password or SIM the services are the later ones
+//     too, since the backup's forwardings may be a thief's.
+//   - A user who has been removed returns without password, SIM and services.
 func KeepRevoked(saved, later *state.State, r *api.RestoredUsers) (cmds []state.Command) {
 	var changed []state.Subscriber
 	for sub := range saved.Subscribers() {
@@ -25,17 +29,21 @@ func KeepRevoked(saved, later *state.State, r *api.RestoredUsers) (cmds []state.
 			if hasCredentials(sub) {
 				r.Locked = append(r.Locked, sub.IMPI)
 				changed = append(changed, withCredentials(sub, state.Subscriber{Realm: sub.Realm}))
+				cmds = append(cmds, keepServices(saved, state.MMTel{}, sub.IMPI)...)
 			}
 			continue
 		}
 		identities := barredAs(sub.Identities, now.Identities)
-		caller, networks := saved.Caller(sub.IMPI), later.Caller(sub.IMPI).Networks
-		confined := networks != "" && networks != caller.Networks
+		caller := confinedAs(saved, later, sub.IMPI)
+		confined, replaced := caller != saved.Caller(sub.IMPI), !sameCredentials(sub, now)
 		if confined {
-			caller.Networks = networks
 			cmds = append(cmds, state.Command{DialPlan: &state.DialPlanChange{PutCaller: &caller}})
 		}
-		if !confined && sameCredentials(sub, now) && slices.Equal(identities, sub.Identities) {
+		if replaced {
+			services, _ := later.MMTel(sub.IMPI)
+			cmds = append(cmds, keepServices(saved, services, sub.IMPI)...)
+		}
+		if !confined && !replaced && slices.Equal(identities, sub.Identities) {
 			continue
 		}
 		sub.Identities = identities
@@ -46,6 +54,26 @@ func KeepRevoked(saved, later *state.State, r *api.RestoredUsers) (cmds []state.
 		cmds = append(cmds, state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: subs}})
 	}
 	return cmds
+}
+
+// confinedAs returns a user's saved Caller with the later networks, and the later class if the user's own is lower.
+func confinedAs(saved, later *state.State, impi string) state.Caller {
+	caller, now := saved.Caller(impi), later.Caller(impi)
+	caller.Networks = cmp.Or(now.Networks, caller.Networks)
+	class := dialplan.Class(later, now.Class)
+	if now.Class != caller.Class && slices.Index(state.Classes, class) < slices.Index(state.Classes, dialplan.Class(saved, caller.Class)) {
+		caller.Class = class
+	}
+	return caller
+}
+
+// keepServices returns what gives a user of a saved state some services, which may be none.
+func keepServices(saved *state.State, services state.MMTel, impi string) []state.Command {
+	services.IMPI = impi
+	if _, had := saved.MMTel(impi); !had && services.Empty() {
+		return nil
+	}
+	return []state.Command{services.Put()}
 }
 
 func hasCredentials(sub state.Subscriber) bool { return sub.Schemes() != 0 }
