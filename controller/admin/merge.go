@@ -55,10 +55,11 @@ func (h *handler) merge(ctx context.Context, all []api.SubscriberUpdate, dryRun 
 		details := all[i].Details
 		details.Site = ""
 		all[i].Staged = !single && !details.IsZero()
-		all[i].KeepPassword = !all[i].Overwrites("password")
+		all[i].KeepPassword = all[i].Intent == "" && !slices.Contains(all[i].Overwrite, "password")
 	}
 	res, err := h.src.MergeSubscribers(ctx, all, dryRun, progress)
-	all = slices.DeleteFunc(all, func(u api.SubscriberUpdate) bool { return u.Disabled })
+	removed := setOf(res.Removed)
+	all = slices.DeleteFunc(all, func(u api.SubscriberUpdate) bool { return u.Disabled || removed[u.IMPI] })
 	if err != nil || !single && !slices.ContainsFunc(all, func(u api.SubscriberUpdate) bool { return !u.Details.IsZero() }) {
 		return res, err
 	}

@@ -110,6 +110,8 @@ type MergeResult struct {
 	// of those whose restrictions could not all be stored. Neither leaves the node.
 	Staged     []string `json:"-"`
 	Incomplete []string `json:"-"`
+	// Removed has those who are not added, since their rows have the password of a removed user.
+	Removed []string `json:"-"`
 
 	DryRun   bool           `json:"dry_run,omitempty"`
 	Changes  []MergeChange  `json:"changes,omitempty"` // of a dry run: the first MaxMergeChanges

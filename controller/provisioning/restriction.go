@@ -33,13 +33,13 @@ const (
 func (s safeSide) outcome() string {
 	switch s {
 	case classInternal:
-		return "the file gives these users the class internal, unless it has a column class"
+		return "those whom it adds get the class internal, unless the file has a column class"
 	case unreadableClass:
-		return "the file gives these users the class internal"
+		return "those whom it adds get the class internal"
 	case privateOnly:
-		return "the file lets these users register only from private addresses, unless it has a column networks"
+		return "those whom it adds register only from private addresses, unless the file has a column networks"
 	case noMail:
-		return "the file has no messages mailed for these users"
+		return "those whom it adds have no messages mailed"
 	}
 	return "that is not imported for these users"
 }

@@ -161,6 +161,7 @@ func (c *change) run(cmd *Command) Result {
 		if r = c.removeSubscriber(cmd.RemoveSubscriber.IMPI); r.Err == nil {
 			c.s.dial.removeUser(cmd.RemoveSubscriber.IMPI, sub.Identities)
 			c.s.sms.removeUser(cmd.RemoveSubscriber.IMPI)
+			c.noteLastPassword(sub)
 		}
 	case cmd.ResyncAKA != nil:
 		r = c.resyncAKA(cmd.ResyncAKA)

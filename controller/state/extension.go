@@ -187,7 +187,6 @@ func (p *dialPlan) putExtension(e Extension) *Error {
 func (p *dialPlan) removeUser(impi string, identities []Identity) {
 	p.putCaller(Caller{IMPI: impi})
 	p.putMMTel(MMTel{IMPI: impi})
-	p.putFormer(UserFormerPasswords{IMPI: impi})
 	p.removeNightUser(impi)
 	for _, id := range identities {
 		number, _, _ := strings.Cut(strings.TrimPrefix(id.URI, "sip:"), "@")

@@ -11,12 +11,14 @@ import (
 const FormerPasswordsVersion = 6
 
 // FormerPasswords has fingerprints of the hashes of a user's last passwords, the newest first. By them
-// an import of an old file leaves a password that has been replaced since, as after a theft.
+// an import of an old file leaves a password that has been replaced since, as after a theft. They outlast
+// a removal, so such a file neither adds a leaver again nor gives the number's next holder the leaver's password.
 type FormerPasswords string
 
 const (
-	hashPrintSize = 8                  // hex digits
-	maxFormer     = 16 * hashPrintSize // four passwords with all their hashes
+	hashPrintSize  = 8                  // hex digits
+	maxFormer      = 64 * hashPrintSize // 16 passwords with all their hashes
+	maxFormerUsers = 200_000            // from which a removed user's are dropped
 )
 
 func hashPrint(hash string) string {
@@ -77,6 +79,15 @@ func (c *change) noteFormerPassword(old, next Subscriber) {
 	if now := was.After(old.hashes(), next.hashes()); now != was {
 		c.s.dial.putFormer(UserFormerPasswords{old.IMPI, now})
 	}
+}
+
+// noteLastPassword follows the removal of a subscriber.
+func (c *change) noteLastPassword(old Subscriber) {
+	if c.s.dial.former.n >= maxFormerUsers {
+		c.s.dial.putFormer(UserFormerPasswords{IMPI: old.IMPI})
+		return
+	}
+	c.noteFormerPassword(old, Subscriber{})
 }
 
 func (p *dialPlan) putFormer(u UserFormerPasswords) {

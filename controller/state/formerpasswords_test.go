@@ -32,7 +32,7 @@ func TestAReplacedPasswordIsRememberedUntilItsUserIsRemoved(t *testing.T) {
 		}
 	}
 	apply(Command{RemoveSubscriber: &RemoveSubscriber{IMPI: impi}})
-	if got := st.FormerPasswords(impi); got != "" {
-		t.Errorf("the next holder would have %q", got)
+	if got := st.FormerPasswords(impi); !got.Has(hash("2")) || !got.Has(hash("3")) {
+		t.Errorf("the passwords of the removed user are forgotten: %q", got)
 	}
 }

@@ -62,12 +62,18 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 			}
 			continue
 		}
+		if !exists && u.KeepPassword && isFormer(store, old, u.NewSubscriber) {
+			m.Result.Removed = append(m.Result.Removed, u.IMPI)
+			m.Result.Warnings.Add("removed", u.Line, "%s has been removed, and is not added again with its old password; to do so, give --overwrite password", u.IMPI)
+			continue
+		}
 		if exists && u.Intent == "" && (u.HasPassword() || u.AKA != nil) && old.HA1.Pending() {
 			old.HA1, old.AKA = api.Credentials{}, nil
 			exists = false // an import has begun to add the user, and this one goes on with that
 		}
 		if exists && u.KeepPassword && isFormer(store, old, u.NewSubscriber) {
-			u.HA1, u.ShortHA1, u.Realm = api.Credentials{}, api.Credentials{}, ""
+			// The row is outdated, and may be that of an earlier holder.
+			u.NewSubscriber, u.Numbers = api.NewSubscriber{IMPI: u.IMPI, Line: u.Line}, nil
 			m.Result.Kept.Add("password", old.IMPI)
 		}
 		merged := apply
@@ -101,7 +107,7 @@ func isFormer(store Store, old, row api.NewSubscriber) bool {
 	if samePassword(old, row) || disabledWith(old, row) {
 		return false
 	}
-	return store.Plan().FormerPasswords(old.IMPI).Has(hashesOf(row))
+	return store.Plan().FormerPasswords(row.IMPI).Has(hashesOf(row))
 }
 
 // stage returns a new subscriber with secrets that nobody knows, so that no phone registers

@@ -48,6 +48,12 @@ func (dir *Directory) revocation(key string, changes []kv.Record) (_ []kv.Record
 	records, _ := dir.Owned(key) // the write fails alike
 	old := ReadAccount(key, records)
 	i := slices.IndexFunc(changes, func(r kv.Record) bool { return IsPassword(r.Name) && r.Value != nil })
+	if ends && old.Password != nil && !old.OfCluster {
+		last := formerPasswordsRecord(old, nil)
+		last.TTL = formerLifetime
+		others := slices.DeleteFunc(slices.Clone(changes), func(r kv.Record) bool { return r.Name == last.Name })
+		return append(others, last), true
+	}
 	if ends || i < 0 {
 		return changes, old.Password != nil
 	}

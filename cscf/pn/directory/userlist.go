@@ -89,7 +89,7 @@ type UserQuery struct {
 	Descending bool       `cbor:"5,keyasint,omitzero"`
 	After      string     `cbor:"6,keyasint,omitzero"` // the Place of a user; "": from the first
 	Limit      int        `cbor:"7,keyasint,omitzero"` // 0: all
-	// Secrets asks for the hashes, which are "" otherwise, and for former subscribers with a mailbox.
+	// Secrets asks for the hashes, which are "" otherwise, and for former subscribers.
 	Secrets bool `cbor:"8,keyasint,omitzero"`
 	// Inclusive lets the user at After be the first.
 	Inclusive bool `cbor:"9,keyasint,omitzero"`
@@ -126,7 +126,7 @@ func (q UserQuery) page(users []User) []User {
 		twice := seen[u.AOR]
 		seen[u.AOR] = true
 		at := q.PN == "" || q.PN == u.Owner || slices.ContainsFunc(u.Phones, func(c Phone) bool { return c.PN == q.PN })
-		return twice || !at || u.Password == nil && (!q.Secrets || !u.Mailbox) || q.Registered && len(u.Phones) == 0 ||
+		return twice || !at || u.Password == nil && (!q.Secrets || !u.Mailbox && u.Former == "") || q.Registered && len(u.Phones) == 0 ||
 			q.After != "" && (q.compare(q.Place(u), q.After) < 0 || q.Place(u) == q.After && !q.Inclusive)
 	})
 	slices.SortFunc(users, func(a, b User) int { return q.compare(q.Place(a), q.Place(b)) })
@@ -225,7 +225,10 @@ func (dir *Directory) ownUsers(q UserQuery) (page usersPage) {
 	if !dir.peers.Ring.Complete() {
 		page.Share = 0
 	}
-	for _, aor := range dir.peers.Ring.Served(func(name string) bool { return IsPassword(name) || isNamed(name, mailboxName) }) {
+	listed := func(name string) bool {
+		return IsPassword(name) || isNamed(name, mailboxName) || q.Secrets && name == formerPasswordsName
+	}
+	for _, aor := range dir.peers.Ring.Served(listed) {
 		if voicemail.IsSetAside(aor) {
 			continue
 		}

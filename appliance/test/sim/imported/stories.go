@@ -131,7 +131,16 @@ func (o *office) handOver() {
 	o.must(provisioning.Export(o.Context(), o.Admin, &export, provisioning.ExportOptions{Details: true}))
 	o.must(o.Admin.RemoveSubscriber(o.Context(), "23@"+o.Domain))
 	time.Sleep(5 * time.Second)
-	o.importFile("extension,secret\n23," + password + "\n")
+	lastNight := "extension,secret,name,class\n23," + password + ",Leaver,international\n"
+	if result := o.importFile(lastNight, api.OverwriteAll); !strings.Contains(fmt.Sprint(result.Warnings), "has been removed") {
+		o.Errorf("the import of a removed user warns %v", result.Warnings)
+	}
+	o.importFile("extension,secret,name\n23,the-next-secret,Heir\n")
+	o.importFile(lastNight)
+	if heir, err := o.Admin.Subscriber(o.Context(), "23@"+o.Domain); heir.Name != "Heir" || o.phone("23", lan).Register(o.Context()) == nil {
+		o.Errorf("the leaver's phone registers, or the next holder is %+v, %v", heir, err)
+	}
+	o.importFile("extension,secret\n23,"+password+"\n", "password")
 	next := o.registered("23", outside)
 	o.want("112 of the next holder", o.dial(next, "112"), "112 as "+mainNumber)
 
