@@ -18,11 +18,15 @@ import (
 //     the later one, and the lower class. With another password or SIM the services are the later ones
 //     too, since the backup's forwardings may be a thief's.
 //   - A user who has been removed returns without password, SIM and services.
+//   - The passwords that no import may bring back are those of the later state.
 func KeepRevoked(saved, later *state.State, r *api.RestoredUsers) (cmds []state.Command) {
 	var changed []state.Subscriber
 	for sub := range saved.Subscribers() {
 		if saved.External(sub.IMPI) {
 			continue
+		}
+		if former := later.FormerPasswords(sub.IMPI); former != "" {
+			cmds = append(cmds, state.Command{DialPlan: &state.DialPlanChange{PutFormer: &state.UserFormerPasswords{IMPI: sub.IMPI, Passwords: former}}})
 		}
 		now, exists := later.Subscriber(sub.IMPI)
 		if !exists || now.Holder() != sub.Holder() {

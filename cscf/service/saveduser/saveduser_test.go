@@ -2,8 +2,10 @@ package saveduser
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
+	"bellwether/controller/api"
 	"bellwether/controller/state"
 )
 
@@ -58,5 +60,20 @@ func TestARestoredUserForwardsToNoLaterHolder(t *testing.T) {
 	services, _ := now.MMTel(caller.IMPI)
 	if now.HolderOf("sip:"+caller.IMPI) != u.Subscriber.Holder() || now.Caller(caller.IMPI) != caller || !services.Internal.Lapsed("22", now.HolderOf("sip:22@example.org")) {
 		t.Errorf("the user has %+v and %+v, %v", now.Caller(caller.IMPI), services, err)
+	}
+}
+
+func TestARestoreRemembersThePasswordsThatWereReplacedSince(t *testing.T) {
+	hash := func(digit string) string { return strings.Repeat(digit, 32) }
+	password := func(digit string) state.Command {
+		cmd := add("21")
+		cmd.PutSubscribers.Subscribers[0].HA1 = state.HA1{"MD5": hash(digit)}
+		return cmd
+	}
+	saved := apply(t, state.New(), state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}}, password("1"))
+	later := apply(t, saved, password("2"), password("3"))
+	restored := apply(t, saved, KeepRevoked(saved, later, new(api.RestoredUsers))...)
+	if !restored.FormerPasswords("21@example.org").Has([]string{hash("2")}) {
+		t.Error("an import could bring the second password back")
 	}
 }
