@@ -33,7 +33,7 @@ type walker struct {
 	trunk  *state.Trunk
 	moment moment
 	member bool     // of the identity whose hours are asked for
-	menus  []string // the attendants on its way so far
+	menus  []string // the attendants that it has entered, and in which it has found no fault
 }
 
 // check returns the outcome of a number; nil if it is no public one.
@@ -339,14 +339,15 @@ func (w *walker) menu(identity string) *fault {
 	if !w.mediaServer {
 		return noMediaServer(at, "")
 	}
-	if slices.Contains(w.menus, identity) { // its other choices are being followed
+	if slices.Contains(w.menus, identity) { // its choices have been followed, or will be
 		return nil
 	}
+	entered := len(w.menus)
 	w.menus = append(w.menus, identity)
-	defer func() { w.menus = w.menus[:len(w.menus)-1] }()
 	menu := w.Menus[identity]
 	for _, choice := range menu.Choices {
 		if f := w.choice(identity, choice, menu.Marks, at); f != nil {
+			w.menus = w.menus[:entered]
 			f.key, f.afterHours = choice.Key, f.afterHours || choice.Closed
 			return f
 		}
