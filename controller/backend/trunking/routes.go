@@ -176,8 +176,7 @@ func (a *Admin) checkUnshared(r *state.Route) error {
 		return nil
 	}
 	for _, other := range rivals {
-		rings := func(user string) bool { return dialplan.Exists(a.State, user) && !a.State.Lapsed(&other, user) }
-		if slices.ContainsFunc(other.Users, rings) {
+		if dialplan.RingsSomebody(a.State, &other) {
 			return api.Errorf(api.Conflict, "%s already rings %s, and two routes would each get a random part of its calls", r.Match, other.Target()).
 				Advise("remove that one first with 'bellwether route remove'; for an overflow give a higher --priority, and to share the calls give each a --weight of 2 or more")
 		}
@@ -189,6 +188,10 @@ func (a *Admin) checkUnshared(r *state.Route) error {
 func (a *Admin) sharedWith(r *state.Route) (warnings []string) {
 	for _, other := range a.rivals(r) {
 		if other.ID() == r.ID() {
+			continue
+		}
+		if len(other.Users) > 0 && !dialplan.RingsSomebody(a.State, &other) && dialplan.RingsSomebody(a.State, r) {
+			warnings = append(warnings, fmt.Sprintf("the route to %s rings nobody, and gets none of these calls; remove it with 'bellwether route remove'", other.Target()))
 			continue
 		}
 		warnings = append(warnings, fmt.Sprintf("the route to %s has the same priority, and gets a share of these calls; remove it, or give another --priority", other.Target()))

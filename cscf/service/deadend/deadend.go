@@ -195,7 +195,7 @@ func (r *Result) Facts() Facts { return r.facts }
 // Report returns all dead ends.
 func (r *Result) Report() api.NumberReport { return r.Since(nil) }
 
-// Since returns the dead ends that an earlier result lacks, or has only at some times.
+// Since returns the dead ends that an earlier result lacks, has for another cause, or has only at some times.
 func (r *Result) Since(earlier *Result) api.NumberReport {
 	report := api.NumberReport{DeadEnds: []api.DeadEnd{}}
 	if r == nil {
@@ -214,11 +214,11 @@ func (r *Result) Since(earlier *Result) api.NumberReport {
 	return report
 }
 
-// covers reports whether the number of a dead end leads nowhere at the same times, or always.
+// covers reports whether the number of a dead end leads nowhere for the same cause, at the same times or always.
 func (r *Result) covers(d api.DeadEnd) bool {
 	if r == nil {
 		return false
 	}
 	o := r.numbers[d.Number]
-	return o != nil && o.dead != nil && (o.dead.When == "" || o.dead.When == d.When)
+	return o != nil && o.dead != nil && o.dead.Cause == d.Cause && (o.dead.When == "" || o.dead.When == d.When)
 }

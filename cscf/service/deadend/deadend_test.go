@@ -145,6 +145,42 @@ func TestWhatLeadsNowhere(t *testing.T) {
 	}
 }
 
+func TestARouteWhoseUsersAreGoneGetsNoShareOfTheCalls(t *testing.T) {
+	f := with(t, office(t), route(mainNumber, "21"), removeUser("21"), mailbox("22"), forward("22", "mailbox:22"), route(mainNumber, "22"))
+	trunk, _ := f.State.Trunk("acme")
+	for id := range 20 {
+		d := dialplan.Incoming(f.State, domain, trunk, mainNumber, "", fmt.Sprint(id))
+		if len(d.Steps) != 1 || !reflect.DeepEqual(d.Steps[0].Users, []string{uri("22")}) {
+			t.Fatalf("call %d has the steps %+v, want one to 22", id, d.Steps)
+		}
+	}
+	if dead := Check(f).Report().DeadEnds; len(dead) != 0 {
+		t.Errorf("got the dead ends %v", dead)
+	}
+}
+
+func TestANumberIsNamedIfAShareOfItsCallsReachesNobody(t *testing.T) {
+	for _, users := range [][2]string{{"21", "22"}, {"22", "21"}} {
+		reached, lost := users[0], users[1]
+		f := with(t, office(t), mailbox(reached), forward(reached, state.Target("mailbox:"+reached)), forward(lost, "29"),
+			route(mainNumber, "21"), route(mainNumber, "22"))
+		if dead := Check(f).Report().DeadEnds; len(dead) != 1 {
+			t.Errorf("only %s has a mailbox, and the dead ends are %v", reached, dead)
+		}
+	}
+}
+
+func TestADeadEndWithANewCauseIsNamedAgain(t *testing.T) {
+	f := with(t, office(t), mailbox("21"), route(mainNumber, "22"), opens(mainNumber, dayShift, "mailbox:21"))
+	f.Full = map[string]bool{uri("21"): true}
+	before := Check(f)
+	for name, want := range map[string]int{"21": 1, "23": 0} {
+		if dead := before.Update(with(t, f, removeUser(name))).Since(before).DeadEnds; len(dead) != want {
+			t.Errorf("the removal of %s names %v, want %d", name, dead, want)
+		}
+	}
+}
+
 func TestAnUpdateAgreesWithAWholeCheck(t *testing.T) {
 	for seed := range uint64(6) {
 		random, f := rand.New(rand.NewPCG(seed, 0)), office(t)

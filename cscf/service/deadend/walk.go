@@ -49,12 +49,14 @@ func (w *walker) check(number string) *outcome {
 			return nil
 		}
 		w.trunk = t
-		w.atAllTimes(func() {
-			f := w.incoming(d)
-			first, arrives = cmp.Or(first, f), arrives || f == nil
-			failsClosed = failsClosed || f != nil && (w.moment.closed || f.afterHours)
-			failsOpen = failsOpen || f != nil && !w.moment.closed && !f.afterHours
-		})
+		for _, share := range shares(d) {
+			w.atAllTimes(func() {
+				f := w.incoming(share)
+				first, arrives = cmp.Or(first, f), arrives || f == nil
+				failsClosed = failsClosed || f != nil && (w.moment.closed || f.afterHours)
+				failsOpen = failsOpen || f != nil && !w.moment.closed && !f.afterHours
+			})
+		}
 	}
 	if first == nil {
 		return w.outcome
@@ -73,6 +75,23 @@ func (w *walker) check(number string) *outcome {
 	}
 	w.outcome.dead = dead
 	return w.outcome
+}
+
+// shares returns a decision with each last step that chance can give it. The order of the other
+// steps does not matter: all are tried, and only the last follows a user's forwarding and mailbox.
+func shares(d dialplan.Decision) []dialplan.Decision {
+	all, last := []dialplan.Decision{d}, len(d.Steps)-1
+	for i := last - 1; i >= 0; i-- {
+		a, b := d.Steps[i].Route, d.Steps[last].Route
+		if a.Match != b.Match || a.Priority != b.Priority {
+			break
+		}
+		other := d
+		other.Steps = slices.Clone(d.Steps)
+		other.Steps[i], other.Steps[last] = d.Steps[last], d.Steps[i]
+		all = append(all, other)
+	}
+	return all
 }
 
 // trunksOf returns the trunks that the routes of a number name, and one for all others if a route

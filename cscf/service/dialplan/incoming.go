@@ -146,9 +146,29 @@ func incomingRoutes(st *state.State, number string, wanted func(*state.Route) bo
 				exact = append(exact, r)
 			}
 		}
-		lists = append(lists, exact, prefix)
+		lists = append(lists, withoutDeserted(st, exact), withoutDeserted(st, prefix))
 	}
 	return slices.DeleteFunc(lists, func(routes []*state.Route) bool { return routes == nil })
+}
+
+// RingsSomebody reports whether one of the users that a route names is still there.
+func RingsSomebody(st *state.State, r *state.Route) bool {
+	return slices.ContainsFunc(r.Users, func(user string) bool { return Exists(st, user) && !st.Lapsed(r, user) })
+}
+
+// withoutDeserted drops each route whose users are all gone, if one of the same priority rings somebody.
+// As a step it would make that user a member of a group, whose forwarding and mailbox take no call.
+func withoutDeserted(st *state.State, routes []*state.Route) []*state.Route {
+	if len(routes) < 2 {
+		return routes
+	}
+	rings := map[int]bool{} // by priority
+	for _, r := range routes {
+		rings[r.Priority] = rings[r.Priority] || RingsSomebody(st, r)
+	}
+	return slices.DeleteFunc(routes, func(r *state.Route) bool {
+		return len(r.Users) > 0 && rings[r.Priority] && !RingsSomebody(st, r)
+	})
 }
 
 // toUsers adds the step of a route, and reports whether its user or mailbox is there.
