@@ -48,7 +48,7 @@ func (a *Admin) NewDeadEnds(ctx context.Context, menus map[string]api.MenuChoice
 	f := a.facts(now)
 	f.Menus = maps.Clone(f.Menus)
 	maps.Copy(f.Menus, menus)
-	return now.Update(f).Since(now)
+	return now.Plan(f)
 }
 
 // facts returns those of a result, with the staged dial plan.

@@ -29,6 +29,8 @@ type Facts struct {
 	Network dialplan.Network           // its PNs are not read
 	Menus   map[string]api.MenuChoices // by the attendant's identity
 	Full    map[string]bool            // the mailboxes that turn callers away, by identity
+
+	addsMediaServer bool // State is planned, and storing it adds a voicemail worker
 }
 
 // platform is the part of the facts on which every number depends.
@@ -42,7 +44,8 @@ type platform struct {
 func (f Facts) platform() platform {
 	p := platform{domain: f.Network.Domain, sites: f.Network.Sites}
 	if f.Network.Decide == nil {
-		_, p.mediaServer = f.State.VoicemailGroup()
+		_, stored := f.State.VoicemailGroup()
+		p.mediaServer = stored || f.addsMediaServer
 		return p
 	}
 	unrouted, _ := f.Network.Decide(f.State, p.sites, "", "sip:no.such.user@"+p.domain)
@@ -146,6 +149,28 @@ func (r *Result) Update(f Facts) *Result {
 	next.numbers = maps.Clone(r.numbers)
 	next.follow(due)
 	return &next
+}
+
+// Plan returns the dead ends that a planned change would add. A cluster without a voicemail worker
+// adds one for a new mailbox, attendant or room.
+func (r *Result) Plan(f Facts) api.NumberReport {
+	f.addsMediaServer = !r.platform.mediaServer && addsMedia(r.facts.State, f.State)
+	return r.Update(f).Since(r)
+}
+
+// addsMedia reports whether a planned state has a mailbox, an attendant or a room that the stored one lacks.
+func addsMedia(stored, planned *state.State) bool {
+	for identity, u := range planned.AllServices() {
+		if old := stored.UserServices(identity); u.Mailbox() && !old.Mailbox() || u.Attendant && !old.Attendant {
+			return true
+		}
+	}
+	for e := range planned.Extensions() {
+		if old, _ := stored.Extension(e.Number); e.Room != nil && old.Room == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // differing returns the keys whose values differ, or that only one map has.

@@ -78,11 +78,14 @@ func with(t testing.TB, f Facts, cmds ...state.Command) Facts {
 
 // office has the users 21 to 23, a trunk for all numbers, and a voicemail worker.
 func office(t testing.TB) Facts {
+	return with(t, officeWithoutVoicemail(t), state.Command{PutWorker: &state.Worker{ID: "v1", Kind: state.Voicemail, Node: "n1"}})
+}
+
+func officeWithoutVoicemail(t testing.TB) Facts {
 	return with(t, Facts{State: state.New(), Network: dialplan.Network{Domain: domain}},
 		state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}},
 		state.Command{PutNode: &state.Node{Name: "n1", Service: netip.MustParseAddr("192.0.2.1"), P: 5060, Domain: domain}},
 		state.Command{PutWorker: &state.Worker{ID: "p1", Kind: state.PCSCF, Node: "n1"}},
-		state.Command{PutWorker: &state.Worker{ID: "v1", Kind: state.Voicemail, Node: "n1"}},
 		state.Command{Set: &state.Set{Name: state.CountrySetting, Value: "DE"}},
 		state.PutTrunk(state.Trunk{Name: "acme", Server: "sip:sip.example.net"}), state.PutRoutes(state.Route{Match: "+", Trunk: "acme"}),
 		user("21"), user("22"), user("23"))
@@ -177,6 +180,23 @@ func TestADeadEndWithANewCauseIsNamedAgain(t *testing.T) {
 	for name, want := range map[string]int{"21": 1, "23": 0} {
 		if dead := before.Update(with(t, f, removeUser(name))).Since(before).DeadEnds; len(dead) != want {
 			t.Errorf("the removal of %s names %v, want %d", name, dead, want)
+		}
+	}
+}
+
+func TestAPlanCountsOnTheVoicemailWorkerThatItAdds(t *testing.T) {
+	f := with(t, officeWithoutVoicemail(t), mailbox("22"), route(mainNumber, "21"))
+	before := Check(f)
+	for name, c := range map[string]struct {
+		cmds []state.Command
+		dead int
+	}{
+		"a new mailbox":    {[]state.Command{mailbox("21"), opens(mainNumber, dayShift, "mailbox:21")}, 0},
+		"a new attendant":  {[]state.Command{services("50", state.UserServices{Attendant: true}), forward("21", "50")}, 0},
+		"a stored mailbox": {[]state.Command{opens(mainNumber, dayShift, "mailbox:22")}, 1},
+	} {
+		if dead := before.Plan(with(t, f, c.cmds...)).DeadEnds; len(dead) != c.dead {
+			t.Errorf("%s: the dead ends are %v, want %d", name, dead, c.dead)
 		}
 	}
 }
