@@ -238,7 +238,9 @@ func (d *drawer) drawUser(user, site string) {
 	if n.AKA == nil || d.chance(50) {
 		pick(d, nil, nil, provisioning.Algorithms{digest.MD5}, provisioning.Algorithms{digest.SHA256}).SetPassword(&n, "a password")
 	}
-	d.did(d.MergeSubscribers(d.t.Context(), []api.SubscriberUpdate{{NewSubscriber: n, Details: api.UserDetails{Site: site}}}, false, nil))
+	// The user of an earlier configuration may have had this password.
+	row := api.SubscriberUpdate{NewSubscriber: n, Details: api.UserDetails{Site: site}, Overwrite: []string{"password"}}
+	d.did(d.MergeSubscribers(d.t.Context(), []api.SubscriberUpdate{row}, false, nil))
 	d.did(d.SetCaller(d.t.Context(), fill(d, api.CallerChange{User: user})))
 }
 
