@@ -100,7 +100,7 @@ func (m *Import) disable(old api.NewSubscriber, line int) (api.NewSubscriber, bo
 	switch {
 	case isDisabled(old), old.HA1.Pending():
 	case !old.HasPassword() && old.AKA == nil:
-		m.Result.Warnings.Add("disabled_external", line, "%s belongs to the outside HSS, and keeps its access; disable it there", old.IMPI)
+		m.Result.Warnings.Add("disabled_external", line, "%s has no password or SIM here; if an outside HSS has them, disable it there", old.IMPI)
 	default:
 		next = disabled(old)
 		// Each one is named, so not by Add.
