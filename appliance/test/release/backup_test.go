@@ -38,7 +38,7 @@ func TestRestoresOneUserOfTheBackup(t *testing.T) {
 			n.restoreUser(t, "--key backup.key backup.tar", *r.contents.Voicemail)
 			n.Kill()
 			plan := string(n.mustRun(t, "backup restore --dry-run --key backup.key backup.tar"))
-			if !strings.Contains(plan, "without password or SIM: "+r.contents.Voicemail.Mailbox) || !strings.Contains(plan, "heir") {
+			if !strings.Contains(plan, "without password, SIM or services: "+r.contents.Voicemail.Mailbox) || !strings.Contains(plan, "heir") {
 				t.Errorf("the plan of the whole restore is:\n%s", plan)
 			}
 		})
