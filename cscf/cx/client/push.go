@@ -16,6 +16,9 @@ import (
 // releaseTimeout bounds the wait for the end of a removed user's calls. It outlasts a failover.
 const releaseTimeout = 2 * time.Second
 
+// releasePoll is how often awaitRelease reads the state.
+const releasePoll = 10 * time.Millisecond
+
 var errUnassigned = errors.New("the user has no S-CSCF")
 
 // Handle answers an RTR or a PPR. Neither affects a local subscriber.
@@ -62,6 +65,7 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 	remove.Permanent = permanent && !remove.Keep
 	err := c.commit(state.Command{RemoveExternal: remove})
 	if err == nil && permanent {
+		c.awaitRelease(ctx, impi, remove.Revision)
 		c.forgetIfUnknown(impi, remove.Revision, forgetDelays)
 	}
 	if refusal, ok := errors.AsType[*state.Error](err); ok && refusal.Code == state.Unsupported {
@@ -69,6 +73,19 @@ func (c *Client) terminate(ctx context.Context, st *state.State, impi string, re
 		return c.commit(state.Command{RemoveExternal: &state.RemoveExternal{IMPI: impi, Revision: remove.Revision}})
 	}
 	return err
+}
+
+// awaitRelease holds the RTA back until the user's assignment has ended, or the user has registered
+// again. Until then the S-CSCF would use its cached secrets while the HSS is down.
+func (c *Client) awaitRelease(ctx context.Context, impi string, revision uint64) {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		if st := c.cfg.Env.State(); st.Released(impi) || st.ExternalRevision(impi) != revision {
+			return
+		}
+		time.Sleep(releasePoll)
+	}
 }
 
 // deregister ends all registrations of a user, and with permanent the calls too.
