@@ -46,8 +46,10 @@ func TestRestoresTheBackupOfARing(t *testing.T) {
 		n.mustRun(t, restore)
 		r.wantRing(t, n, pn)
 		for line, stored := range r.contents.PN.PNOnly {
-			if out := n.mustRun(t, line+" --json"); hasValues(out, stored, false) == nil {
-				t.Errorf("%s: the new ring prints what only the old one has:\n%s", line, out)
+			// A PN's name and site are shared records, which the PN at the same address gets back.
+			out, restored := n.mustRun(t, line+" --json"), line == "pn list"
+			if has := hasValues(out, stored, false) == nil; has != restored {
+				t.Errorf("%s: the new ring prints what the old one did: got %t, want %t:\n%s", line, has, restored, out)
 			}
 		}
 
