@@ -57,6 +57,7 @@ func TestRestoresTheBackupOfARing(t *testing.T) {
 		check(t, os.RemoveAll(pn.Dir))
 		n.mustRun(t, restore+" --node-only")
 		check(t, pn.Run())
+		n.mustRun(t, restore) // no other PN has the shared records
 		n.wantOutput(t, r.contents.PN.PNOnly)
 	})
 }
