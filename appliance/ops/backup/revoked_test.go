@@ -72,7 +72,7 @@ func (o *office) commit(cmds ...state.Command) {
 	must(o.t, err)
 }
 
-//test:long -run /^(removed_user|revoked_file)/
+//test:long -run ^(removed_user|revoked_file)$/^once$
 func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
 	members := membership.Initial([]state.Member{{Name: "n1", Addr: "10.0.0.1:7400"}, {Name: "n2", Addr: "10.0.0.2:7400"}, {Name: "n3", Addr: "10.0.0.3:7400"}})
 	replaced, err := membership.Replace("n2", time.Unix(1000, 0)).Apply(members)
