@@ -36,17 +36,6 @@ func (p Password) set(a digest.Algorithm, name, ha1 string) {
 	p[a][name] = ha1
 }
 
-func newPassword(aor, realm, text string) Password {
-	long := strings.TrimPrefix(aor, "sip:")
-	hashes := Password{}
-	for _, a := range digest.Algorithms {
-		for _, name := range []string{long, strings.TrimSuffix(long, "@"+realm)} {
-			hashes.set(a, name, digest.HA1(a, name, realm, text))
-		}
-	}
-	return hashes
-}
-
 type storedContact struct {
 	URI      string        `cbor:"1,keyasint"`
 	Params   string        `cbor:"2,keyasint,omitzero"`

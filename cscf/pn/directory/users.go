@@ -3,10 +3,8 @@ package directory
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"time"
 
@@ -51,42 +49,6 @@ func (dir *Directory) lookUp(ctx context.Context, name string) (api.RingUser, Ac
 		})
 	}
 	return u, a, nil
-}
-
-// Subscribers lists the ring's subscribers, and those of the cluster, in order.
-func (dir *Directory) Subscribers(ctx context.Context) ([]string, error) {
-	supers, err := dir.superNodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	users := []string{}
-	for _, name := range []string{passwordName, clusterPasswordName} {
-		found, err := dir.checksumsOf(ctx, supers, name)
-		if err != nil {
-			return nil, err
-		}
-		users = slices.AppendSeq(users, maps.Keys(found))
-	}
-	slices.Sort(users)
-	return slices.Compact(users), nil
-}
-
-// ownUser is lookUp for a user that may be changed at the ring.
-func (dir *Directory) ownUser(ctx context.Context, name string) (api.RingUser, Account, error) {
-	u, a, err := dir.lookUp(ctx, name)
-	if u.Cluster {
-		err = fmt.Errorf("%s is a subscriber of the cluster; change it there, with bellwether subscriber", u.AOR)
-	}
-	return u, a, err
-}
-
-// SetPassword adds a subscriber or changes its password, and returns the user as before.
-func (dir *Directory) SetPassword(ctx context.Context, name, password string) (api.RingUser, error) {
-	u, a, err := dir.ownUser(ctx, name)
-	if err != nil {
-		return u, err
-	}
-	return u, dir.PutSubscriber(ctx, readUser(u.AOR, "", a.Records, false), newPassword(u.AOR, dir.cfg.Home.Domain, password), a.name)
 }
 
 // PutSubscriber stores the password and the name of a user who is not the cluster's; an empty

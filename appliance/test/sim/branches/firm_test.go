@@ -15,16 +15,20 @@ import (
 	"net/netip"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"bellwether/appliance/lab/phone"
+	"bellwether/controller/api"
 	"bellwether/controller/machine"
 	"bellwether/controller/machine/virtual"
+	"bellwether/controller/provisioning"
 	"bellwether/cscf/pn"
 	"bellwether/cscf/pn/calls"
+	"bellwether/cscf/pn/directory"
 	"bellwether/cscf/pn/flowtoken"
 	"bellwether/cscf/routing/home"
 	"bellwether/ha"
@@ -208,8 +212,11 @@ func (b *branch) restart() {
 
 func (b *branch) setPassword(user, password string) {
 	b.Helper()
-	_, err := b.Directory.SetPassword(b.Context(), user, password)
+	old, err := b.Directory.UserWithSecrets(b.Context(), user)
 	b.must(err)
+	n := api.NewSubscriber{IMPI: strings.TrimPrefix(old.AOR, "sip:"), Realm: domain}
+	provisioning.Algorithms{}.SetPassword(&n, password)
+	b.must(b.Directory.PutSubscriber(b.Context(), old, directory.PasswordOf(n), old.Name))
 }
 
 func (b *branch) voicemail() mediaserver.Admin {

@@ -265,8 +265,8 @@ func TestWhatABranchWritesInACutEndsWithItsHolder(t *testing.T) {
 				if got, want := hq.mailboxes(), []string{"403 aside=false messages=0", "403 aside=true messages=1"}; !slices.Equal(got, want) {
 					f.Errorf("the mailboxes are %q, want %q", got, want)
 				}
-				if all, err := hq.Directory.Subscribers(ctx); len(all) != 4 {
-					f.Errorf("the subscribers are %v, %v", all, err)
+				if all, whole := hq.Directory.Users(ctx, directory.UserQuery{}); len(all) != 4 {
+					f.Errorf("the subscribers are %v; the list is whole: %t", all, whole)
 				}
 				var left []string
 				for _, key := range hq.Directory.SharedKeys("dial/") {
