@@ -4,53 +4,38 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
+
+	"bellwether/controller/state/locked"
 )
 
-// A secret that is missing is stored as a random one that nobody knows. It ends with a checksum,
-// by which it is told from one that somebody has set.
-
-// checksum returns as many hex digits as a text has, up to 64.
-func checksum(text string) string {
-	sum := sha256.Sum256([]byte(text))
-	return hex.EncodeToString(sum[:])[:min(len(text), 2*len(sum))]
-}
-
-func lockedHex(digits int) string {
-	half := checksum(rand.Text() + rand.Text())[:digits/2]
-	return half + checksum(half)
-}
-
-func isLockedHex(text string) bool {
-	return text != "" && text[len(text)/2:] == checksum(text[:len(text)/2])
-}
+// A secret that is missing is stored as a random one that nobody knows; see package locked.
 
 // LockedCredentials returns credentials that no password fits. They mark a user who has no password yet.
-func LockedCredentials() Credentials { return Credentials{MD5: lockedHex(32), SHA256: lockedHex(64)} }
+func LockedCredentials() Credentials { return Credentials{MD5: locked.New(32), SHA256: locked.New(64)} }
 
 // Locked reports whether c has a hash of LockedCredentials.
-func (c Credentials) Locked() bool { return isLockedHex(c.MD5) || isLockedHex(c.SHA256) }
+func (c Credentials) Locked() bool { return locked.Is(c.MD5) || locked.Is(c.SHA256) }
 
 // PendingCredentials returns locked credentials that mark a user whose import is not finished.
 func PendingCredentials() Credentials {
-	sha := lockedHex(64)
-	return Credentials{MD5: checksum(sha)[:32], SHA256: sha}
+	sha := locked.New(64)
+	return Credentials{MD5: locked.Checksum(sha)[:32], SHA256: sha}
 }
 
 // Pending reports whether c has the form of PendingCredentials.
 func (c Credentials) Pending() bool {
-	return len(c.SHA256) == 64 && c.MD5 == checksum(c.SHA256)[:32]
+	return len(c.SHA256) == 64 && c.MD5 == locked.Checksum(c.SHA256)[:32]
 }
 
 // LockedAKA returns keys that no SIM has. They mark a user whose SIM is not stored yet.
 func LockedAKA() *AKA {
-	keys := lockedHex(64)
+	keys := locked.New(64)
 	return &AKA{K: keys[:32], OPc: keys[32:]}
 }
 
 // Locked reports whether a has the keys of LockedAKA.
-func (a AKA) Locked() bool { return isLockedHex(a.K + a.OPc) }
+func (a AKA) Locked() bool { return locked.Is(a.K + a.OPc) }
 
 // LockedPIN returns 12 digits for a room whose PIN is not set yet.
 func LockedPIN() string {

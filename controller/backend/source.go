@@ -18,6 +18,7 @@ import (
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/monitor/incident"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/lockout"
 )
 
 const settleWithin = time.Second // for a change to reach the worker processes
@@ -183,6 +184,10 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 	sub, ok := st.SubscriptionByIdentity(aor)
 	if !ok {
 		return api.User{}, s.unstored(ctx, st, aor)
+	}
+	withSecrets, _ := st.Subscriber(sub.IMPI)
+	if err := lockout.Check(withSecrets, aor); err != nil {
+		return api.User{}, err
 	}
 	sc, assigned := serving(st, state.SCSCF, sub.IMPI)
 	out := api.User{Identity: aor, IMPI: sub.IMPI, Name: sub.Name, SCSCF: sc, Identities: []string{}, Contacts: []api.Contact{}, Path: []string{}, ServiceRoute: []string{}}

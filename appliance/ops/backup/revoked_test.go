@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/lockout"
 )
 
 func withPassword(hash string, barred bool) state.Command {
@@ -41,8 +42,10 @@ func granted(certificate string) state.Command {
 // admitted lists the credentials that a state accepts.
 func admitted(st *state.State) string {
 	var all []string
-	if sub, _ := st.Subscriber("alice@x"); sub.HA1 != nil && !sub.Identities[0].Barred {
-		all = append(all, "password "+sub.HA1["MD5"][:2])
+	if sub, _ := st.Subscriber("alice@x"); lockout.Of(sub) == lockout.NoPassword {
+		all = append(all, "no password")
+	} else if !sub.Identities[0].Barred {
+		all = append(all, fmt.Sprintf("password %.2s", sub.HA1["MD5"]))
 	}
 	if services, _ := st.MMTel("alice@x"); services.ForwardAlways != "" {
 		all = append(all, "forwarding")
@@ -50,7 +53,9 @@ func admitted(st *state.State) string {
 	if st.Caller("alice@x").Class == state.ClassInternational {
 		all = append(all, "abroad")
 	}
-	if sub, _ := st.Subscriber("sim@x"); sub.AKA != nil {
+	if sub, _ := st.Subscriber("sim@x"); lockout.Of(sub) == lockout.NoSIM {
+		all = append(all, "no SIM")
+	} else if sub.AKA != nil {
 		all = append(all, fmt.Sprint("SIM ", sub.AKA.K[15]))
 	}
 	if g, ok := access.GrantOf(st, "leaver"); ok && !g.Suspended {
@@ -86,10 +91,11 @@ func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
 		"nothing":       {nil, saved},
 		"new password":  {[]state.Command{withPassword("0b", false), state.MMTel{IMPI: "alice@x"}.Put()}, "password 0b, abroad, SIM 1, file first, node n2"},
 		"barred user":   {[]state.Command{withPassword("0a", true)}, "forwarding, abroad, SIM 1, file first, node n2"},
-		"removed user":  {[]state.Command{remove}, "abroad, SIM 1, file first, node n2"},
-		"next holder":   {[]state.Command{remove, withPassword("0c", false)}, "abroad, SIM 1, file first, node n2"},
+		"removed user":  {[]state.Command{remove}, "no password, abroad, SIM 1, file first, node n2"},
+		"next holder":   {[]state.Command{remove, withPassword("0c", false)}, "no password, abroad, SIM 1, file first, node n2"},
 		"lower class":   {[]state.Command{withClass(state.ClassInternal)}, "password 0a, forwarding, SIM 1, file first, node n2"},
 		"new SIM":       {[]state.Command{withSIM(2)}, "password 0a, forwarding, abroad, SIM 2, file first, node n2"},
+		"removed SIM":   {[]state.Command{{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "sim@x"}}}, "password 0a, forwarding, abroad, no SIM, file first, node n2"},
 		"revoked file":  {[]state.Command{access.Revoke("leaver")}, "password 0a, forwarding, abroad, SIM 1, node n2"},
 		"new file":      {[]state.Command{granted("second")}, "password 0a, forwarding, abroad, SIM 1, file second, node n2"},
 		"replaced node": {[]state.Command{{PutMembership: &replaced}}, "password 0a, forwarding, abroad, SIM 1, file first"},

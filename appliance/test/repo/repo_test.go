@@ -65,7 +65,7 @@ var imports = map[string][]string{
 		"cscf/eventrouter/admission/...", "cscf/report/cdr/...", "cscf/eventrouter", "cscf/report/failure", "cscf/routing/home", "cscf/sipmsg", "cscf/eventrouter/timers", "cscf/routing/token", "cscf/report/trace", "cscf/transaction",
 	},
 
-	"controller/backend/...": running("controller/backend/...", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
+	"controller/backend/...": running("controller/backend/...", "controller/state/locked", "controller/monitor", "controller/monitor/incident", "controller/coordinator", "controller/hub", "controller/admin",
 		"controller/provisioning/sheet", "cscf/alg", "cscf/hss/...", "cscf/ibcf/trunkstatus", "cscf/ipsec", "cscf/role", "cscf/rx", "cscf/report/...", "cscf/routing/...", "cscf/service/...", "media/mediaserver", "media/mediaserver/email", "media/relay/session"),
 	"controller/backend/configure": {
 		"controller/admin", "controller/api", "controller/backend/merge", "controller/backend/profiles", "controller/backend/trunking", "controller/provisioning/...",
@@ -93,13 +93,15 @@ var imports = map[string][]string{
 	"cscf/service/replace":         {"cscf/role", "cscf/sipmsg", "cscf/ua"},
 	"cscf/service/adminquery":      {"controller/api", "cscf/role", "cscf/service"},
 	"cscf/service/deadend":         sip("controller/api", "controller/machine/cadence", "cscf/hss", "cscf/service/..."),
-	"cscf/service/saveduser":       {"controller/api", "controller/state", "cscf/service/dialplan", "cscf/service/reach"},
+	"cscf/service/lockout":         {"controller/api", "controller/state", "controller/state/locked"},
+	"cscf/service/saveduser":       {"controller/api", "controller/state", "cscf/service/dialplan", "cscf/service/lockout", "cscf/service/reach"},
 	"controller/machine/virtual":   {"controller/api", "controller/front/fastpath", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},
 
 	"controller/provisioning":            {"controller/provisioning/sheet", "controller/api", "controller/state", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
 	"controller/provisioning/configtext": {"controller/api"},
-	"controller/state":                   {"cscf/encoding/cbordec", "cscf/encoding/cborenc"},
+	"controller/state":                   {"controller/state/locked", "cscf/encoding/cbordec", "cscf/encoding/cborenc"},
+	"controller/api":                     {"controller/state/locked"},
 
 	"cscf/...":             role(),
 	"cscf/alg":             sip("cscf/role", "cscf/service/release", "ha", "media/codec", "media/codec/amr", "media/offer", "media/relay/control", "media/relay/session", "media/stream"),

@@ -14,6 +14,7 @@ import (
 	"bellwether/controller/provisioning"
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
+	"bellwether/cscf/service/lockout"
 )
 
 func (d *draft) exportUsers(e *export) {
@@ -53,14 +54,17 @@ func (d *draft) account(e *export, sub state.Subscriber) api.ConfigUser {
 		u.Identities = provisioning.Notation(n.Identities)
 	}
 	u.Realm, u.Algorithm = unless(provisioning.RealmOf(n.IMPI), n.Realm), algorithmOf(n)
+	// A new secret would let such a user in, which is for an import to do.
+	reason := lockout.Of(sub)
+	suspended := reason == lockout.Disabled || reason == lockout.Pending
 	if n.AKA != nil {
 		u.SIM, u.Password, u.AMF = new(api.Secret), hiddenIf(n.HasPassword()), unless(api.DefaultAMF, n.AKA.AMF)
-		e.secret(n.AKA.Locked(), "user", u.User, "sim")
+		e.secret(n.AKA.Locked() && !suspended, "user", u.User, "sim")
 	}
 	if site := d.sites[sub.IMPI]; site != "" && slices.Contains(d.siteNames(), d.plan.Ring.Sites.SiteOf(site)) {
 		u.Site = d.plan.Ring.Sites.SiteOf(site)
 	}
-	e.secret(n.HA1.Locked(), "user", u.User, "password")
+	e.secret(n.HA1.Locked() && !suspended, "user", u.User, "password")
 	return u
 }
 

@@ -6,6 +6,9 @@ import (
 
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
+	"bellwether/controller/backend/merge"
+	"bellwether/cscf/pn/directory"
+	"bellwether/cscf/service/lockout"
 	"bellwether/ha/chord"
 )
 
@@ -17,11 +20,8 @@ func (s *Source) User(ctx context.Context, identity string) (api.User, error) {
 	if err != nil {
 		return api.User{}, err
 	}
-	if r := u.Refusal; len(u.Phones) == 0 && r != nil {
-		return api.User{}, api.Errorf(api.NotFound, "%s is not registered: its phone was refused at %s, because %s", u.AOR, r.At.Local().Format("2006-01-02 15:04:05 MST"), r.Cause)
-	}
 	if len(u.Phones) == 0 {
-		return api.User{}, api.Errorf(api.NotFound, "%s is not registered", u.AOR).Advise("see 'bellwether call failures --refused' for what its phone was answered")
+		return api.User{}, s.unregistered(ctx, u)
 	}
 	out := api.User{
 		Identity: u.AOR, IMPI: impiOf(u), Name: u.Name, Identities: []string{u.AOR}, PCSCF: servedBy(u.PN()), SCSCF: servedBy(u.Owner),
@@ -39,6 +39,22 @@ func (s *Source) User(ctx context.Context, identity string) (api.User, error) {
 		}
 	}
 	return out, nil
+}
+
+// unregistered says that a user has no phone and, where that is known, why not.
+func (s *Source) unregistered(ctx context.Context, u directory.User) error {
+	stored, err := s.pn.Directory.UserWithSecrets(ctx, u.AOR)
+	if err != nil {
+		return unavailable(err)
+	}
+	sub, _ := merge.Stored(withSecrets(stored, s.cfg.Domain), s.cfg.Domain) // its identity is a stored one
+	if err := lockout.Check(sub, u.AOR); err != nil {
+		return err
+	}
+	if r := u.Refusal; r != nil {
+		return api.Errorf(api.NotFound, "%s is not registered: its phone was refused at %s, because %s", u.AOR, r.At.Local().Format("2006-01-02 15:04:05 MST"), r.Cause)
+	}
+	return api.Errorf(api.NotFound, "%s is not registered", u.AOR).Advise("see 'bellwether call failures --refused' for what its phone was answered")
 }
 
 // Deregister is that of admin.Source.
