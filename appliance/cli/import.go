@@ -42,8 +42,8 @@ The exports of FreePBX, FusionPBX and 3CX are read as they are. A name, a PIN or
 fit is left out with a warning. A restriction that has no setting here costs its user the outside calls, the
 mail or the account, and is named.
 
-An existing user gets the file's secrets, identities and name, and keeps everything from mailbox on, unless
---overwrite names it. The result says what was kept.
+An existing user gets the file's restrictions and identities, and a secret or name that is new. All else from
+mailbox on stays, unless --overwrite names it. The result says what was kept.
 
 What the file leaves out, as a column or an empty cell, stays as it is stored. If a subscriber is wrong, nothing
 is imported. If the cluster fails meanwhile, a part may be: import the same file again.

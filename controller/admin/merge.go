@@ -55,7 +55,7 @@ func (h *handler) merge(ctx context.Context, all []api.SubscriberUpdate, dryRun 
 		details := all[i].Details
 		details.Site = ""
 		all[i].Staged = !single && !details.IsZero()
-		all[i].KeepPassword = all[i].Intent == "" && !slices.Contains(all[i].Overwrite, "password")
+		all[i].Imported = all[i].Intent == ""
 	}
 	res, err := h.src.MergeSubscribers(ctx, all, dryRun, progress)
 	removed := setOf(res.Removed)

@@ -46,8 +46,15 @@ type UpdateOptions struct {
 	Disabled bool `json:"disabled,omitempty"`
 	// Enabled lets the SIM of a disabled user work again. A secret does that without it.
 	Enabled bool `json:"enabled,omitempty"`
-	// KeepPassword has a user keep the password if the row has one that it has replaced.
-	KeepPassword bool `json:"-"`
+	// Fingerprints are those of the password's hashes for an algorithm that is not to be stored: the first
+	// 8 hex digits of the SHA-256 of each. By them the node knows a password that it has with that algorithm.
+	Fingerprints []string `json:"fingerprints,omitempty"`
+	// GuessedClass says that the class stands in for a cell that cannot be read, so it restricts no existing user.
+	GuessedClass bool `json:"guessed_class,omitempty"`
+	// BarredEmail are the addresses that may get no recordings. A stored mailbox loses them.
+	BarredEmail []string `json:"barred_email,omitempty"`
+	// Imported marks the row of an import, which may be older than what is stored.
+	Imported bool `json:"-"`
 	// Staged has the node store a new user with PendingCredentials in place of the secrets.
 	Staged bool `json:"-"`
 }
@@ -110,7 +117,7 @@ type MergeResult struct {
 	// of those whose restrictions could not all be stored. Neither leaves the node.
 	Staged     []string `json:"-"`
 	Incomplete []string `json:"-"`
-	// Removed has those who are not added, since their rows have the password of a removed user.
+	// Removed has those who are not added, since their rows have the password or the SIM of a removed user.
 	Removed []string `json:"-"`
 
 	DryRun   bool           `json:"dry_run,omitempty"`

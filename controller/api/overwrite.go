@@ -6,17 +6,18 @@ import (
 	"strings"
 )
 
-// An import gives details only to the users whom it adds. Those of an existing user may have been
-// set since, by the operator or from a phone, so they stay unless UpdateOptions.Overwrite names them.
+// The details of an existing user may have been set since the last import, by the operator or from a
+// phone. So an import only tightens them, unless UpdateOptions.Overwrite names them.
 
 // OverwriteAll stands for all ImportSettings.
 const OverwriteAll = "all"
 
-// ImportSettings names the details that an import can overwrite, as its columns do. A password
-// needs that only if it is one that the user has had before.
+// ImportSettings names the details that an import can overwrite, as its columns do. A password, which
+// also stands for a SIM, and a name need that only if the user has had them before; impus, to lift a barring.
 func ImportSettings() []string {
 	return []string{
-		"password", "mailbox", "pin", "email", "email_only", "number", "class", "caller_id", "emergency_caller_id", "networks", "max_calls", "max_minutes",
+		"password", "name", "impus",
+		"mailbox", "pin", "email", "email_only", "number", "class", "caller_id", "emergency_caller_id", "networks", "max_calls", "max_minutes",
 		"forward", "forward_busy", "forward_no_answer", "forward_unreachable", "also_ring", "pickup_group", "ring", "dnd", "call_waiting", "withhold",
 	}
 }
@@ -39,6 +40,15 @@ func checkOverwrite(settings []string) error {
 // Overwrites reports whether u replaces a stored setting.
 func (u *UpdateOptions) Overwrites(setting string) bool {
 	return u.Intent != "" || slices.Contains(u.Overwrite, setting) || slices.Contains(u.Overwrite, OverwriteAll)
+}
+
+// Keeps reports whether u is the row of an import that must not undo a later change of a setting.
+// OverwriteAll does not bring back a password.
+func (u *UpdateOptions) Keeps(setting string) bool {
+	if setting == "password" {
+		return u.Imported && !slices.Contains(u.Overwrite, setting)
+	}
+	return u.Imported && !u.Overwrites(setting)
 }
 
 // KeptSetting is one that existing users keep, although the file has another value. A PIN counts

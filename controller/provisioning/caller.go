@@ -21,13 +21,18 @@ func (p *person) caller() *api.CallerChange {
 	if !p.hidesNumber() {
 		c.CallerID = p.publicNumber(detailCallerID, numberIn(p.value(detailCallerID)))
 	}
-	if p.hasFallenBack(classInternal) {
+	if p.hasFallenBack(classInternal) || p.hasFallenBack(unreadableLimit) {
 		c.Class = state.ClassInternal
 	}
 	if c == (api.CallerChange{}) {
 		return nil
 	}
 	return &c
+}
+
+// isInternal reports whether a column that can be read forbids outside calls.
+func (p *person) isInternal() bool {
+	return p.forbids(detailNoOutsideCalls) || p.hasFallenBack(classInternal)
 }
 
 func (p *person) class() string {
@@ -72,7 +77,7 @@ func (p *person) limit(d detail) string {
 		return text
 	case text == "", err == nil && n == 0:
 	case !p.has(detailClass):
-		p.fallBack(p.heading(d), "has a limit that is no number", classInternal)
+		p.fallBack(p.heading(d), "has a limit that is no number", unreadableLimit)
 	default:
 		p.refuse(p.heading(d), "has a limit that is no number")
 	}

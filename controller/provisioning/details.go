@@ -19,7 +19,8 @@ type person struct {
 	impi     string
 	warnings *api.ImportWarnings
 
-	fallbacks []fallback
+	fallbacks   []fallback
+	barredEmail []string
 }
 
 // fill gives u the name and the details that the row has. It may find that the row is to be skipped.
@@ -27,6 +28,8 @@ func (p *person) fill(u *api.SubscriberUpdate) {
 	p.restrict()
 	u.Name = p.name()
 	u.Details = api.UserDetails{Mailbox: p.mailbox(), Caller: p.caller(), Services: p.services(), PublicNumbers: p.publicNumbers()}
+	u.GuessedClass = p.hasFallenBack(unreadableClass) || p.hasFallenBack(unreadableLimit) && !p.isInternal()
+	u.BarredEmail = p.barredEmail
 }
 
 // omit warns that a value is not stored.

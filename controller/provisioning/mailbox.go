@@ -60,6 +60,7 @@ func (p *person) setMail(box *api.MailboxChange) {
 	switch {
 	case !attach:
 		p.fallBack(p.heading(source), "asks for mail without the recording, which has no setting here", noMail)
+		p.barredEmail = box.Email
 		box.Email, box.EmailOnly = []string{}, nil
 	case remove && box.EmailOnly == nil:
 		box.EmailOnly = new(true)

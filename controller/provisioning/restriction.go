@@ -23,6 +23,7 @@ const (
 	onlyNamed safeSide = iota // it opens no account, trunk or message to anybody
 	classInternal
 	unreadableClass // classInternal, for a fault in the column class itself
+	unreadableLimit // classInternal, for a fault in a limit
 	privateOnly
 	noMail
 	noAccount
@@ -33,13 +34,13 @@ const (
 func (s safeSide) outcome() string {
 	switch s {
 	case classInternal:
-		return "those whom it adds get the class internal, unless the file has a column class"
-	case unreadableClass:
+		return "these users get the class internal, unless the file has a column class"
+	case unreadableClass, unreadableLimit:
 		return "those whom it adds get the class internal"
 	case privateOnly:
-		return "those whom it adds register only from private addresses, unless the file has a column networks"
+		return "these users register only from private addresses, unless the file has a column networks"
 	case noMail:
-		return "those whom it adds have no messages mailed"
+		return "these users have no messages mailed to the addresses of their rows"
 	}
 	return "that is not imported for these users"
 }

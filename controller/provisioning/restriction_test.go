@@ -41,7 +41,7 @@ func TestOneWarningNamesTheUsersOfARestriction(t *testing.T) {
 	file, err := read("Number,AuthPassword,PinProtected,Shoe size,Hat size\n21,hush,1,38,\n22,hush,0,,\n23,hush,#REF!,,\n")
 	check(t, err)
 	const want = "[these columns are not used, and their values are not stored: Shoe size the column PinProtected asks for a PIN before outside calls, " +
-		"which has no setting here; those whom it adds get the class internal, unless the file has a column class: 21, 23]"
+		"which has no setting here; these users get the class internal, unless the file has a column class: 21, 23]"
 	if got := fmt.Sprint(file.Warnings); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -70,6 +70,7 @@ func (r *row) setPassword(u *api.SubscriberUpdate) {
 	}
 	r.keep.SetPassword(&s, password)
 	u.HA1, u.ShortHA1 = s.HA1, s.ShortHA1
+	u.Fingerprints = r.keep.otherFingerprints(s, password)
 }
 
 var (

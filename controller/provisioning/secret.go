@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/hss/aka"
 	"bellwether/cscf/hss/digest"
 )
@@ -66,6 +67,19 @@ func (a Algorithms) Credentials(impi, realm, password string) api.Credentials {
 func (a Algorithms) SetPassword(s *api.NewSubscriber, password string) {
 	s.HA1 = a.Credentials(s.IMPI, s.Realm, password)
 	s.ShortHA1 = a.Credentials(api.ShortName(s.IMPI), s.Realm, password)
+}
+
+// otherFingerprints returns those of the hashes that SetPassword leaves out.
+func (a Algorithms) otherFingerprints(s api.NewSubscriber, password string) (all []string) {
+	for _, other := range digest.Algorithms {
+		if len(a) == 0 || slices.Contains(a, other) {
+			continue
+		}
+		for _, name := range []string{s.IMPI, api.ShortName(s.IMPI)} {
+			all = append(all, state.Fingerprint(digest.HA1(other, name, s.Realm, password)))
+		}
+	}
+	return all
 }
 
 // RealmOf is the realm of an IMPI, user@realm.

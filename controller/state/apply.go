@@ -161,7 +161,7 @@ func (c *change) run(cmd *Command) Result {
 		if r = c.removeSubscriber(cmd.RemoveSubscriber.IMPI); r.Err == nil {
 			c.s.dial.removeUser(cmd.RemoveSubscriber.IMPI, sub.Identities)
 			c.s.sms.removeUser(cmd.RemoveSubscriber.IMPI)
-			c.noteLastPassword(sub)
+			c.noteRemoval(sub)
 		}
 	case cmd.ResyncAKA != nil:
 		r = c.resyncAKA(cmd.ResyncAKA)
@@ -499,8 +499,8 @@ func (c *change) putSubscribers(p *PutSubscribers) Result {
 		if !ok {
 			continue
 		}
-		c.noteFormerPassword(old, subs[i])
 		subs[i].Since, subs[i].Former, subs[i].Name = old.Since, old.Former, cmp.Or(subs[i].Name, old.Name)
+		c.noteReplacement(old, subs[i])
 		if subs[i].AKA.sameSIM(old.AKA) && subs[i].AKA.Offset == 0 {
 			subs[i].AKA.Offset = old.AKA.Offset
 		}

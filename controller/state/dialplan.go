@@ -56,7 +56,7 @@ type dialPlan struct {
 	mmtel              tree[MMTel]     // by IMPI
 	extensions         tree[Extension] // by number
 
-	former tree[FormerPasswords] // by IMPI
+	former tree[FormerValues] // by IMPI
 }
 
 // DialPlanChange is a command, and a record of a snapshot. Its fields take effect in
@@ -72,7 +72,7 @@ type DialPlanChange struct {
 	PutMMTel     *MMTel          `cbor:"m,omitempty"` // likewise
 	PutExtension *Extension      `cbor:"e,omitempty"` // removes an Empty one
 
-	PutFormer *UserFormerPasswords `cbor:"f,omitempty"`
+	PutFormer *UserFormerValues `cbor:"f,omitempty"`
 
 	// What the proposer has edited, for Merge.
 	BaseMMTel     *MMTel     `cbor:"mb,omitempty"`
@@ -96,7 +96,7 @@ func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
 
 func (d *DialPlanChange) since() int {
 	if d.PutFormer != nil {
-		return FormerPasswordsVersion
+		return FormerValuesVersion
 	}
 	if c := d.PutCaller; c != nil && (c.EmergencyNumber != "" || c.Networks != "") {
 		return NetworksVersion
@@ -295,7 +295,7 @@ func (p *dialPlan) changes(yield func(*DialPlanChange) bool) {
 		ok = ok && yield(&DialPlanChange{PutCaller: &c})
 	}
 	for impi, f := range entriesOf(p.former) {
-		ok = ok && yield(&DialPlanChange{PutFormer: &UserFormerPasswords{impi, f}})
+		ok = ok && yield(&DialPlanChange{PutFormer: &UserFormerValues{impi, f}})
 	}
 	for u := range valuesOf(p.mmtel) {
 		ok = ok && yield(&DialPlanChange{PutMMTel: &u})

@@ -66,7 +66,9 @@ func (c *change) rename(r *Rename) Result {
 	if !ok {
 		return refused(NotFound, "subscriber %s is unknown", r.IMPI)
 	}
+	old := sub
 	sub.Name = r.Name
+	c.noteReplacement(old, sub)
 	c.dropSubscriber(sub.IMPI)
 	c.addSubscriber(sub)
 	return Result{N: 1}

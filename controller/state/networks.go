@@ -2,6 +2,7 @@ package state
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -41,6 +42,61 @@ func (n Networks) Contains(a netip.Addr) bool {
 		}
 	}
 	return false
+}
+
+// privatePrefixes are the unicast networks of IsPrivate.
+var privatePrefixes = []netip.Prefix{
+	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
+	netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("169.254.0.0/16"), carrierNAT, translation,
+	netip.MustParsePrefix("fc00::/7"), netip.MustParsePrefix("fe80::/10"), netip.MustParsePrefix("::1/128"),
+}
+
+func (n Networks) prefixes() (all []netip.Prefix) {
+	for _, entry := range n.List() {
+		if entry == PrivateNetworks {
+			all = append(all, privatePrefixes...)
+		} else if prefix, err := netip.ParsePrefix(entry); err == nil {
+			all = append(all, prefix)
+		}
+	}
+	return all
+}
+
+// covers reports whether each network of inner is within one of n.
+func (n Networks) covers(inner Networks) bool {
+	if n == "" || inner == "" {
+		return n == ""
+	}
+	outer := n.prefixes()
+	for _, p := range inner.prefixes() {
+		if !slices.ContainsFunc(outer, func(o netip.Prefix) bool { return o.Overlaps(p) && o.Bits() <= p.Bits() }) {
+			return false
+		}
+	}
+	return true
+}
+
+// Intersect returns the addresses that are in both; false if there are none. It returns n if other has all of n.
+func (n Networks) Intersect(other Networks) (Networks, bool) {
+	if other.covers(n) {
+		return n, true
+	}
+	if n.covers(other) {
+		return other, true
+	}
+	var both []string
+	for _, a := range n.prefixes() {
+		for _, b := range other.prefixes() {
+			narrower := a
+			if b.Bits() > a.Bits() {
+				narrower = b
+			}
+			if a.Overlaps(b) && !slices.Contains(both, narrower.String()) {
+				both = append(both, narrower.String())
+			}
+		}
+	}
+	return Networks(strings.Join(both, ",")), len(both) > 0
 }
 
 func (n Networks) validate() error {

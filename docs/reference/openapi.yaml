@@ -8234,11 +8234,21 @@ components:
       properties:
         aka:
           $ref: '#/components/schemas/AKA'
+        barred_email:
+          items:
+            type: string
+          type: array
         details:
           $ref: '#/components/schemas/UserDetails'
         disabled:
           type: boolean
         enabled:
+          type: boolean
+        fingerprints:
+          items:
+            type: string
+          type: array
+        guessed_class:
           type: boolean
         ha1:
           $ref: '#/components/schemas/Credentials'

@@ -176,7 +176,7 @@ func TestASubscriberIsRemovedWithItsMailbox(t *testing.T) {
 		_, err := admin.SetMailbox(t.Context(), "1001", api.MailboxChange{PIN: "4711"})
 		must(t, err)
 		must(t, adminOf(t, n).RemoveSubscriber(t.Context(), "1001"))
-		if left, err := n.Get(t.Context(), "sip:1001@"+domain); err != nil || len(left) != 1 || left[0].Name != "former-passwords" {
+		if left, err := n.Get(t.Context(), "sip:1001@"+domain); err != nil || len(left) != 1 || left[0].Name != "former-values" {
 			t.Errorf("got %v, %v; want only the fingerprints that keep an import from adding the user again", left, err)
 		}
 	})

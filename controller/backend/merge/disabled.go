@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
@@ -8,39 +9,23 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/controller/state/locked"
 )
 
 // A disabled user has secrets that nobody knows, so everything that ends with a replaced password
-// or SIM ends with it. The hashes are locked ones: MD5 is random, and SHA256 has a fingerprint
-// of each hash of the last password, and then a checksum of MD5. The keys of a SIM are masked
-// with a hash of MD5, by which Enabled gets them back.
+// or SIM ends with it. That also holds at a node or PN of 0.3.0, which would ignore a flag.
+//
+// MD5 is random. SHA256 has the start of a fingerprint of each of the last password's four hashes, and
+// then locked.DisabledMark. The keys of a SIM are masked with a hash of MD5, by which Enabled gets them back.
 
-const (
-	printSize  = 6 // hex digits
-	printsSize = 4 * printSize
-)
+const printSize = locked.PrintsSize / 4
 
 func hashesOf(s api.NewSubscriber) []string {
 	return []string{s.HA1.MD5, s.HA1.SHA256, s.ShortHA1.MD5, s.ShortHA1.SHA256}
 }
 
-func hexSum(text string) string {
-	sum := sha256.Sum256([]byte(text))
-	return hex.EncodeToString(sum[:])
-}
-
-func fingerprint(hash string) string {
-	if hash == "" {
-		return strings.Repeat("0", printSize)
-	}
-	return hexSum(hash)[:printSize]
-}
-
-func disabledMark(random string) string { return hexSum("disabled " + random)[printsSize:] }
-
-func isDisabled(s api.NewSubscriber) bool {
-	return s.HA1.SHA256 != "" && strings.HasSuffix(s.HA1.SHA256, disabledMark(s.HA1.MD5))
-}
+func isDisabled(s api.NewSubscriber) bool { return locked.IsDisabled(s.HA1.MD5, s.HA1.SHA256) }
 
 // masked returns keys under a mask, or masked keys without it.
 func masked(keys *api.AKA, random string) *api.AKA {
@@ -58,9 +43,9 @@ func disabled(s api.NewSubscriber) api.NewSubscriber {
 	random := api.LockedCredentials().MD5
 	var prints strings.Builder
 	for _, hash := range hashesOf(s) {
-		prints.WriteString(fingerprint(hash))
+		prints.WriteString(cmp.Or(state.Fingerprint(hash), strings.Repeat("0", printSize))[:printSize])
 	}
-	s.HA1, s.ShortHA1 = api.Credentials{MD5: random, SHA256: prints.String() + disabledMark(random)}, api.Credentials{}
+	s.HA1, s.ShortHA1 = api.Credentials{MD5: random, SHA256: prints.String() + locked.DisabledMark(random)}, api.Credentials{}
 	s.AKA = masked(s.AKA, random)
 	return s
 }
@@ -71,7 +56,7 @@ func Enabled(s api.NewSubscriber) api.NewSubscriber {
 	if !isDisabled(s) {
 		return s
 	}
-	hadPassword := strings.Trim(s.HA1.SHA256[:printsSize], "0") != ""
+	hadPassword := strings.Trim(s.HA1.SHA256[:locked.PrintsSize], "0") != ""
 	s.AKA = masked(s.AKA, s.HA1.MD5)
 	s.HA1, s.ShortHA1 = api.Credentials{}, api.Credentials{}
 	if hadPassword {
@@ -80,13 +65,10 @@ func Enabled(s api.NewSubscriber) api.NewSubscriber {
 	return s
 }
 
-// disabledWith reports whether a row has the password that its user had when it was disabled.
-func disabledWith(old, row api.NewSubscriber) bool {
-	if !isDisabled(old) {
-		return false
-	}
-	for stored := range slices.Chunk([]byte(old.HA1.SHA256[:printsSize]), printSize) {
-		if slices.ContainsFunc(hashesOf(row), func(hash string) bool { return hash != "" && fingerprint(hash) == string(stored) }) {
+// disabledWith reports whether a password, given by its fingerprints, is the one that a disabled user had.
+func disabledWith(s api.NewSubscriber, password []string) bool {
+	for noted := range slices.Chunk([]byte(s.HA1.SHA256[:locked.PrintsSize]), printSize) {
+		if slices.ContainsFunc(password, func(fingerprint string) bool { return strings.HasPrefix(fingerprint, string(noted)) }) {
 			return true
 		}
 	}

@@ -24,7 +24,7 @@ type Store interface {
 	Owner(uri string) (impi string, ok bool)
 	// Service names what else than a subscriber answers the calls for a public identity; "" if nothing does.
 	Service(uri string) string
-	// Plan returns a state with the dial plan, and the users' services and former passwords.
+	// Plan returns a state with the dial plan, and the users' services and former values.
 	Plan() *state.State
 }
 
@@ -62,19 +62,18 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 			}
 			continue
 		}
-		if !exists && u.KeepPassword && isFormer(store, old, u.NewSubscriber) {
+		former := store.Plan().FormerValues(u.IMPI)
+		if !exists && hasFormerSecret(former, old, u) {
 			m.Result.Removed = append(m.Result.Removed, u.IMPI)
-			m.Result.Warnings.Add("removed", u.Line, "%s has been removed, and is not added again with its old password; to do so, give --overwrite password", u.IMPI)
+			m.Result.Warnings.Add("removed", u.Line, "%s has been removed, and is not added again with its old password or SIM; to do so, give --overwrite password", u.IMPI)
 			continue
 		}
 		if exists && u.Intent == "" && (u.HasPassword() || u.AKA != nil) && old.HA1.Pending() {
 			old.HA1, old.AKA = api.Credentials{}, nil
 			exists = false // an import has begun to add the user, and this one goes on with that
 		}
-		if exists && u.KeepPassword && isFormer(store, old, u.NewSubscriber) {
-			// The row is outdated, and may be that of an earlier holder.
-			u.NewSubscriber, u.Numbers = api.NewSubscriber{IMPI: u.IMPI, Line: u.Line}, nil
-			m.Result.Kept.Add("password", old.IMPI)
+		if exists {
+			u = m.withoutOutdated(former, old, u)
 		}
 		merged := apply
 		if isDisabled(old) {
@@ -100,14 +99,6 @@ func (m *Import) Merge(store Store, batch []api.SubscriberUpdate) ([]api.NewSubs
 		}
 	}
 	return changed, nil
-}
-
-// isFormer reports whether a row has a password that its user has had, and that was replaced.
-func isFormer(store Store, old, row api.NewSubscriber) bool {
-	if samePassword(old, row) || disabledWith(old, row) {
-		return false
-	}
-	return store.Plan().FormerPasswords(row.IMPI).Has(hashesOf(row))
 }
 
 // stage returns a new subscriber with secrets that nobody knows, so that no phone registers

@@ -35,7 +35,7 @@ func (m *Import) record(old, next api.NewSubscriber, exists bool) bool {
 		return true
 	case was && !is:
 		changes = append(changes, "enabled")
-		noNewPassword := disabledWith(old, next) || next.HA1.Locked()
+		noNewPassword := disabledWith(old, fingerprints(next)) || next.HA1.Locked()
 		old = Enabled(old)
 		if noNewPassword {
 			old.HA1, old.ShortHA1 = next.HA1, next.ShortHA1

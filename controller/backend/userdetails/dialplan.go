@@ -19,35 +19,66 @@ type step struct {
 }
 
 func (m *merger) mergeDialPlan(ctx context.Context, plan *trunking.Admin, r *row) error {
-	for _, s := range m.steps(ctx, plan, r) {
-		if err := ctx.Err(); err != nil {
+	if err := m.tighten(ctx, plan, r); err != nil {
+		return err
+	}
+	for _, s := range m.steps(ctx, plan, r.identity, r.Details) {
+		err := ctx.Err()
+		switch {
+		case err != nil:
+		case r.Overwrites(s.setting):
+			_, err = m.store(plan, r, s)
+		default:
+			err = m.keep(plan, r, s)
+		}
+		if err != nil {
 			return err
-		}
-		if !r.Overwrites(s.setting) {
-			if err := m.keep(plan, r, s); err != nil {
-				return err
-			}
-			continue
-		}
-		result, changed, err := plan.Merge(r.identity, m.dryRun, s.change)
-		if isRefusal(err) && r.isNew && slices.Contains(restrictions, s.setting) {
-			m.result.Incomplete = append(m.result.Incomplete, r.IMPI)
-			m.result.Warnings.Add(s.setting+"_refused", r.Line, "%s cannot register until an import stores its %s: %v", r.IMPI, s.what, err)
-			continue
-		}
-		if err := m.judge(r, s.what, err); err != nil {
-			return err
-		}
-		if !changed {
-			continue
-		}
-		*s.count++
-		r.changes = append(r.changes, s.what)
-		for _, text := range result.Warnings {
-			m.warn(r, "dial_plan", text)
 		}
 	}
 	return nil
+}
+
+// tighten stores the restrictions of a row in the settings that it does not overwrite.
+func (m *merger) tighten(ctx context.Context, plan *trunking.Admin, r *row) error {
+	if r.Overwrites(api.OverwriteAll) {
+		return nil
+	}
+	tighter, err := tightening(ctx, plan, r)
+	if err != nil {
+		return m.judge(r, "restrictions", err)
+	}
+	for _, s := range m.steps(ctx, plan, r.identity, tighter) {
+		if r.Overwrites(s.setting) {
+			continue
+		}
+		changed, err := m.store(plan, r, s)
+		if err != nil {
+			return err
+		}
+		if changed {
+			r.tightened = append(r.tightened, s.setting)
+		}
+	}
+	return nil
+}
+
+// store runs a step. Its refusal is a warning.
+func (m *merger) store(plan *trunking.Admin, r *row, s step) (changed bool, _ error) {
+	result, changed, err := plan.Merge(r.identity, m.dryRun, s.change)
+	if isRefusal(err) && r.isNew && slices.Contains(restrictions, s.setting) {
+		m.result.Incomplete = append(m.result.Incomplete, r.IMPI)
+		m.result.Warnings.Add(s.setting+"_refused", r.Line, "%s cannot register until an import stores its %s: %v", r.IMPI, s.what, err)
+		return false, nil
+	}
+	if !changed {
+		return false, m.judge(r, s.what, err)
+	}
+	*s.count++
+	r.changes = append(r.changes, s.what)
+	for _, text := range result.Warnings {
+		m.warn(r, "dial_plan", text)
+	}
+	return true, nil
 }
 
 // restrictions are the settings without which a new user gets no working account.
@@ -68,32 +99,32 @@ func (m *merger) keep(plan *trunking.Admin, r *row, s step) error {
 }
 
 // steps has the class before the forwardings, whose targets may need it.
-func (m *merger) steps(ctx context.Context, plan *trunking.Admin, r *row) (all []step) {
+func (m *merger) steps(ctx context.Context, plan *trunking.Admin, identity string, d api.UserDetails) (all []step) {
 	counts := &m.result.Details
 	caller := func(what, setting string, c api.CallerChange) {
-		if c.User = r.identity; c != (api.CallerChange{User: c.User}) {
+		if c.User = identity; c != (api.CallerChange{User: c.User}) {
 			all = append(all, step{what, setting, &counts.Callers, func() (api.DialPlanResult, error) { return plan.SetCaller(ctx, c) }})
 		}
 	}
 	services := func(what, setting string, c api.ServicesChange) {
-		if c.User = r.identity; !reflect.DeepEqual(c, api.ServicesChange{User: c.User}) {
+		if c.User = identity; !reflect.DeepEqual(c, api.ServicesChange{User: c.User}) {
 			all = append(all, step{what, setting, &counts.Services, func() (api.DialPlanResult, error) { return plan.SetUserServices(ctx, c) }})
 		}
 	}
 	numbers := func(list []string, change func(ctx context.Context, identity, number string) (api.DialPlanResult, error)) {
 		for _, number := range list {
-			all = append(all, step{"public number", "number", &counts.PublicNumbers, func() (api.DialPlanResult, error) { return change(ctx, r.identity, number) }})
+			all = append(all, step{"public number", "number", &counts.PublicNumbers, func() (api.DialPlanResult, error) { return change(ctx, identity, number) }})
 		}
 	}
-	c, s := *cmp.Or(r.Details.Caller, new(api.CallerChange)), *cmp.Or(r.Details.Services, new(api.ServicesChange))
+	c, s := *cmp.Or(d.Caller, new(api.CallerChange)), *cmp.Or(d.Services, new(api.ServicesChange))
 	caller("class", "class", api.CallerChange{Class: c.Class})
 	caller("networks", "networks", api.CallerChange{Networks: c.Networks})
 	caller("emergency caller id", "emergency_caller_id", api.CallerChange{EmergencyCallerID: c.EmergencyCallerID})
 	caller("caller id", "caller_id", api.CallerChange{CallerID: c.CallerID})
 	caller("limit of calls", "max_calls", api.CallerChange{MaxCalls: c.MaxCalls})
 	caller("limit of minutes", "max_minutes", api.CallerChange{MaxMinutes: c.MaxMinutes})
-	numbers(r.Details.RemovePublicNumbers, plan.RemovePublicNumber)
-	numbers(r.Details.PublicNumbers, plan.AddPublicNumber)
+	numbers(d.RemovePublicNumbers, plan.RemovePublicNumber)
+	numbers(d.PublicNumbers, plan.AddPublicNumber)
 	services("forwarding", "forward", api.ServicesChange{Forward: take(&s.Forward)})
 	services("forwarding when busy", "forward_busy", api.ServicesChange{ForwardBusy: take(&s.ForwardBusy)})
 	services("forwarding on no answer", "forward_no_answer", api.ServicesChange{ForwardNoAnswer: take(&s.ForwardNoAnswer)})

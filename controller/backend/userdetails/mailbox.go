@@ -51,6 +51,10 @@ func (m *merger) mergeMailbox(ctx context.Context, r *row) error {
 	change := *r.Details.Mailbox
 	if old.Enabled {
 		change = m.withoutKept(r, old, change)
+		var removes bool
+		if change, removes = withoutBarredMail(old, change, r.BarredEmail); removes {
+			r.tightened = append(r.tightened, "email")
+		}
 	}
 	// A wrong PIN or address does not cost an imported user the mailbox.
 	badPIN, badEmail := mediaserver.CheckMailboxChange(api.MailboxChange{PIN: change.PIN}), mediaserver.CheckMailboxChange(api.MailboxChange{Email: change.Email})
@@ -79,7 +83,7 @@ func (m *merger) withoutKept(r *row, old api.Mailbox, c api.MailboxChange) api.M
 	}
 	if r.Overwrites("email") {
 		allowed.Email = c.Email
-	} else if differs(old, api.MailboxChange{Email: c.Email}) {
+	} else if len(r.BarredEmail) == 0 && differs(old, api.MailboxChange{Email: c.Email}) {
 		m.noteKept(r, "email")
 	}
 	if r.Overwrites("email_only") {

@@ -4,7 +4,8 @@
 // It stores no subscriber, and has no rules of its own: each detail is the change that its own
 // command makes, with the same entry in the audit log.
 //
-// Invariants: the row of an import changes only the settings that it api.UpdateOptions.Overwrites.
+// Invariants: the row of an import replaces only the settings that it api.UpdateOptions.Overwrites,
+// and tightens the others.
 // All mailboxes come before the first forwarding, so rows may name each other, and what is stored
 // already is not stored again, but for a PIN. Failure mode: a merge that is cut off leaves some of
 // the details; repeating it adds the others.
@@ -45,6 +46,8 @@ type row struct {
 	isNew    bool     // the import adds the user, whose secrets it stores last
 	changes  []string // in words
 	kept     []string // settings
+
+	tightened []string // settings of an existing user that the row has restricted
 }
 
 // Merge is MergeDetails of admin.Source.
@@ -85,6 +88,7 @@ func (s Store) Merge(ctx context.Context, all []api.SubscriberUpdate, dryRun boo
 		if err := m.mergeDialPlan(ctx, plan, r); err != nil {
 			return m.result, err
 		}
+		m.warnOfTightening(r)
 		if dryRun && len(r.changes) > 0 && len(m.result.Changes) < api.MaxMergeChanges {
 			m.result.Changes = append(m.result.Changes, api.MergeChange{Line: r.Line, IMPI: r.IMPI, What: strings.Join(r.changes, "; ")})
 		}

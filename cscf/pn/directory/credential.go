@@ -37,11 +37,16 @@ func (dir *Directory) KnownCredential(aor string) (state.Credential, bool) {
 // revokes the password. It must precede Load, and fn must not block.
 func (dir *Directory) WatchRevocations(fn func(aor string)) { dir.revoked = append(dir.revoked, fn) }
 
+// endsHolder reports whether changes remove a user, or give its identity to the next holder.
+func endsHolder(changes []kv.Record) bool {
+	return slices.ContainsFunc(changes, func(r kv.Record) bool { return isNamed(r.Name, formerName) && r.Value != nil })
+}
+
 // revocation reports whether changes revoke the password of a user whom this PN owns. It returns them
 // with the deletion of the contacts that a replaced password has registered, and its fingerprints. A
 // contact that the owner lacks now is passed over later, for its Credential.
 func (dir *Directory) revocation(key string, changes []kv.Record) (_ []kv.Record, revokes bool) {
-	ends := slices.ContainsFunc(changes, func(r kv.Record) bool { return isNamed(r.Name, formerName) && r.Value != nil })
+	ends := endsHolder(changes)
 	if !ends && !slices.ContainsFunc(changes, func(r kv.Record) bool { return IsPassword(r.Name) }) {
 		return changes, false
 	}
@@ -49,7 +54,7 @@ func (dir *Directory) revocation(key string, changes []kv.Record) (_ []kv.Record
 	old := ReadAccount(key, records)
 	i := slices.IndexFunc(changes, func(r kv.Record) bool { return IsPassword(r.Name) && r.Value != nil })
 	if ends && old.Password != nil && !old.OfCluster {
-		last := formerPasswordsRecord(old, nil)
+		last := formerValuesRecord(old, nil)
 		last.TTL = formerLifetime
 		others := slices.DeleteFunc(slices.Clone(changes), func(r kv.Record) bool { return r.Name == last.Name })
 		return append(others, last), true
@@ -63,7 +68,7 @@ func (dir *Directory) revocation(key string, changes []kv.Record) (_ []kv.Record
 	}
 	contacts := deletions(records, func(name string) bool { return strings.HasPrefix(name, ContactPrefix) })
 	if !old.OfCluster { // whose passwords no import at the ring changes
-		changes = append(slices.Clip(changes), formerPasswordsRecord(old, next.Password))
+		changes = append(slices.Clip(changes), formerValuesRecord(old, next.Password))
 	}
 	return slices.Concat(changes, contacts), true
 }

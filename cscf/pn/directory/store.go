@@ -115,6 +115,7 @@ func ringRecords(records []kv.Record) []chord.Record {
 // put changes records of a key that this PN owns, or serves alone. shown is that of writeStored.
 func (dir *Directory) put(ctx context.Context, key string, records []kv.Record, shown listing) error {
 	records, revokes := dir.revocation(key, dir.withServices(key, records))
+	records = dir.withFormerName(key, records)
 	err := dir.commit(ctx, key, records, dir.ofPresentHolder(key, ringRecords(records)), shown)
 	if revokes && err == nil {
 		for _, fn := range dir.revoked {

@@ -43,7 +43,7 @@ type User struct {
 	Name     string     `cbor:"9,keyasint,omitzero"`
 	Site     string     `cbor:"10,keyasint,omitzero"` // for dialplan.Sites.SiteOf; "": none
 
-	Former state.FormerPasswords `cbor:"11,keyasint,omitzero"` // only beside the hashes
+	Former state.FormerValues `cbor:"11,keyasint,omitzero"` // only beside the hashes
 
 	Refusal *api.Refusal `cbor:"-"` // the last one for the user's networks; nil in a list
 }
@@ -145,7 +145,7 @@ func readUser(aor string, owner chord.Peer, records []kv.Record, secrets bool) U
 		_ = peers.Decoding.Unmarshal(a.Password, &u.Password) // a damaged one has no hashes
 	}
 	if secrets {
-		u.Former = formerPasswordsIn(records)
+		u.Former = formerValuesIn(records)
 	}
 	for _, hashes := range u.Password {
 		for name := range hashes {
@@ -226,7 +226,7 @@ func (dir *Directory) ownUsers(q UserQuery) (page usersPage) {
 		page.Share = 0
 	}
 	listed := func(name string) bool {
-		return IsPassword(name) || isNamed(name, mailboxName) || q.Secrets && name == formerPasswordsName
+		return IsPassword(name) || isNamed(name, mailboxName) || q.Secrets && name == formerValuesName
 	}
 	for _, aor := range dir.peers.Ring.Served(listed) {
 		if voicemail.IsSetAside(aor) {

@@ -3,12 +3,14 @@ package saveduser
 import (
 	"bytes"
 	"cmp"
+	"encoding/hex"
 	"maps"
 	"slices"
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/lockout"
 )
 
 // KeepRevoked returns the commands after which a backup's state admits no phone that a later state
@@ -18,21 +20,21 @@ import (
 //     the later one, and the lower class. With another password or SIM the services are the later ones
 //     too, since the backup's forwardings may be a thief's.
 //   - A user who has been removed returns without password, SIM and services.
-//   - The passwords that no import may bring back are those of the later state.
+//   - The values that no import may bring back are those of the later state.
 func KeepRevoked(saved, later *state.State, r *api.RestoredUsers) (cmds []state.Command) {
 	var changed []state.Subscriber
 	for sub := range saved.Subscribers() {
 		if saved.External(sub.IMPI) {
 			continue
 		}
-		if former := later.FormerPasswords(sub.IMPI); former != "" {
-			cmds = append(cmds, state.Command{DialPlan: &state.DialPlanChange{PutFormer: &state.UserFormerPasswords{IMPI: sub.IMPI, Passwords: former}}})
+		if former := later.FormerValues(sub.IMPI); former != "" {
+			cmds = append(cmds, state.Command{DialPlan: &state.DialPlanChange{PutFormer: &state.UserFormerValues{IMPI: sub.IMPI, Values: former}}})
 		}
 		now, exists := later.Subscriber(sub.IMPI)
 		if !exists || now.Holder() != sub.Holder() {
-			if hasCredentials(sub) {
+			if sub.Schemes() != 0 {
 				r.Locked = append(r.Locked, sub.IMPI)
-				changed = append(changed, withCredentials(sub, state.Subscriber{Realm: sub.Realm}))
+				changed = append(changed, locked(sub))
 				cmds = append(cmds, keepServices(saved, state.MMTel{}, sub.IMPI)...)
 			}
 			continue
@@ -80,7 +82,26 @@ func keepServices(saved *state.State, services state.MMTel, impi string) []state
 	return []state.Command{services.Put()}
 }
 
-func hasCredentials(sub state.Subscriber) bool { return sub.Schemes() != 0 }
+// hasCredentials reports whether a subscriber has a password or a SIM, also one that is disabled.
+func hasCredentials(sub state.Subscriber) bool {
+	reason := lockout.Of(sub)
+	return sub.Schemes() != 0 && reason != lockout.NoPassword && reason != lockout.NoSIM
+}
+
+// locked returns a subscriber whose password and SIM are marked as missing.
+func locked(sub state.Subscriber) state.Subscriber {
+	if len(sub.HA1)+len(sub.ShortHA1) > 0 {
+		password := api.LockedCredentials()
+		sub.HA1, sub.ShortHA1 = state.HA1{"MD5": password.MD5, "SHA-256": password.SHA256}, nil
+	}
+	if sub.AKA != nil {
+		keys := api.LockedAKA()
+		k, _ := hex.DecodeString(keys.K) // both are hex
+		opc, _ := hex.DecodeString(keys.OPc)
+		sub.AKA = &state.AKA{K: k, OPc: opc, AMF: sub.AKA.AMF}
+	}
+	return sub
+}
 
 // withCredentials returns sub with the password and the SIM of another.
 func withCredentials(sub, of state.Subscriber) state.Subscriber {

@@ -73,7 +73,7 @@ func TestARestoreRemembersThePasswordsThatWereReplacedSince(t *testing.T) {
 	saved := apply(t, state.New(), state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}}, password("1"))
 	later := apply(t, saved, password("2"), password("3"))
 	restored := apply(t, saved, KeepRevoked(saved, later, new(api.RestoredUsers))...)
-	if !restored.FormerPasswords("21@example.org").Has([]string{hash("2")}) {
+	if !restored.FormerValues("21@example.org").Has(state.Fingerprint(hash("2"))) {
 		t.Error("an import could bring the second password back")
 	}
 }

@@ -43,7 +43,7 @@ func (s *Source) readStored(ctx context.Context, only string) (stored, error) {
 	for _, u := range users {
 		all.users[impiOf(u)] = u
 		if u.Former != "" {
-			former = append(former, state.Command{DialPlan: &state.DialPlanChange{PutFormer: &state.UserFormerPasswords{IMPI: impiOf(u), Passwords: u.Former}}})
+			former = append(former, state.Command{DialPlan: &state.DialPlanChange{PutFormer: &state.UserFormerValues{IMPI: impiOf(u), Values: u.Former}}})
 		}
 	}
 	all.plan, _ = plan.Apply(plan.Index()+1, former)

@@ -28,6 +28,7 @@ type System struct {
 	Net    *virtual.Network
 	Domain string
 	Proxy  netip.AddrPort
+	Ring   bool // whose users have no SIM, and one identity
 }
 
 const (
@@ -59,11 +60,11 @@ type office struct {
 	System
 	*testing.T
 	provider *example.Provider
-	hosts    int
+	hosts    map[place]int
 }
 
 func open(t *testing.T, s System) *office {
-	o := &office{System: s, T: t, provider: example.NewProvider(t, s.Net), hosts: 20}
+	o := &office{System: s, T: t, provider: example.NewProvider(t, s.Net), hosts: map[place]int{}}
 	file := filepath.Join(t.TempDir(), "office.yaml")
 	o.must(os.WriteFile(file, []byte(configuration), 0o600))
 	example.Apply(t, s.Admin, file, "provider.password")
@@ -77,12 +78,22 @@ func Run(t *testing.T, s System) {
 	colleague := o.registered("20", lan)
 	for i, c := range columns {
 		o.tryColumn(c, fmt.Sprint(300+i), colleague)
+		if c.was != "" {
+			o.tightenColumn(c, fmt.Sprint(400+i), colleague)
+		}
 	}
 	o.repeatImport(colleague)
+	o.combineRestrictions()
+	o.keepNewName()
+	o.switchAlgorithm()
 	o.keepNewPassword()
 	o.disableLeaver(colleague)
 	o.narrowNetworks(colleague)
 	o.handOver()
+	if !s.Ring {
+		o.keepSIMAway()
+		o.keepBarring()
+	}
 	time.Sleep(time.Second) // the relay has released the last call
 }
 
@@ -103,7 +114,13 @@ func (o *office) want(what, got, want string) {
 // importFile does what subscriber import does, and waits until every node has the result.
 func (o *office) importFile(text string, overwrite ...string) api.MergeResult {
 	o.Helper()
-	file, err := provisioning.Read("export.csv", strings.NewReader(text), o.Domain, nil)
+	return o.importAs(nil, text, overwrite...)
+}
+
+// importAs is importFile with --algorithm.
+func (o *office) importAs(algorithms provisioning.Algorithms, text string, overwrite ...string) api.MergeResult {
+	o.Helper()
+	file, err := provisioning.Read("export.csv", strings.NewReader(text), o.Domain, algorithms)
 	o.must(err)
 	for i := range file.Updates {
 		file.Updates[i].Overwrite = overwrite
@@ -125,8 +142,8 @@ func (o *office) setCaller(change api.CallerChange) {
 // phone returns one on a host of its own. It answers after a moment, unless it is given another mode.
 func (o *office) phone(user string, at place, mode ...phone.Mode) *phone.Phone {
 	o.Helper()
-	o.hosts++
-	address := netip.MustParseAddr(fmt.Sprint(at, o.hosts))
+	o.hosts[at]++
+	address := netip.MustParseAddr(fmt.Sprint(at, 20+o.hosts[at]))
 	host := o.Net.AddHost(address)
 	p, err := phone.New(phone.Config{
 		Machine: machine.Machine{Virtual: host.Start("phone")}, AOR: "sip:" + user + "@" + o.Domain, Password: password, Domain: o.Domain,

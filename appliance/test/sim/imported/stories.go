@@ -8,6 +8,7 @@ import (
 	"bellwether/appliance/lab/phone"
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning"
+	"bellwether/cscf/hss/digest"
 )
 
 // wantRefused checks a phone that has the password, but is outside its user's networks.
@@ -54,6 +55,95 @@ func (o *office) repeatImport(colleague *phone.Phone) {
 	o.want("a call to the user after --overwrite", o.dial(colleague, "21"), "200")
 }
 
+// combineRestrictions imports rows that are tighter than the operator's settings in a part, or cannot be read.
+func (o *office) combineRestrictions() {
+	o.importFile("extension,secret\n28," + password + "\n")
+	for _, c := range []struct{ stored, cells, want string }{
+		{"private", "10.9.0.0/24 198.51.100.0/24,,", "international 2 [10.9.0.0/24]"},
+		{"10.9.0.0/24 198.51.100.0/24", "private,premium,3", "international 2 [10.9.0.0/24]"},
+		{"private", "198.51.100.0/24,,unlimited", "international 2 [private]"},
+		{"any", ",intrenational,", "international 2 []"},
+		{"any", ",,many", "international 2 []"},
+	} {
+		o.setCaller(api.CallerChange{User: "28", Class: "international", MaxCalls: "2", Networks: c.stored})
+		result := o.importFile("extension,networks,class,max_calls\n28," + c.cells + "\n")
+		all, err := o.Admin.Callers(o.Context(), "28")
+		o.must(err)
+		o.want(c.cells+" after "+c.stored, fmt.Sprint(all[0].Class, " ", all[0].MaxCalls, " ", all[0].Networks), c.want)
+		if len(result.Kept) == 0 {
+			o.Errorf("%s after %s: the result names nothing as kept", c.cells, c.stored)
+		}
+	}
+}
+
+// keepNewName lets the later of the operator and the file name a user.
+func (o *office) keepNewName() {
+	imported := func(name string, overwrite ...string) string {
+		result := o.importFile("extension,secret,name\n29,"+password+","+name+"\n", overwrite...)
+		user, err := o.Admin.Subscriber(o.Context(), "29@"+o.Domain)
+		o.must(err)
+		return fmt.Sprint(user.Name, " ", result.Kept)
+	}
+	rename := func(name string) {
+		_, err := o.Admin.MergeUser(o.Context(), api.SubscriberUpdate{IMPI: "29@" + o.Domain, Name: name, NoName: name == "", Intent: api.SetUser}, false)
+		o.must(err)
+	}
+	imported("Ann")
+	rename("Ann Lee")
+	o.want("the same file after a new name", imported("Ann"), "Ann Lee [name of 29]")
+	o.want("a file with a newer name", imported("Ann Smith"), "Ann Smith []")
+	rename("")
+	o.want("the same file after the name's removal", imported("Ann Smith"), " [name of 29]")
+	o.want("a name after --overwrite", imported("Ann", "name"), "Ann []")
+}
+
+// switchAlgorithm knows a password by the hashes of either algorithm.
+func (o *office) switchAlgorithm() {
+	md5, sha256 := provisioning.Algorithms{digest.MD5}, provisioning.Algorithms{digest.SHA256}
+	export := func(secret, enabled string) string {
+		return "extension,secret,enabled\n30," + secret + "," + enabled + "\n"
+	}
+	stored := func(algorithms provisioning.Algorithms, secret string) string {
+		result := o.importAs(algorithms, export(secret, "yes"))
+		user, err := o.Admin.Subscriber(o.Context(), "30@"+o.Domain)
+		o.must(err)
+		return fmt.Sprint(user.Algorithms, result.Kept)
+	}
+	stored(md5, "a-stolen-secret")
+	stored(nil, password)
+	o.importFile(export(password, "no"))
+	o.want("the return with one algorithm", stored(md5, password), "[MD5] []")
+	o.want("the other algorithm", stored(sha256, password), "[SHA-256] []")
+	o.want("the first one again", stored(md5, password), "[MD5] []")
+	o.want("a replaced password with another algorithm", stored(sha256, "a-stolen-secret"), "[MD5] [password of 30]")
+}
+
+// keepSIMAway treats the keys of a SIM as a password.
+func (o *office) keepSIMAway() {
+	export := func(digit, enabled string) string {
+		return "extension,k,opc,enabled\n31," + strings.Repeat(digit+"c", 16) + "," + strings.Repeat("ab", 16) + "," + enabled + "\n"
+	}
+	o.importFile(export("1", "yes"))
+	o.importFile(export("1", "no"))
+	o.want("the return of a disabled SIM", o.importFile(export("1", "yes")).Summary(), "0 subscribers added, 1 updated")
+	o.want("a new SIM", o.importFile(export("2", "yes")).Summary(), "0 subscribers added, 1 updated (1 SIM)")
+	o.want("the replaced SIM", fmt.Sprint(o.importFile(export("1", "yes")).Kept), "[password of 31]")
+	o.must(o.Admin.RemoveSubscriber(o.Context(), "31@"+o.Domain))
+	o.want("the SIM of a removed user", o.importFile(export("2", "yes"), api.OverwriteAll).Summary(), "0 subscribers added, 0 updated")
+	o.want("that SIM with --overwrite", o.importFile(export("2", "yes"), "password").Summary(), "1 subscriber added, 0 updated")
+}
+
+// keepBarring imports a file again after one of its identities has been barred.
+func (o *office) keepBarring() {
+	export := func(identities string) string {
+		return "extension,secret,impus\n32," + password + "," + identities + "\n"
+	}
+	o.importFile(export("32 33"))
+	o.importFile(export("32 !33"))
+	o.want("a barred identity", fmt.Sprint(o.importFile(export("32 33")).Kept), "[impus of 32]")
+	o.want("a barred identity with --overwrite", o.importFile(export("32 33"), "impus").Summary(), "0 subscribers added, 1 updated")
+}
+
 // keepNewPassword imports a file again after its password has been stolen and replaced.
 func (o *office) keepNewPassword() {
 	const file = "extension,secret\n25," + password + "\n"
@@ -89,8 +179,15 @@ func (o *office) disableLeaver(colleague *phone.Phone) {
 	if warnings := fmt.Sprint(o.importFile(export(password, "no")).Warnings); !strings.Contains(warnings, "26@"+o.Domain+" loses its access") {
 		o.Errorf("the warnings do not name the leaver: %s", warnings)
 	}
-	if shown, err := o.Admin.User(o.Context(), "26"); !strings.Contains(fmt.Sprint(err), "is not registered") {
+	if shown, err := o.Admin.User(o.Context(), "26"); !strings.Contains(fmt.Sprint(err), "no phone can register, since 26 is disabled") {
 		o.Errorf("the leaver has the contacts %+v, %v", shown.Contacts, err)
+	}
+	configured, err := o.Admin.PlanConfig(o.Context(), api.ConfigRequest{})
+	o.must(err)
+	for _, m := range configured.Missing {
+		if m.Name == "26" {
+			o.Error("config apply --new-passwords would give the leaver a password")
+		}
 	}
 	if got := o.dial(own, mobile); strings.HasPrefix(got, mobile) {
 		o.Errorf("the leaver calls %s", got)

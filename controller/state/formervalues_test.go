@@ -7,7 +7,7 @@ import (
 
 func TestAReplacedPasswordIsRememberedUntilItsUserIsRemoved(t *testing.T) {
 	const impi = "a@x"
-	hash := func(digit string) []string { return []string{strings.Repeat(digit, 32)} }
+	hash := func(digit string) string { return strings.Repeat(digit, 32) }
 	st := New()
 	apply := func(cmd Command) {
 		next, results := st.Apply(st.Index()+1, []Command{cmd})
@@ -17,22 +17,22 @@ func TestAReplacedPasswordIsRememberedUntilItsUserIsRemoved(t *testing.T) {
 		st = next
 	}
 	put := func(digit string) {
-		user := Subscriber{IMPI: impi, Identities: []Identity{{URI: "sip:" + impi}}, HA1: HA1{"MD5": hash(digit)[0]}}
+		user := Subscriber{IMPI: impi, Identities: []Identity{{URI: "sip:" + impi}}, HA1: HA1{"MD5": hash(digit)}}
 		apply(Command{PutSubscribers: &PutSubscribers{Subscribers: []Subscriber{user}}})
 	}
 	put("0")
 	put("1") // before the upgrade, which an older controller applies too
-	apply(Command{RaiseSchema: &RaiseSchema{To: FormerPasswordsVersion}})
+	apply(Command{RaiseSchema: &RaiseSchema{To: FormerValuesVersion}})
 	for _, digit := range []string{"2", "3", "3"} {
 		put(digit)
 	}
 	for digit, want := range map[string]bool{"0": false, "1": true, "2": true, "3": false} {
-		if got := st.FormerPasswords(impi).Has(hash(digit)); got != want {
+		if got := st.FormerValues(impi).Has(Fingerprint(hash(digit))); got != want {
 			t.Errorf("password %s is a former one: got %t, want %t", digit, got, want)
 		}
 	}
 	apply(Command{RemoveSubscriber: &RemoveSubscriber{IMPI: impi}})
-	if got := st.FormerPasswords(impi); !got.Has(hash("2")) || !got.Has(hash("3")) {
+	if got := st.FormerValues(impi); !got.Has(Fingerprint(hash("2"))) || !got.Has(Fingerprint(hash("3"))) {
 		t.Errorf("the passwords of the removed user are forgotten: %q", got)
 	}
 }
