@@ -81,7 +81,21 @@ func loadRelease(t *testing.T, name string) *release {
 	check(t, err)
 	r := &release{name: name, dir: dir}
 	decodeFile(t, filepath.Join(dir, "contents.json"), &r.contents)
+	dropTimeOfDay(r.contents.NodeOnly)
+	if pn := r.contents.PN; pn != nil {
+		dropTimeOfDay(pn.State)
+	}
 	return r
+}
+
+// dropTimeOfDay removes whether an attendant was open when the release was recorded. Its hours
+// are stored, and compared as part of its menu.
+func dropTimeOfDay(outputs map[string]any) {
+	for line, printed := range outputs {
+		if attendant, ok := printed.(map[string]any); ok && strings.HasPrefix(line, "attendant show") {
+			delete(attendant, "open")
+		}
+	}
 }
 
 func decodeFile(t *testing.T, file string, into any) {
