@@ -26,10 +26,11 @@ const (
 	callbackPrefix   = "trunk-callback/"
 	callbackRingTime = 30 * time.Second
 
-	maxCallbacks      = 256 // the oldest one makes room
-	maxCallbackPhones = 16  // that ring together
-	maxCallbackPBXs   = 2   // extensions behind a trunk, which ring in turn
-	maxContact        = 256 // bytes
+	maxCallbacks      = 256  // the oldest one makes room
+	maxCallbackPhones = 16   // that ring together
+	maxCallbackPBXs   = 2    // extensions behind a trunk, which ring in turn
+	maxContact        = 256  // bytes
+	maxCallbackRoute  = 1024 // bytes
 
 	// minDID is the fewest final digits by which a provider names a number.
 	minDID = 4
@@ -134,12 +135,25 @@ func (b *IBCF) expectCallback(c *call, t *state.Trunk, a attempt, m *sipmsg.Mess
 		cb.User = strings.Clone(calling)
 	case len(in.Target) <= maxContact:
 		cb.Contact = in.Target
+		cb.Route = callbackRoute(in.Routes)
 	}
 	if !slices.ContainsFunc(c.Callbacks, func(other trunkstatus.Callback) bool { return other.Key() == cb.Key() }) {
 		cb.Called = time.Now().UnixMilli()
 		c.Callbacks = append(c.Callbacks, cb)
 		b.openCallback(cb)
 	}
+}
+
+// callbackRoute joins a route set. A phone may add entries to its far end, so what does not fit is dropped there.
+func callbackRoute(routes []string) string {
+	size := 0
+	for i, route := range routes {
+		size += len(route) + 1
+		if size > maxCallbackRoute {
+			return strings.Join(routes[:i], ",")
+		}
+	}
+	return strings.Join(routes, ",")
 }
 
 // renewCallbacks counts their period from the end of the emergency call, which may have outlasted it.
@@ -159,7 +173,7 @@ func (b *IBCF) callbackAttempts(st *state.State, from *state.Trunk, d dialplan.D
 		case !named || d.Emergency:
 		case cb.PBX == "" && len(phones.Users) < maxCallbackPhones:
 			phones.Users = append(phones.Users, cb.User)
-			phones.Phones = append(phones.Phones, emergency.Phone{Contact: cb.Contact, Called: cb.Called})
+			phones.Phones = append(phones.Phones, emergency.Phone{Contact: cb.Contact, Called: cb.Called, Route: cb.Route})
 		case exists && pbx.Name != from.Name && len(all) < maxCallbackPBXs:
 			all = append(all, attempt{
 				Callback: true, Ring: callbackRingTime,

@@ -37,6 +37,7 @@ import (
 	"bellwether/cscf/routing/peering"
 	"bellwether/cscf/routing/token"
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -350,6 +351,8 @@ func (c *CSCF) ask(r *transaction.Request, u sipmsg.URI, ids []string, pause tim
 			switch {
 			case errors.Is(err, hss.ErrUserUnknown) && len(ids) > 1:
 				c.ask(r, u, ids[1:], pause)
+			case err != nil && emergency.IsCallback(r.Message): // it needs no registration
+				c.send(r, c.anyServer(ids[0]))
 			case errors.Is(err, hss.ErrUserUnknown) && u.Scheme == "tel":
 				r.Reply(404, "", nil) // somebody else may have the number
 			case errors.Is(err, hss.ErrUserUnknown):

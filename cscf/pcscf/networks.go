@@ -13,7 +13,7 @@ import (
 )
 
 // Only the P-CSCF knows where a packet comes from, so it judges a user's networks, always by the
-// present state. Emergency calls and emergency registrations are exempt.
+// present state. Emergency calls, their callbacks and emergency registrations are exempt.
 
 // admits reports whether the subscriber of a public identity may use a flow.
 func (c *CSCF) admits(aor string, flow sipmsg.Flow) bool {

@@ -11,6 +11,7 @@ import (
 	"bellwether/cscf/hss"
 	"bellwether/cscf/routing/nexthop"
 	"bellwether/cscf/service"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -200,6 +201,15 @@ func (c *CSCF) answerer(m *sipmsg.Message, flow sipmsg.Flow) string {
 	return ""
 }
 
+// takesInitial reports whether a binding gets a request outside a dialog. An emergency callback
+// reaches its user's phone for as long as the flow is known.
+func (c *CSCF) takesInitial(b *binding, m *sipmsg.Message) bool {
+	if b.live(time.Now()) && !c.isOutside(b) {
+		return true
+	}
+	return emergency.IsCallback(m) && b.named(m.Top(sipmsg.PCalledPartyID)) != ""
+}
+
 // towardsPhone prepares a request for the phone whose binding our Path or
 // Record-Route names; refused is the status to answer, 0 for none. Inside a
 // dialog, or if it rings already, a phone is reached even when its registration has ended.
@@ -219,7 +229,7 @@ func (c *CSCF) towardsPhone(m *sipmsg.Message, from transaction.Peer, rings bool
 		return nil, 403
 	}
 	b = c.table.binding(own.Binding)
-	if b == nil || m.ToTag() == "" && !rings && (!b.live(time.Now()) || c.isOutside(b)) {
+	if b == nil || m.ToTag() == "" && !rings && !c.takesInitial(b, m) {
 		return b, 480
 	}
 	sips := needsTLS(m)

@@ -229,10 +229,10 @@ func (p *PN) locate(j *job, m *sipmsg.Message, a directory.Account, s stage) {
 	q := -1
 	contacts := p.Directory.Admitted(a.AOR, registration.Normal(a.Contacts))
 	if phone, ok := emergency.CallbackOf(m); ok {
-		contacts = registration.CalledBack(a.Contacts, phone.Contact, time.UnixMilli(phone.Called))
+		contacts = registration.CalledBack(a.Contacts, phone, flowtoken.PhoneName)
 	}
 	for _, c := range contacts {
-		flow, _ := p.sealer.Open(flowtoken.PathScope, c.Path[0])
+		flow := flowtoken.Read(c.Path[0])
 		uri, _ := sipmsg.ParseURI(c.Target())
 		switch {
 		case m.Secure() && !flow.Transport.Secure():

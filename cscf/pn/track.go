@@ -43,6 +43,11 @@ func (p *PN) track(j *job, targets []transaction.Target) {
 	asserted := m.URIIn(sipmsg.PAssertedIdentity)
 	h := &calls.Half{Side: calls.CalleeSide, User: user, From: cdr.Clip(cmp.Or(asserted, m.URIIn(sipmsg.From))), To: user}
 	h.Callback = emergency.IsCallback(j.r.Message)
+	for _, t := range targets {
+		if transport.IsPhone(t.To) {
+			h.Phones = append(h.Phones, t.To.Flow.Remote.Addr())
+		}
+	}
 	if !m.WithholdsIdentity() && !directory.Anonymous(m.URIIn(sipmsg.From)) {
 		h.Remote = cdr.Clip(asserted)
 	}
@@ -54,6 +59,9 @@ func (p *PN) track(j *job, targets []transaction.Target) {
 func (p *PN) trackCaller(j *job) *calls.Half {
 	if m := j.r.Message; j.pending.Halves[calls.CallerSide] == nil && j.r.From.Group == 0 && (j.caller != "" || j.fromOwnAgent()) {
 		h := &calls.Half{Side: calls.CallerSide, User: j.caller, From: j.caller, To: cdr.Clip(cmp.Or(p.Directory.Identity(m.RequestURI()), m.RequestURI()))}
+		if transport.IsPhone(j.r.From) {
+			h.Phones = append(h.Phones, j.r.From.Flow.Remote.Addr())
+		}
 		if j.fromOwnAgent() {
 			h.User, h.From = "", cdr.Clip(cmp.Or(m.URIIn(sipmsg.PAssertedIdentity), m.URIIn(sipmsg.From)))
 		}

@@ -44,6 +44,7 @@ func newUserEvents(ctx context.Context, dir *directory.Directory, ring *peers.Pe
 	ev.notifier = notifier.New(cfg)
 	dir.WatchShared(ev.teamChanged)
 	dir.WatchRevocations(ev.notifier.Update)
+	dir.WatchNetworks(ev.notifier.Reject)
 	return ev
 }
 

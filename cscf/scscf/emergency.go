@@ -1,11 +1,14 @@
 package scscf
 
 import (
+	"fmt"
 	"time"
 
+	"bellwether/cscf/hss"
 	"bellwether/cscf/report/cdr"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/service/emergency"
+	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -16,6 +19,21 @@ func (c *CSCF) isEmergency(m *sipmsg.Message) bool {
 		return false
 	}
 	return emergency.Marked(m) || trunkOf(m) == "" && dialplan.IsEmergency(c.core.State(), c.cfg.Domain, m.RequestURI())
+}
+
+// calledBack returns whom a callback rings. The user may be unregistered by now, or removed.
+func (c *CSCF) calledBack(identities []string, phone emergency.Phone) served {
+	s, registered := c.users.find(identities, time.Now())
+	if !registered && len(identities) > 0 {
+		s.profile.IMPI = c.claimant(hss.MultimediaAuth{IMPU: identities[0]})
+	}
+	s.contacts = registration.CalledBack(s.contacts, phone, func(entry string) string {
+		if flow, ok := c.flowIn(entry); ok {
+			return fmt.Sprint(flow)
+		}
+		return ""
+	})
+	return s
 }
 
 // recordEarlyRefusal records an emergency call that is refused before it has a dialog set.

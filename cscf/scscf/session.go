@@ -216,9 +216,7 @@ func (c *CSCF) terminating(r *transaction.Request) {
 	}
 	m.Remove(sipmsg.Route)
 	if phone, ok := emergency.CallbackOf(m); ok { // past the application servers and the services
-		s, _ := c.users.find(identities, time.Now())
-		s.contacts = registration.CalledBack(s.contacts, phone.Contact, time.UnixMilli(phone.Called))
-		c.deliver(r, m, s, nil)
+		c.deliver(r, m, c.calledBack(identities, phone), nil)
 		return
 	}
 	s, _ := c.users.findCallee(identities, time.Now())

@@ -25,9 +25,14 @@ const (
 	// revokeLimit is the virtual time within which a revocation ends everything.
 	revokeLimit = time.Second
 
+	// The phones from the insideHosts-th on have addresses in insideNetwork.
+	insideHosts, insideNetwork = 92, "198.51.100.192/26"
+
 	nextPassword = "replaced"
 	// Colleagues, whose credentials stay.
 	caller1, caller2, callee1, callee2, prober = "31", "32", "33", "34", "35"
+	// awaitsCallback has made an emergency call before the change, and is called back after it.
+	awaitsCallback = "29"
 )
 
 // credentialWrite is a way to write the credential of some users.
@@ -36,6 +41,7 @@ type credentialWrite struct {
 	keeps       bool // it revokes nothing
 	renews      bool // the users get nextPassword
 	clusterOnly bool
+	confines    bool // it gives the users networks
 	sim         bool // the users have a SIM beside the password, and only that is written
 	write       func(s *chainStage, users []string) error
 }
@@ -119,6 +125,13 @@ func removeSubscriber(s *chainStage, user string) error {
 	return s.admin.RemoveSubscriber(s.t.Context(), impiOf(user))
 }
 
+func setNetworks(networks string) func(*chainStage, []string) error {
+	return eachUser(func(s *chainStage, user string) error {
+		_, err := s.admin.SetCaller(s.t.Context(), api.CallerChange{User: user, Networks: networks})
+		return err
+	})
+}
+
 var credentialWrites = []credentialWrite{
 	{name: "subscriber password", renews: true, write: replacePassword(nextPassword)},
 	{name: "subscriber import", renews: true, write: importPassword(nextPassword)},
@@ -138,7 +151,9 @@ var credentialWrites = []credentialWrite{
 		return err
 	})},
 	{name: "new SIM keys", clusterOnly: true, sim: true, write: replaceWith(func(user string) api.NewSubscriber { return withSIM(user, "b", "8000") })},
+	{name: "other networks", confines: true, write: setNetworks(insideNetwork)},
 
+	{name: "the phones' networks", keeps: true, confines: true, write: setNetworks("198.51.100.0/24,private")},
 	{name: "the same password", keeps: true, write: replacePassword(chainPassword)},
 	{name: "the same password for one algorithm", keeps: true, write: replacePassword(chainPassword, "MD5")},
 	{name: "the same import", keeps: true, write: importPassword(chainPassword)},
@@ -151,6 +166,7 @@ type opened struct {
 	name, user string
 	spared     bool // by every revocation
 	ringOnly   bool
+	subscribes bool
 	open       func(s *chainStage)
 	lasts      func(s *chainStage) bool // at any of its parties
 }
@@ -187,6 +203,37 @@ func subscribed(user string) func(*chainStage) bool {
 	return func(s *chainStage) bool { return s.agents[user].Subscriptions() > 0 }
 }
 
+// callbackNumber returns the number at which a user is called back, or "".
+func (s *chainStage) callbackNumber(user string) string {
+	status, err := s.admin.Status(s.t.Context())
+	s.must(err)
+	for _, cb := range status.Callbacks {
+		if cb.Caller == "sip:"+impiOf(user) {
+			return cb.Number
+		}
+	}
+	return ""
+}
+
+func expectsCallback(s *chainStage) bool { return s.callbackNumber(awaitsCallback) != "" }
+
+// checkCallback wants the dispatcher to reach the phone that has made an emergency call, and that phone to hang up.
+func (s *chainStage) checkCallback() {
+	const dispatcher = "x3"
+	s.party(dispatcher).HangUp(true)
+	time.Sleep(200 * ms)
+	s.connect(dispatcher, strings.TrimPrefix(s.callbackNumber(awaitsCallback), chain.Public("")), awaitsCallback)
+	time.Sleep(2 * time.Second)
+	if !allInCall(dispatcher, awaitsCallback)(s) {
+		s.t.Error("the callback does not last")
+	}
+	s.party(awaitsCallback).HangUp(false)
+	time.Sleep(200 * ms)
+	if anyInCall(dispatcher, awaitsCallback)(s) {
+		s.t.Error("the callback outlasts its BYE")
+	}
+}
+
 var openedThings = []opened{
 	{name: "a registration", user: "21", open: func(*chainStage) {}, lasts: func(s *chainStage) bool {
 		u, _ := s.admin.User(s.t.Context(), "21") // an unknown user has no contacts
@@ -197,14 +244,19 @@ var openedThings = []opened{
 	{name: "a call that rings the phone", user: "24", open: func(s *chainStage) { s.dial(caller2, "24") }, lasts: anyInCall("24", caller2)},
 	{name: "a call that rings a colleague", user: "26", open: func(s *chainStage) { s.dial("26", callee1) }, lasts: anyInCall("26", callee1)},
 	{name: "a call without a registration", user: "27", ringOnly: true, open: func(s *chainStage) { s.connect("27", callee2, callee2) }, lasts: anyInCall("27", callee2)},
-	{name: "a busy lamp", user: "40", open: func(s *chainStage) { s.agents["40"].Watch(caller1) }, lasts: subscribed("40")},
-	{name: "a message lamp", user: "41", open: func(s *chainStage) { s.agents["41"].WatchSelf("message-summary") }, lasts: subscribed("41")},
-	{name: "a subscription to reg", user: "42", open: func(s *chainStage) { s.agents["42"].WatchSelf("reg") }, lasts: subscribed("42")},
+	{name: "a busy lamp", user: "40", subscribes: true, open: func(s *chainStage) { s.agents["40"].Watch(caller1) }, lasts: subscribed("40")},
+	{name: "a message lamp", user: "41", subscribes: true, open: func(s *chainStage) { s.agents["41"].WatchSelf("message-summary") }, lasts: subscribed("41")},
+	{name: "a subscription to reg", user: "42", subscribes: true, open: func(s *chainStage) { s.agents["42"].WatchSelf("reg") }, lasts: subscribed("42")},
 	{name: "an emergency callback", user: "25", spared: true, lasts: allInCall("25", "x3"), open: func(s *chainStage) {
 		s.connect("25", deskphone.EmergencyNumber, "x1")
 		s.party("25").HangUp(false)
 		time.Sleep(200 * ms)
 		s.connect("x3", "25", "25")
+	}},
+	{name: "a callback that is to come", user: awaitsCallback, spared: true, lasts: expectsCallback, open: func(s *chainStage) {
+		s.connect(awaitsCallback, deskphone.EmergencyNumber, "x1")
+		s.party(awaitsCallback).HangUp(false)
+		time.Sleep(200 * ms)
 	}},
 	{name: "an emergency call", user: "28", spared: true, lasts: allInCall("28", "x1"), open: func(s *chainStage) { s.connect("28", deskphone.EmergencyNumber, "x1") }},
 }
@@ -294,6 +346,9 @@ func playRevocation(t *testing.T, story *story, system string, w credentialWrite
 			t.Log("\n" + strings.Join(s.ladder, "\n"))
 		}
 	}()
+	if w.confines && c.restore == nil {
+		s.keepRegisteredInside(things)
+	}
 	if w.sim {
 		s.must(replaceWith(func(user string) api.NewSubscriber { return withSIM(user, "a", "8000") })(s, users))
 		s.agents["21"].RegisterAnew() // so that the registration has both secrets
@@ -329,6 +384,7 @@ func playRevocation(t *testing.T, story *story, system string, w credentialWrite
 			t.Errorf("%s: lasts is %v, want %v", o.name, got, stays(o))
 		}
 	}
+	s.checkCallback()
 	works := w.keeps || w.sim
 	if c.restore != nil {
 		for _, o := range things {
@@ -372,6 +428,17 @@ func newRevocationStage(t *testing.T, story *story, system string, things []open
 	}
 	time.Sleep(time.Second)
 	return s, users
+}
+
+// keepRegisteredInside gives each user with a subscription a second phone, in the networks that
+// every write allows. So the end of the user's last registration is not what ends the subscription.
+func (s *chainStage) keepRegisteredInside(things []opened) {
+	for _, o := range things {
+		if o.subscribes {
+			s.openParty(o.user+"b", insideHosts+len(s.parties))
+			s.must(s.awaitRegistration(o.user + "b"))
+		}
+	}
 }
 
 // reach has the old phone of 21 call a colleague, who then calls it, and reports which of them ring.

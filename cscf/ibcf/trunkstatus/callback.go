@@ -17,6 +17,7 @@ type Callback struct {
 	Trunk   string    `json:"trunk"`             // that the emergency call took
 	User    string    `json:"user"`              // the caller's identity, or the caller's number at PBX
 	Contact string    `json:"contact,omitempty"` // of the user's phone
+	Route   string    `json:"route,omitempty"`   // to that phone, as in emergency.Phone
 	PBX     string    `json:"pbx,omitempty"`     // the trunk that the emergency call came from
 	Called  int64     `json:"called"`            // when the emergency call left, in Unix milliseconds
 	Until   time.Time `json:"until"`

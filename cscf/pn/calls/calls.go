@@ -78,6 +78,8 @@ func Load(ctx context.Context, wg *sync.WaitGroup, cfg Config) *Calls {
 	cs.loadHalves()
 	cs.dir.WatchRevocations(cs.Lamps.Update)
 	cs.dir.WatchRevocations(cs.endTrunkCalls)
+	cs.dir.WatchNetworks(cs.Lamps.Reject)
+	cs.dir.WatchNetworks(cs.endOutside)
 	peers.HandleAll(cs.peers, callsService, cs.answerCalls)
 	peers.HandleAll(cs.peers, endingService, cs.answerEnding)
 	peers.HandleAll(cs.peers, hangUpService, cs.answerHangUp)

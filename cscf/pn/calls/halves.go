@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -95,6 +96,7 @@ type Half struct {
 	key    halfKey              // once it is confirmed
 	Invite *transaction.Request // until then
 	Remote string               // the caller whom a ringing lamp names
+	Phones []netip.Addr         `cbor:"-"` // of User, that call or ring
 	far    chord.Peer           // the other party's PN, once FarPNs has read it
 	probed time.Time
 	alive  time.Time // when the phone last answered a probe

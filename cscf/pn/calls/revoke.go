@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"net/netip"
 	"slices"
 
 	"bellwether/controller/state"
@@ -23,7 +24,7 @@ func (cs *Calls) watchCredentials() {
 	cs.dir.WatchShared(func(key string) {
 		switch changed, removed := cs.checkCredential(key); {
 		case removed: // this PN is no keeper any more
-			cs.Lamps.Reject(key)
+			cs.Lamps.Reject(key, func(string) bool { return true })
 		case changed:
 			cs.Lamps.Update(key)
 		}
@@ -68,7 +69,31 @@ func (cs *Calls) checkHalf(h *Half, present state.Credential, cause string) {
 		if h.Invite == nil {
 			cs.storeHalf(h)
 		}
-	case h.Emergency, h.Callback, !h.Credential.RevokedBy(present):
+	case h.Credential.RevokedBy(present):
+		cs.revoke(h, cause)
+	}
+}
+
+// endOutside ends the calls of a user's phones that are outside the user's networks.
+func (cs *Calls) endOutside(aor string, outside func(entry string) bool) {
+	cs.sipMu.Lock()
+	defer cs.sipMu.Unlock()
+	networks := cs.dir.Networks(aor)
+	for _, h := range slices.Clone(cs.halves.byUser[aor]) {
+		ends := slices.ContainsFunc(h.Phones, func(a netip.Addr) bool { return !networks.Contains(a) })
+		if routes := h.Dialogs[h.Side].Routes; len(routes) > 0 { // it is answered
+			ends = outside(routes[0])
+		}
+		if ends {
+			cs.revoke(h, release.AccessRevoked)
+		}
+	}
+}
+
+// revoke ends a call, but no emergency call or callback.
+func (cs *Calls) revoke(h *Half, cause string) {
+	switch {
+	case h.Emergency, h.Callback:
 	case h.Invite != nil, cs.halves.answered[h.key] == h && cs.addressable(h):
 		cs.release(h, cause)
 	}

@@ -72,10 +72,14 @@ func (dir *Directory) DialPlan() (*state.State, dialplan.Sites) {
 
 // loadPlan applies this PN's copies, and has their changes followed.
 func (dir *Directory) loadPlan() {
+	seen := state.New()
 	dir.WatchShared(func(key string) {
 		if isPlanKey(key) || strings.HasPrefix(key, directoryPrefix) {
 			dir.refreshPlan(key)
 		}
+		now := dir.State()
+		dir.reportConfined(seen, now)
+		seen = now
 	})
 	dir.refreshPlan(slices.Concat(dir.SharedKeys(trunkPrefix), dir.SharedKeys(directoryPrefix), dir.SharedKeys(dialPrefix), dir.SharedKeys(copiedPrefix))...)
 }

@@ -55,7 +55,8 @@ type Directory struct {
 	plan      plan
 	unlisted  unlisted
 	copies    copies
-	revoked   []func(aor string) // see WatchRevocations
+	revoked   []func(aor string)                                  // see WatchRevocations
+	confined  []func(aor string, outside func(entry string) bool) // see WatchNetworks
 	conflicts atomic.Pointer[conflictList]
 	editing   sync.Mutex // held from the reading of a record's edits to the writing of the next
 }

@@ -34,6 +34,25 @@ func (dir *Directory) Admitted(aor string, contacts []registration.Contact) []re
 	return slices.DeleteFunc(slices.Clone(contacts), func(c registration.Contact) bool { return isOutside(c, networks) })
 }
 
+// WatchNetworks has fn called for each user who has got a list of networks, with a test for a route
+// entry that leads to a phone outside them. It must precede Load, and fn must not block for long.
+func (dir *Directory) WatchNetworks(fn func(aor string, outside func(entry string) bool)) {
+	dir.confined = append(dir.confined, fn)
+}
+
+// reportConfined calls the functions of WatchNetworks for what has changed between two states.
+func (dir *Directory) reportConfined(before, now *state.State) {
+	for _, c := range now.ConfinedSince(before) {
+		outside := func(entry string) bool {
+			source := flowtoken.Read(entry).Remote.Addr()
+			return source.IsValid() && !c.Networks.Contains(source)
+		}
+		for _, fn := range dir.confined {
+			fn("sip:"+c.IMPI, outside)
+		}
+	}
+}
+
 func isOutside(c registration.Contact, networks state.Networks) bool {
 	return !networks.Contains(flowtoken.Read(c.Path[0]).Remote.Addr())
 }

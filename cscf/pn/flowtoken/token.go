@@ -205,3 +205,11 @@ func Read(entry string) Token {
 	t, _ := Decode(b[min(len(b), macSize):])
 	return t
 }
+
+// PhoneName returns the Name of the flow in an entry that a PN has written; "" if it leads to no phone.
+func PhoneName(entry string) string {
+	if t := Read(entry); t.Kind() == replace.Phone {
+		return t.Name()
+	}
+	return ""
+}

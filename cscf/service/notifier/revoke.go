@@ -1,18 +1,32 @@
 package notifier
 
 import (
+	"slices"
 	"time"
 
 	"bellwether/cscf/service/notifier/document"
 )
 
-// Reject ends the subscriptions of a removed subscriber, at a host whose Config.Credential cannot tell any more.
-func (n *Notifier) Reject(impi string) {
+// Routes returns the route set of each subscription of a watcher.
+func (n *Notifier) Routes(impi string) (all [][]string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, s := range n.owned[impi] {
-		s.rejected = true
-		n.endIfRevoked(s)
+		all = append(all, s.RecordRoute)
+	}
+	return all
+}
+
+// Reject ends those subscriptions of a watcher that have a selected entry in their route set. It is
+// for a loss of access that Config.Credential cannot tell.
+func (n *Notifier) Reject(impi string, selected func(entry string) bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, s := range n.owned[impi] {
+		if slices.ContainsFunc(s.RecordRoute, selected) {
+			s.rejected = true
+			n.endIfRevoked(s)
+		}
 	}
 }
 

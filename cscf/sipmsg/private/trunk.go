@@ -22,6 +22,7 @@ type Trunk struct {
 type Phone struct {
 	Contact string // of that call
 	Called  int64  // when, in Unix milliseconds
+	Route   string `cbor:",omitempty"` // its route set towards the phone, separated by commas
 }
 
 const (
@@ -57,9 +58,19 @@ func TrunkOf(m *sipmsg.Message) (t Trunk) {
 
 func parsePhone(value string) (p Phone) {
 	called, escaped, _ := strings.Cut(value, "/")
+	contact, route, _ := strings.Cut(escaped, "?")
 	p.Called, _ = strconv.ParseInt(called, 10, 64) // without either, all phones ring
-	p.Contact, _ = url.QueryUnescape(escaped)
+	p.Contact, _ = url.QueryUnescape(contact)
+	p.Route, _ = url.QueryUnescape(route)
 	return p
+}
+
+func (p Phone) format() string {
+	value := strconv.FormatInt(p.Called, 10) + "/" + url.QueryEscape(p.Contact)
+	if p.Route != "" {
+		value += "?" + url.QueryEscape(p.Route)
+	}
+	return value
 }
 
 // AddTo adds the fields that are set. A message must get the name first, where earlier releases
@@ -75,7 +86,7 @@ func (t Trunk) AddTo(m *sipmsg.Message) {
 		m.AddNamed(trunkHeader, t.Numbers)
 	}
 	if t.Callback {
-		m.AddNamed(trunkHeader, callbackPrefix+strconv.FormatInt(t.Phone.Called, 10)+"/"+url.QueryEscape(t.Phone.Contact))
+		m.AddNamed(trunkHeader, callbackPrefix+t.Phone.format())
 	}
 }
 
