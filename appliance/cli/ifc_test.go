@@ -38,7 +38,7 @@ func TestIFCsOfUsersAndSets(t *testing.T) {
 	s := newIFCShell(t)
 	s.expect(OK, "add --user alice --method invite --case orig --server 192.0.2.7 --trust", "criterion 10 of alice@example.org", "now trusted: 192.0.2.7")
 	s.expect(OK, "add --set 01 --priority 5 --method 'not REGISTER,OPTIONS' --sdp m=video --server sip:pool.example.org",
-		"run: bellwether settings set sip.trusted_peers '192.0.2.7 192.0.2.9'")
+		"run: bellwether settings set sip.trusted_servers '192.0.2.7 pool.example.org=192.0.2.9'")
 	s.expect(OK, "add --all --use-set 1", "set 1 applies to all users")
 	s.expect(OK, "list --user alice", "set 1 5 sip:pool.example.org continue not REGISTER and not OPTIONS and sdp m ~ video alice@example.org 10",
 		"tel:+15550100 has the criteria of alice@example.org", "does not trust 192.0.2.9")
@@ -48,7 +48,7 @@ func TestIFCsOfUsersAndSets(t *testing.T) {
 	s.expect(OK, "check --user bob --request - --json", `"case": "term-registered"`)
 	s.expect(Failed, "add --user alice --priority 10 --server sip:192.0.2.8", "give --replace")
 	s.expect(OK, "add --user alice --priority 10 --replace --server sip:192.0.2.8 --method REGISTER --registration deregister "+
-		"--default-handling terminate --service-info 'a<b' --include-register-response")
+		"--default-handling terminate --service-info 'a<b' --include-register-response", "no longer trusted: 192.0.2.7")
 	s.expect(OK, "show 10 --user alice", "REGISTER:deregister Server sip:192.0.2.8 On failure terminate Service info a<b Includes the REGISTER response")
 	s.stdin = "REGISTER sip:example.org\nExpires: 0"
 	s.expect(OK, "check --user alice --request -", "MATCH 10")
@@ -77,7 +77,7 @@ func TestIFCsOfPSIs(t *testing.T) {
 func TestIFCImportAndExport(t *testing.T) {
 	const file = "../../cscf/hss/ifc/testdata/alice.xml"
 	s := newIFCShell(t)
-	s.expect(OK, "import --dry-run "+file, "would have 2 criteria", "line 33: <Tariff> is unknown", "sip.trusted_peers 192.0.2.7")
+	s.expect(OK, "import --dry-run "+file, "would have 2 criteria", "line 33: <Tariff> is unknown", "sip.trusted_servers 192.0.2.7")
 	s.expect(OK, "list", "There are no criteria")
 	s.expect(OK, "import "+file)
 	s.expect(OK, "list --user tel:+15550100", "There are no criteria")

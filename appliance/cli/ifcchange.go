@@ -45,7 +45,7 @@ func (a *app) ifcAdd() *cobra.Command {
 	}}.attach(a, cmd)
 	f := cmd.Flags()
 	f.StringVar(&n.Server, "server", "", "SIP `URI` of the application server")
-	f.BoolVar(&n.Trust, "trust", false, "add the server to sip.trusted_peers; it may then act as any user")
+	f.BoolVar(&n.Trust, "trust", false, "trust the server while a criterion names it; it may then act as any user")
 	f.Int("priority", 0, "the lowest `NUMBER` comes first (default: after the last)")
 	f.BoolVar(&n.Replace, "replace", false, "replace the criterion of that priority")
 	f.StringArrayVar(&methods, "method", nil, "one of these `METHODS`, with commas")
@@ -77,7 +77,7 @@ func (a *app) ifcRemove() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove [PRIORITY]", Short: "Remove a criterion or a shared set", Args: between(0, "the PRIORITY of a criterion"),
 		Annotations: runs(onNode | bySSH),
-		Long:        "Remove a criterion. A set or PSI ends with its last criterion. The server stays a trusted peer.",
+		Long:        "Remove a criterion. A set or PSI ends with its last criterion. So does the trust that --trust gave a server.",
 		Example: "  bellwether ifc remove 10 --user alice\n  bellwether ifc remove --all --use-set 1\n" +
 			"  bellwether ifc remove --psi 800 --everything",
 		SuggestFor: []string{"delete", "rm"},

@@ -17,8 +17,8 @@ func (s *Backend) profiles() *profiles.Admin {
 	return &profiles.Admin{
 		State: st, Home: s.home(), Propose: s.Propose, Record: s.Record,
 		Identity: func(name string) (string, error) { return resolveIdentity(st, s.home(), name) },
-		SetPeers: func(ctx context.Context, old, peers string) error {
-			_, err := s.Set(ctx, state.TrustedPeersSetting, peers, &old, 0)
+		SetServers: func(ctx context.Context, old, servers string) error {
+			_, err := s.Set(ctx, state.TrustedServersSetting, servers, &old, 0)
 			return err
 		},
 		DNS: new(locate.System),

@@ -42,6 +42,7 @@ var settings = append([]api.Setting{
 	{Name: state.NATExpiresSetting, Value: strconv.Itoa(state.DefaultNATExpires), Text: "Longest registration, in seconds, of a phone on TLS or WebSocket, or on TCP behind a NAT; 0: no limit"},
 	routing(state.ICSCF), routing(state.PCSCF), routing(state.SCSCF),
 	{Name: state.TrustedPeersSetting, Value: "", Text: "Addresses and prefixes of application servers and other SIP peers, which may act as any user; empty: none"},
+	{Name: state.TrustedServersSetting, Value: "", Text: "Application servers that are trusted peers while a criterion names them, as ifc add --trust lists them; empty: none"},
 	{Name: dialplan.RingCallsSetting, Value: "off", Words: []string{"on", "off"}, Text: "on: the phones of the ring beside the cluster may use its dial plan and trunks, except for emergency calls"},
 	{Name: dialplan.RingEmergencySetting, Value: "off", Words: []string{"on", "off"}, Text: "on: emergency calls that the ring's own trunks do not take leave by the cluster's, and show its location"},
 }, trunking.Settings...)
@@ -97,6 +98,8 @@ func parseSetting(st *state.State, x api.Setting, value string) (string, error) 
 		err = fmt.Errorf("%.40q is not %s", value, strings.Join(x.Words, " or "))
 	case x.Name == state.TrustedPeersSetting:
 		_, err = state.ParsePeers(value)
+	case x.Name == state.TrustedServersSetting:
+		_, err = state.ParseServers(value)
 	case x.Name == ipsec.OptionalSetting:
 		err = ipsec.CheckOptional(value)
 	}

@@ -143,6 +143,8 @@ const AllKeysVersion = 6
 func (s *Set) since() (version int, what string) {
 	var g AgentGroup
 	switch {
+	case s != nil && s.Name == TrustedServersSetting && s.Value != "":
+		return TrustedServersVersion, "the trust of a criterion's server"
 	case s == nil || !strings.HasPrefix(s.Name, agentGroupSetting) || json.Unmarshal([]byte(s.Value), &g) != nil:
 	case g.AllKeys:
 		return AllKeysVersion, "an agent group with --all-keys"

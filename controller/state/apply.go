@@ -31,6 +31,7 @@ type change struct {
 
 	profiles, shared, psis table[*Profile]
 	wildcards              table[wildcard]
+	servers                table[int]
 
 	externals     table[external]
 	remoteServers table[*RemoteServer]
@@ -48,7 +49,7 @@ func newChange(s *State) *change {
 		holders: open(s.holders), audit: open(s.audit), acks: open(s.acks), recent: open(s.recent),
 		profiles: open(s.profiles), shared: open(s.shared), psis: open(s.psis), wildcards: open(s.wildcards),
 		externals: open(s.externals), remoteServers: open(s.remoteServers),
-		services: open(s.services), vacated: open(s.vacated),
+		services: open(s.services), vacated: open(s.vacated), servers: open(s.servers),
 	}
 	for i := range c.assignments {
 		c.assignments[i] = open(s.assignments[i])
@@ -67,6 +68,10 @@ func (c *change) commit() *State {
 	s.services, s.vacated = c.services.fixed(), c.vacated.fixed()
 	for i := range c.assignments {
 		s.assignments[i] = c.assignments[i].fixed()
+	}
+	s.servers = c.servers.fixed()
+	if s.settings != c.s.settings || s.servers != c.s.servers {
+		s.derivePeers()
 	}
 	return &s
 }

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"unicode"
 )
 
@@ -32,32 +31,26 @@ func ParsePeers(text string) ([]netip.Prefix, error) {
 	return peers, nil
 }
 
-type peerList struct {
-	text  string
-	peers []netip.Prefix
-}
-
-// lastPeers saves parsing the setting for each message.
-var lastPeers atomic.Pointer[peerList]
-
-// TrustedPeers returns the value of TrustedPeersSetting, which must not be changed. A
-// malformed value lists no peer.
-func (s *State) TrustedPeers() []netip.Prefix {
+// ListedPeers returns the value of TrustedPeersSetting. A malformed value lists no peer.
+func (s *State) ListedPeers() []netip.Prefix {
 	text, _ := s.Setting(TrustedPeersSetting)
-	if text == "" {
-		return nil
-	}
-	list := lastPeers.Load()
-	if list == nil || list.text != text {
-		list = &peerList{text: text}
-		list.peers, _ = ParsePeers(text)
-		lastPeers.Store(list)
-	}
-	return list.peers
+	peers, _ := ParsePeers(text)
+	return peers
 }
 
-// TrustedPeer reports whether TrustedPeersSetting contains an address.
+// derivePeers saves parsing the settings for each message.
+func (s *State) derivePeers() {
+	s.peers = s.ListedPeers()
+	for _, server := range s.TrustedServers() {
+		s.peers = append(s.peers, netip.PrefixFrom(server.Addr, server.Addr.BitLen()))
+	}
+}
+
+// TrustedPeers returns the ListedPeers and the addresses of the TrustedServers. The result must not be changed.
+func (s *State) TrustedPeers() []netip.Prefix { return s.peers }
+
+// TrustedPeer reports whether TrustedPeers contains an address.
 func (s *State) TrustedPeer(a netip.Addr) bool {
 	a = a.Unmap().WithZone("")
-	return slices.ContainsFunc(s.TrustedPeers(), func(p netip.Prefix) bool { return p.Contains(a) })
+	return slices.ContainsFunc(s.peers, func(p netip.Prefix) bool { return p.Contains(a) })
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // Profile is a stored document with filter criteria: the User-Data of a subscriber or of
-// PSIs, or a shared iFC set. The state does not read the XML; package cscf/hss does.
+// PSIs, or a shared iFC set. The state reads only the servers of the XML; package cscf/hss reads the rest.
 // A *Profile from a State is immutable, and a change stores a new pointer.
 type Profile struct {
 	Name      string   `cbor:"n"` // private identity; if Shared, the set's number or AllSubscribers
@@ -171,11 +171,13 @@ func (c *change) storeProfile(p *Profile) {
 	if old, ok := profiles.remove(p.Name); ok {
 		c.s.profileBytes -= len(old.XML)
 		c.removePSIs(old)
+		c.countServers(old, -1)
 	}
 	if p.XML != "" {
 		c.s.profileBytes += len(p.XML)
 		profiles.put(p.Name, p)
 		c.addPSIs(p)
+		c.countServers(p, 1)
 	}
 }
 

@@ -41,7 +41,9 @@ type State struct {
 	profiles, shared tree[*Profile] // by name
 	psis             tree[*Profile] // by distinct PSI
 	wildcards        tree[wildcard]
-	profileBytes     int // of all XML
+	profileBytes     int            // of all XML
+	servers          tree[int]      // the number of criteria, by ServerHost
+	peers            []netip.Prefix // see derivePeers
 
 	externals     tree[external]      // by IMPI
 	remoteServers tree[*RemoteServer] // by IMPI

@@ -4,7 +4,7 @@ package state
 // keeps that to compare with later states: s itself would keep outdated subscribers and logs
 // in memory, and all of them twice once a snapshot has been installed.
 func (s *State) Topology() *State {
-	return &State{index: s.index, settings: s.settings, bans: s.bans, nodes: s.nodes, workers: s.workers, groups: s.groups}
+	return &State{index: s.index, settings: s.settings, peers: s.peers, bans: s.bans, nodes: s.nodes, workers: s.workers, groups: s.groups}
 }
 
 // SameTopology reports, in constant time, whether two states certainly have the same Topology.

@@ -6690,7 +6690,7 @@ components:
         service_info:
           type: string
         trust:
-          description: Adds the server's addresses to the setting sip.trusted_peers.
+          description: Trusts the server's addresses for as long as a criterion names the server.
           type: boolean
         uris:
           description: Regular expressions.

@@ -35,8 +35,8 @@ func (s *Source) FilterCriteria() api.IFCSource {
 			}
 			return "sip:" + api.QualifiedIMPI(name, "example.org"), nil
 		},
-		SetPeers: func(ctx context.Context, _, peers string) error {
-			return s.propose(ctx, state.Command{Set: &state.Set{Name: state.TrustedPeersSetting, Value: peers}})
+		SetServers: func(ctx context.Context, _, servers string) error {
+			return s.propose(ctx, state.Command{Set: &state.Set{Name: state.TrustedServersSetting, Value: servers}})
 		},
 		DNS: dns{},
 	}
@@ -56,7 +56,7 @@ func (dns) LookupSRV(_ context.Context, name string) ([]*net.SRV, error) {
 }
 
 func (dns) LookupIP(_ context.Context, host string) ([]netip.Addr, error) {
-	if host != "as.example.org" {
+	if !strings.EqualFold(host, "as.example.org") {
 		return nil, errors.New("no such host")
 	}
 	return []netip.Addr{netip.MustParseAddr("192.0.2.9")}, nil

@@ -47,7 +47,7 @@ func fieldDescriptions() map[string]string {
 		"NewIFC.uris":          "Regular expressions.",
 		"NewIFC.headers":       "Each NAME or NAME:REGEXP.",
 		"NewIFC.sdp":           "Each TYPE or TYPE=REGEXP.",
-		"NewIFC.trust":         "Adds the server's addresses to the setting sip.trusted_peers.",
+		"NewIFC.trust":         "Trusts the server's addresses for as long as a criterion names the server.",
 		"IFCImport.force":      "Removes the identities that the file lacks.",
 
 		"Trunk.state":                 "up, down, starting, or unknown if the trunks' worker does not answer.",

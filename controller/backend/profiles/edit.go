@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
 	"bellwether/cscf/hss/ifc"
 )
 
@@ -33,23 +34,16 @@ func (a *Admin) AddIFC(ctx context.Context, n api.NewIFC) (api.IFCChange, error)
 	if err != nil {
 		return change, err
 	}
-	// Trust comes first, so that no request meets the criterion without it.
+	var trusted []state.TrustedServer
+	if n.UseSet == nil {
+		if trusted, err = a.toTrust(ctx, change.Criteria[0].Server, n.Trust); err != nil {
+			return change, err
+		}
+	}
 	if !n.Trust || a.builtIn(change.Criteria[0].Server) {
 		change.Warnings = a.serverWarnings(ctx, change.Criteria)
-	} else if err := a.trust(ctx, &change); err != nil {
-		return change, err
 	}
-	return a.commit(ctx, cmd, "ifc add", d.owner.String(), change)
-}
-
-func (a *Admin) trust(ctx context.Context, change *api.IFCChange) error {
-	addrs, err := a.untrusted(ctx, change.Criteria[0].Server)
-	if len(addrs) == 0 {
-		return err
-	}
-	change.Text += "; now trusted: " + strings.Join(addrs, ", ")
-	old, peers := a.peersWith(addrs)
-	return a.SetPeers(ctx, old, peers)
+	return a.commitWithTrust(ctx, cmd, "ifc add", d.owner.String(), change, trusted...)
 }
 
 func (a *Admin) addCriterion(d *draft, n api.NewIFC) (none api.IFCChange, _ error) {
@@ -126,7 +120,7 @@ func (a *Admin) RemoveIFC(ctx context.Context, r api.IFCRemoval) (api.IFCChange,
 	if err != nil {
 		return change, err
 	}
-	return a.commit(ctx, cmd, "ifc remove", d.owner.String(), change)
+	return a.commitWithTrust(ctx, cmd, "ifc remove", d.owner.String(), change)
 }
 
 func (a *Admin) remove(d *draft, r api.IFCRemoval) (change api.IFCChange, _ error) {

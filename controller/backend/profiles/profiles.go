@@ -29,10 +29,10 @@ type Admin struct {
 	Home  home.Network
 	DNS   locate.DNS
 
-	Identity func(name string) (string, error) // the canonical identity that an operator means
-	Propose  func(context.Context, state.Command) error
-	SetPeers func(ctx context.Context, old, peers string) error     // changes state.TrustedPeersSetting
-	Record   func(ctx context.Context, what, target, detail string) // writes the audit log
+	Identity   func(name string) (string, error) // the canonical identity that an operator means
+	Propose    func(context.Context, state.Command) error
+	SetServers func(ctx context.Context, old, servers string) error   // changes state.TrustedServersSetting
+	Record     func(ctx context.Context, what, target, detail string) // writes the audit log
 }
 
 // draft is an editable copy of an owner's document.

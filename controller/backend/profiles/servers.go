@@ -37,8 +37,8 @@ func (a *Admin) builtIn(server string) bool {
 	return strings.EqualFold(strings.TrimSuffix(u.Host, "."), a.Home.Domain) && service.IsMedia(u)
 }
 
-// untrusted returns the addresses of a server that are not among the trusted peers.
-func (a *Admin) untrusted(ctx context.Context, server string) ([]string, error) {
+// addresses returns those of a server; none for a built-in one.
+func (a *Admin) addresses(ctx context.Context, server string) ([]netip.Addr, error) {
 	if err := checkTransport(server); err != nil || a.builtIn(server) {
 		return nil, err
 	}
@@ -47,13 +47,19 @@ func (a *Admin) untrusted(ctx context.Context, server string) ([]string, error) 
 	if len(addrs) == 0 {
 		return nil, api.Errorf(api.Invalid, "this node cannot resolve %s", u.Host).Advise("check DNS, or write the server's address")
 	}
-	var missing []string
+	return addrs, nil
+}
+
+// untrusted returns the addresses of a server that are not among the trusted peers.
+func (a *Admin) untrusted(ctx context.Context, server string) ([]state.TrustedServer, error) {
+	addrs, err := a.addresses(ctx, server)
+	var missing []state.TrustedServer
 	for _, addr := range addrs {
 		if !a.State.TrustedPeer(addr) {
-			missing = append(missing, addr.Unmap().String())
+			missing = append(missing, state.TrustedServer{Host: state.ServerHost(server), Addr: addr.Unmap()})
 		}
 	}
-	return missing, nil
+	return missing, err
 }
 
 // resolve finds a server's addresses as the S-CSCF does: by SRV, unless the URI has a port.
@@ -68,12 +74,6 @@ func (a *Admin) resolve(ctx context.Context, u sipmsg.URI) (addrs []netip.Addr) 
 	return slices.Compact(addrs)
 }
 
-// peersWith returns the trusted peers as they are, and with more addresses.
-func (a *Admin) peersWith(addrs []string) (old, extended string) {
-	old, _ = a.State.Setting(state.TrustedPeersSetting)
-	return old, strings.TrimSpace(old + " " + strings.Join(addrs, " "))
-}
-
 // serverWarnings has one line for all untrusted servers: its command replaces the whole setting.
 func (a *Admin) serverWarnings(ctx context.Context, criteria []api.IFC) (warnings []string) {
 	var servers []string
@@ -82,7 +82,7 @@ func (a *Admin) serverWarnings(ctx context.Context, criteria []api.IFC) (warning
 			servers = append(servers, c.Server)
 		}
 	}
-	addrs, errs := make([][]string, len(servers)), make([]error, len(servers))
+	addrs, errs := make([][]state.TrustedServer, len(servers)), make([]error, len(servers))
 	var wg sync.WaitGroup
 	for i, server := range servers {
 		wg.Go(func() { addrs[i], errs[i] = a.untrusted(ctx, server) })
@@ -96,10 +96,18 @@ func (a *Admin) serverWarnings(ctx context.Context, criteria []api.IFC) (warning
 	if _, ok := a.State.VoicemailGroup(); !ok && slices.ContainsFunc(servers, a.builtIn) {
 		warnings = append(warnings, "the cluster has no voicemail worker; add one with 'bellwether worker add v1 --kind voicemail --node NODE'")
 	}
-	if missing := slices.Compact(slices.Sorted(slices.Values(slices.Concat(addrs...)))); len(missing) > 0 {
-		_, peers := a.peersWith(missing)
+	var missing []string
+	extended := a.State.TrustedServers()
+	for _, server := range slices.Concat(addrs...) {
+		missing = append(missing, server.Addr.String())
+		if !slices.Contains(extended, server) {
+			extended = append(extended, server)
+		}
+	}
+	if len(missing) > 0 {
+		slices.Sort(missing)
 		warnings = append(warnings, fmt.Sprintf("the S-CSCF does not trust %s and sends nothing there; run: bellwether settings set %s %s",
-			strings.Join(missing, ", "), state.TrustedPeersSetting, api.ShellQuote(peers)))
+			strings.Join(slices.Compact(missing), ", "), state.TrustedServersSetting, api.ShellQuote(state.SetTrustedServers(extended).Set.Value)))
 	}
 	return warnings
 }

@@ -49,7 +49,7 @@ func (a *Admin) ImportIFC(ctx context.Context, i api.IFCImport) (api.IFCChange, 
 		return change, nil
 	}
 	change.Text = fmt.Sprintf("the profile of %s now has %s", target, count)
-	return a.commit(ctx, cmd, "ifc import", target, change)
+	return a.commitWithTrust(ctx, cmd, "ifc import", target, change)
 }
 
 // importProfile gives an owner the content of one profile, and keeps the owner's identities.
