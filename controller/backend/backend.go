@@ -70,7 +70,6 @@ type Backend struct {
 	granting chan struct{}          // holds a token while that of an apply does
 	planning atomic.Pointer[string] // the plan that is carried out, and by whom; nil: none
 
-	traceReaders  traceReaders
 	missed        *missed.List
 	configuration *configure.System
 	numbers       *deadend.Watch

@@ -53,7 +53,6 @@ func (s *Backend) Trace(ctx context.Context, q api.TraceQuery) (api.Trace, error
 			out.Events = s.withAudioEvent(ctx, out.Events, q.CallID, found)
 		}
 	}
-	s.auditTrace(ctx, q, out)
 	return out, nil
 }
 

@@ -149,24 +149,17 @@ func phoneEnds(t *testing.T, trace api.Trace) (first, last string) {
 }
 
 //test:soak
-func TestReadingInstantMessagesInATraceIsAuditedOnce(t *testing.T) {
+func TestATraceHidesTheTextOfAnInstantMessage(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
 	n, users := c.Node("n1"), subscribe(t, c, "overheard", 2)
 	phones := phonesAt(t, users, n)
 	register(t, phones...)
-	ctx := within(t, 40*time.Second)
-	for want := range 2 {
-		for range 3 {
-			does(t, "", "call", "trace", "--user", users[0], "--socket", n.AdminSocket())
-		}
-		log, err := n.Admin.Audit(ctx, time.Time{})
-		entries := slices.DeleteFunc(log.Entries, func(e api.AuditEntry) bool { return e.What != "call trace" || e.Target != users[0] })
-		if err != nil || len(entries) != want {
-			t.Errorf("after %d messages the audit log has %+v, %v", want, entries, err)
-		}
-		if _, err := phones[0].Message(ctx, "sip:"+users[1]+"@"+domain, "private"); err != nil {
-			t.Fatal(err)
-		}
+	if _, err := phones[0].Message(within(t, 40*time.Second), "sip:"+users[1]+"@"+domain, "strictly private"); err != nil {
+		t.Fatal(err)
+	}
+	out := does(t, "", "call", "trace", "--user", users[0], "--messages", "--json", "--socket", n.AdminSocket())
+	if strings.Contains(out, "strictly private") || !strings.Contains(out, "xxxxxxxx xxxxxxx") {
+		t.Errorf("the trace is %s", out)
 	}
 }

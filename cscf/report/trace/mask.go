@@ -8,19 +8,13 @@ import (
 // Mask overwrites with x what is secret in a message: the answers to challenges
 // (RFC 7616 §3.4, RFC 3310 §3.4), the keys that an S-CSCF sends to a P-CSCF
 // (TS 24.229 §5.4.1.2.1), and those of media in SDP (RFC 4568, RFC 8866 §5.12,
-// RFC 8839 §5.4, RFC 4567), and DTMF digits, which may be a PIN.
+// RFC 8839 §5.4, RFC 4567), DTMF digits, which may be a PIN, and what people write.
 // It reads no more than lines, so that nothing is shown
 // because a message, or one in its body, is not well-formed. The length stays.
 func Mask(raw []byte) {
-	maskPageDigit(raw)
-	dtmf := false
 	for rest := raw; len(rest) > 0; {
 		n := lineLen(rest, true)
 		maskHeader(rest[:n])
-		dtmf = dtmf || announcesDTMF(rest[:n])
-		if dtmf && (rest[0] == '\r' || rest[0] == '\n') { // the end of the headers
-			n, dtmf = maskPart(rest), false
-		}
 		rest = rest[n:]
 	}
 	for rest := raw; len(rest) > 0; {
@@ -29,6 +23,7 @@ func Mask(raw []byte) {
 		maskSignal(rest[:n])
 		rest = rest[n:]
 	}
+	maskContent(raw)
 }
 
 // lineLen gives the length of the first line with its end, and with the lines that
@@ -167,40 +162,9 @@ func maskKey(line []byte) {
 	}
 }
 
-// announcesDTMF reports whether a header line gives the type application/dtmf, whose
-// body is nothing but the digit.
-func announcesDTMF(line []byte) bool {
-	name, value, _ := bytes.Cut(line, []byte(":"))
-	if name = bytes.TrimSpace(name); !bytes.EqualFold(name, []byte("content-type")) && !bytes.EqualFold(name, []byte("c")) {
-		return false
-	}
-	value, _, _ = bytes.Cut(value, []byte(";"))
-	_, subtype, _ := bytes.Cut(value, []byte("/"))
-	return bytes.EqualFold(bytes.TrimSpace(subtype), []byte("dtmf"))
-}
-
-// maskPart masks a body up to the next multipart boundary, and returns that length.
-func maskPart(body []byte) (n int) {
-	for n < len(body) && !bytes.HasPrefix(body[n:], []byte("--")) {
-		n += lineLen(body[n:], false)
-	}
-	hide(body[:n])
-	return n
-}
-
 // maskSignal masks the line with the digit in a body of type application/dtmf-relay.
 func maskSignal(line []byte) {
 	if name, digit, ok := bytes.Cut(line, []byte("=")); ok && bytes.EqualFold(bytes.TrimSpace(name), []byte("signal")) {
 		hide(digit)
-	}
-}
-
-// maskPageDigit masks the digit of a DTMF message between a web page and its proxy.
-func maskPageDigit(raw []byte) {
-	if !bytes.HasPrefix(raw, []byte("<")) {
-		return
-	}
-	if _, digit, _ := bytes.Cut(raw, []byte(` digit="`)); len(digit) > 0 {
-		hide(digit[:1])
 	}
 }

@@ -48,7 +48,11 @@ func TestABodyThatIsADTMFDigitIsMasked(t *testing.T) {
 		{"c :\n Application/DTMF ;a=b\n\n %s\n", "x"},
 		{"c: multipart/mixed;boundary=b\r\n\r\n--b\r\nContent-Type: application/dtmf\r\n\r\n%s\r\n--b\r\n\r\ntext\r\n--b--", "x"},
 		{"Content-Type: application/dtmf-relay\r\n\r\nSignal=%s\r\nDuration=160\r\n", "x"},
-		{"Accept: application/dtmf\r\nContent-Type: text/plain\r\n\r\n%s", "7"},
+		{"Accept: application/dtmf\r\nContent-Type: application/sdp\r\n\r\n%s", "7"},
+		{"Content-Type: text/plain\r\n\r\n%s", "x"},
+		{"Content-Type: audio/telephone-event\r\n\r\n%s", "x"},
+		{"Content-Type: application/vnd.nortelnetworks.digits\r\n\r\n%s", "x"},
+		{"Content-Type: application/kpml-response+xml\r\n\r\n%s", "x"},
 	} {
 		format := "INFO sip:b@h SIP/2.0\r\n" + tt.format
 		raw := fmt.Appendf(nil, format, "7")
@@ -62,6 +66,35 @@ func TestTheDTMFDigitOfAWebPageIsMasked(t *testing.T) {
 	raw := PageMessage([]byte(`<DTMF call="1" digit="7" ms="70"/>`), "c")
 	if Mask(raw); !bytes.HasPrefix(raw, []byte(`<DTMF call="1" digit="x" ms="70"/>`)) {
 		t.Errorf("got %q", raw)
+	}
+}
+
+func TestWhatPeopleWriteIsMasked(t *testing.T) {
+	const text = "Geheim"
+	const multipart = "c: multipart/mixed;boundary=b\r\n\r\n--b\r\nContent-Type: application/sdp\r\n\r\nv=0\r\n--b\r\n%s\r\n\r\n" + text + "\r\n--b--"
+	messages := []string{
+		"MESSAGE sip:b@h SIP/2.0\r\nCall-ID: shown\r\n\r\n" + text,
+		"\r\nMESSAGE sip:b@h SIP/2.0\nCall-ID: shown\nc: application/unheard-of\n\n--\n\n" + text,
+		"MESSAGE sip:b@h SIP/2.0\r\nSubject: " + text + "\r\nCall-ID: shown\r\n\r\n",
+		"MESSAGE sip:b@h SIP/2.0\r\nCall-ID: shown\r\n" + fmt.Sprintf(multipart, "Content-ID: untyped"),
+		string(PageMessage([]byte(`<Text v="1" seq="3" id="1">a`+"\n"+text+`</Text>`), "shown")),
+		string(PageMessage([]byte(`<WebCall v="1"><group>shown</group><subject>`+text+`</subject><field name="a">1</field><field name="b">`+text+`</field></WebCall>`), "c")),
+	}
+	for _, method := range []string{"MESSAGE", "INFO", "INVITE"} {
+		for _, kind := range []string{"text/plain;charset=UTF-8", "TEXT/html", "message/cpim", "application/vnd.3gpp.sms", "application/vnd.3gpp2.sms", "application/vnd.3gpp.ussd+xml"} {
+			start, header := method+" sip:b@h SIP/2.0\r\nCall-ID: shown\r\n", "Content-Type: "+kind
+			messages = append(messages, start+header+"\r\n\r\nFrom: a\r\n\r\n"+text, start+fmt.Sprintf(multipart, header))
+		}
+	}
+	for _, m := range messages {
+		raw := []byte(m)
+		Mask(raw)
+		if bytes.Contains(raw, []byte(text)) || !bytes.Contains(raw, []byte("shown")) {
+			t.Errorf("got %q", raw)
+		}
+		if strings.HasPrefix(m, "INVITE") && strings.Contains(m, "v=0") && !bytes.Contains(raw, []byte("v=0")) {
+			t.Errorf("the SDP is masked too: %q", raw)
+		}
 	}
 }
 

@@ -3,10 +3,7 @@ package pnadmin
 import (
 	"cmp"
 	"context"
-	"slices"
-	"strings"
 
-	"bellwether/controller/admin"
 	"bellwether/controller/api"
 )
 
@@ -35,12 +32,7 @@ func (s *Source) HangUp(ctx context.Context, h api.HangUp) (api.HangUpResult, er
 	return result, err
 }
 
-// Trace is that of admin.Source. The reading of instant messages is logged, but not at each refresh of a screen.
+// Trace is that of admin.Source.
 func (s *Source) Trace(ctx context.Context, q api.TraceQuery) (api.Trace, error) {
-	t, err := s.pn.Reports.Trace(ctx, q)
-	private := slices.ContainsFunc(t.Messages, func(m api.TraceMessage) bool { return strings.HasPrefix(m.Raw, "MESSAGE ") })
-	if reading := [2]string{admin.Caller(ctx), cmp.Or(q.CallID, q.User)}; private && s.lastTrace.Swap(reading) != reading {
-		s.Record(ctx, "call trace", reading[1], "with the text of instant messages")
-	}
-	return t, err
+	return s.pn.Reports.Trace(ctx, q)
 }

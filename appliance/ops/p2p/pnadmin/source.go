@@ -59,8 +59,6 @@ type Source struct {
 	telling       sync.WaitGroup // see tellChange
 
 	phones atomic.Pointer[map[string]bool] // whether each PN of the last survey has any
-
-	lastTrace atomic.Value // who has read which trace with instant messages
 }
 
 var _ admin.Source = (*Source)(nil)
