@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,8 +40,8 @@ func (a *app) backupCreate() *cobra.Command {
 		Annotations: runs(onNode | onPN),
 		Long: "Write a backup to a new file on the node: the cluster state with the subscribers' secrets, mailboxes,\n" +
 			"messages, attendants, call records, the node's configuration and certificates and, on a voter, the\n" +
-			"certificate authority. A part that cannot be fetched is left out, and named. Without FILE, the backup\n" +
-			"goes to backups in the data directory, and backup.hook copies it. Registrations and calls are not\n" +
+			"certificate authority. If a part cannot be fetched, the rest is written, and the command fails. Without FILE,\n" +
+			"the backup goes to backups in the data directory, and backup.hook copies it. Registrations and calls are not\n" +
 			"included: phones re-register. The file is encrypted: keep a copy of backup.key from the data\n" +
 			"directory, which is the same on every node. Each node also makes a nightly backup, and keeps 14.\n\n" + aboutRingBackups,
 		Example:    "  bellwether backup create\n  bellwether backup create /var/backups/bellwether-monday.tar",
@@ -57,12 +58,10 @@ func (a *app) backupCreate() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			b.Contents = cmp.Or(b.Contents, &api.BackupContents{Lacks: []string{backup.LacksInFormat2}})
-			if len(b.Contents.Lacks) > 0 {
-				fmt.Fprintln(a.err, "warning: the backup is incomplete")
-			}
+			b.Contents = cmp.Or(b.Contents, new(api.BackupContents))
+			incomplete := checkComplete(b.File, *b.Contents)
 			if a.json {
-				return a.print(b)
+				return cmp.Or(a.print(b), incomplete)
 			}
 			if s, err := c.Status(ctx); err == nil && s.Ring != nil {
 				fmt.Fprintf(a.out, "%s holds %s\n", clean(b.File), ringContents(b.Subscribers))
@@ -76,9 +75,18 @@ func (a *app) backupCreate() *cobra.Command {
 				a.printContents(*b.Contents)
 			}
 			fmt.Fprintf(a.out, "it cannot be read without %s; keep a copy of that key elsewhere\n", clean(b.Key))
-			return nil
+			return incomplete
 		}),
 	}
+}
+
+// checkComplete fails for a backup that lacks a part, so that no script takes it for a whole one.
+func checkComplete(file string, c api.BackupContents) error {
+	if len(c.Lacks) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the backup %s is incomplete: it lacks %s; keep the last complete one, fix the cause, and make another",
+		file, strings.Join(c.Lacks, ", and "))
 }
 
 // backUp has a backup written to a file. The service of the package sees little of the
@@ -177,7 +185,7 @@ func (a *app) backupVerify() *cobra.Command {
 	c := &cobra.Command{
 		Use: "verify FILE", Short: "Verify a backup and show its contents", Args: exactly("a FILE"),
 		Annotations: runs(onNode | onPN),
-		Long:        "Check and decrypt all of a backup, and count what it would restore. No running node is needed.",
+		Long:        "Check and decrypt all of a backup, and count what it would restore. No running node is needed.\nThe command fails for a backup that is damaged or incomplete.",
 		Example:     "  bellwether backup verify /var/backups/bellwether-monday.tar",
 		SuggestFor:  []string{"check", "test", "show"},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -192,15 +200,18 @@ func (a *app) backupVerify() *cobra.Command {
 			if b.Unresolved != nil {
 				return fmt.Errorf("verify %s: %w", args[0], b.Unresolved)
 			}
+			var incomplete error
+			if !slices.Contains(b.Manifest.Contents.Lacks, backup.LacksInFormat2) { // which has all that its release saved
+				incomplete = checkComplete(args[0], b.Manifest.Contents)
+			}
 			if a.json {
-				return a.print(b.Manifest)
+				return cmp.Or(a.print(b.Manifest), incomplete)
 			}
 			a.printManifest(b)
-			fmt.Fprintln(a.out, "The backup is intact.")
-			if len(b.Manifest.Contents.Lacks) > 0 {
-				fmt.Fprintln(a.out, "It is incomplete: see Lacks.")
+			if incomplete == nil {
+				fmt.Fprintln(a.out, "The backup is intact.")
 			}
-			return nil
+			return incomplete
 		},
 	}
 	c.Flags().StringVar(&key, "key", "", keyFlag)

@@ -48,7 +48,8 @@ func TestANodeWithoutVoicemailRestoresWhatItsHookCopied(t *testing.T) {
 
 	n1.Kill()
 	n2.Kill()
-	says(t, does(t, n3, "backup", "create", dir+"/late.tar"), "Lacks        mailboxes and attendants: voicemail worker")
+	_, err := run(t, n3, "backup", "create", dir+"/late.tar")
+	says(t, err, "is incomplete: it lacks mailboxes and attendants: voicemail worker")
 	says(t, does(t, n3, "backup", "list", dir), "incomplete")
 	n3.Kill()
 	says(t, does(t, n3, "cluster", "recover", "--dry-run"), "n3 has no current copy")
