@@ -8,11 +8,9 @@ import (
 const (
 	// Replicas is how many peers beside the owner have a record.
 	Replicas = 2
-	// tombstoneTTL is how long a deletion of a record without a TTL is kept. A peer that
-	// was down for longer brings the record back.
+	// longTTL is the TTL beyond which the deletion of a record is kept only for tombstoneTTL.
+	longTTL      = 2 * 365 * 24 * time.Hour
 	tombstoneTTL = 180 * 24 * time.Hour
-	// longTTL is the TTL beyond which the deletion of a record is kept like that of one without any.
-	longTTL = 2 * 365 * 24 * time.Hour
 )
 
 // write is records that wait for their replicas.
@@ -120,18 +118,25 @@ func (n *Node) timeOfDay() time.Time {
 
 // supersede gives r a version above that of old, which may be nil, whatever the clocks
 // say. Between versions that know nothing of each other, the clocks decide.
+//
+// What replaces or deletes a record without a TTL is kept for ever, like that record at a peer that is away.
 func supersede(old *item, r Record, now, timeOfDay time.Time) Record {
 	r.Version = uint64(max(0, timeOfDay.UnixMicro()))
-	outlast := time.Duration(0)
+	outlast, permanent := time.Duration(0), old != nil && old.Forgotten == 0
 	if old != nil {
 		r.Version = max(r.Version, old.Version+1)
-		if outlast = remaining(old.Forgotten, now); outlast == 0 || outlast > longTTL {
+		if outlast = remaining(old.Forgotten, now); outlast > longTTL {
 			outlast = tombstoneTTL
 		}
 	}
+	if len(r.Value) == 0 {
+		r.TTL = 0
+	}
 	switch {
+	case permanent:
+		r.Retain = 0
 	case len(r.Value) == 0:
-		r.TTL, r.Retain = 0, max(outlast, time.Minute)
+		r.Retain = max(outlast, time.Minute)
 	case r.TTL == 0:
 		r.Retain = 0
 	default:

@@ -30,7 +30,7 @@ const (
 
 	// vacant is the Since of nobody, once the holder 0 has ended. A ring group's mailbox has it.
 	vacant = math.MaxUint64
-	// formerLifetime is that of a deletion. The end of the holder 0 is kept for ever.
+	// formerLifetime is for the records of a holder that come after its end. The end of the holder 0 is kept for ever.
 	formerLifetime = 180 * 24 * time.Hour
 	sinceDigits    = 16
 )
