@@ -124,6 +124,7 @@ type SIP struct {
 	// NATKeepAlive is the interval of keep-alives for phones behind a NAT, 0 for none.
 	NATKeepAlive     time.Duration
 	EmergencyNumbers []string // answered 380 unless a subscriber has the number
+	EmergencyDoubt   string   // why the text of EmergencyNumbers may mean others
 	// Registration intervals that the S-CSCF grants.
 	MinExpires     time.Duration
 	MaxExpires     time.Duration

@@ -8,7 +8,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service/dialplan"
+	"bellwether/cscf/service/vet"
 )
 
 // Home returns the home network. The name in the phones' certificate is an alias, too.
@@ -21,7 +24,10 @@ func (c *Config) Home() home.Network {
 }
 
 // wordList lets read, which takes words with spaces between them, take a YAML list, too.
-func wordList(read func(*yaml.Node)) func(*yaml.Node) {
+func wordList(read func(*yaml.Node)) func(*yaml.Node) { return joinedList(" ", read) }
+
+// joinedList gives read the entries of a YAML list as one text.
+func joinedList(separator string, read func(*yaml.Node)) func(*yaml.Node) {
 	return func(n *yaml.Node) {
 		var all []string
 		for _, entry := range n.Content {
@@ -32,7 +38,7 @@ func wordList(read func(*yaml.Node)) func(*yaml.Node) {
 			all = append(all, entry.Value)
 		}
 		if n.Kind == yaml.SequenceNode {
-			n = &yaml.Node{Kind: yaml.ScalarNode, Line: n.Line, Style: yaml.DoubleQuotedStyle, Value: strings.Join(all, " ") + " "}
+			n = &yaml.Node{Kind: yaml.ScalarNode, Line: n.Line, Style: yaml.DoubleQuotedStyle, Value: strings.Join(all, separator) + " "}
 		}
 		read(n)
 	}
@@ -55,10 +61,12 @@ func hosts(s string) (all []string, err error) {
 	return all, nil
 }
 
-// telephoneNumbers reads numbers of digits.
-func telephoneNumbers(s string) ([]string, error) {
-	all := words(s)
-	if strings.Trim(strings.Join(all, ""), "0123456789") != "" {
+// emergencyNumbers reads them as the setting dial.emergency_numbers is read. A doubt stops no node.
+func (s *SIP) emergencyNumbers(text string) ([]string, error) {
+	all, err := dialplan.ParseEmergencyNumbers(state.New(), text)
+	if doubt, ok := errors.AsType[*vet.Doubt](err); ok {
+		s.EmergencyDoubt = doubt.Reason
+	} else if err != nil {
 		return nil, errors.New("is not a list of numbers")
 	}
 	return all, nil

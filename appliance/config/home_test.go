@@ -25,6 +25,11 @@ func TestListsOfAliasesAndEmergencyNumbers(t *testing.T) {
 	if c, err := parse("emergency_numbers: []"); err != nil || len(c.SIP.EmergencyNumbers) != 0 {
 		t.Errorf("an empty list: got %+v, %v", c, err)
 	}
+	for list, doubted := range map[string]bool{"19 222": true, "[19 222]": true, "[19, 222]": false, "110 112": false} {
+		if c, err := parse("emergency_numbers: " + list); err != nil || (c.SIP.EmergencyDoubt != "") != doubted {
+			t.Errorf("%s: got %+v, %v; want a doubt: %t", list, c, err, doubted)
+		}
+	}
 	for keys, want := range map[string]string{
 		"aliases: [pbx.example.org:5060]": "is not a list of host names and addresses",
 		"emergency_numbers: [sos]":        "is not a list of numbers",

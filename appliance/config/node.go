@@ -216,7 +216,7 @@ func (r *reader) sip(n *yaml.Node, c *Config, mayWitness bool) {
 	seen := r.mapping(n, "sip", fields{
 		"domain":             parsed(r, "sip.domain", &s.Domain, "write the home domain, such as ims.example.org", domain),
 		"aliases":            wordList(parsed(r, "sip.aliases", &s.Aliases, "write a list such as [pbx.example.org, 203.0.113.5]", hosts)),
-		"emergency_numbers":  wordList(parsed(r, "sip.emergency_numbers", &s.EmergencyNumbers, "write a list such as [110, 112]", telephoneNumbers)),
+		"emergency_numbers":  joinedList(",", parsed(r, "sip.emergency_numbers", &s.EmergencyNumbers, "write a list such as [110, 112]", s.emergencyNumbers)),
 		"nat_keepalive":      r.span("sip.nat_keepalive", &s.NATKeepAlive, time.Second, 0, 3600),
 		"address":            parsed(r, "sip.address", &s.Address, "write this node's own IP address, such as 10.0.0.1", serviceAddress),
 		"address6":           parsed(r, "sip.address6", &s.Address6, "write this node's own IPv6 address, such as 2001:db8::1, or leave it out", serviceAddress),

@@ -6,6 +6,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/routing/home"
+	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
 )
 
@@ -43,6 +44,9 @@ func resolveIdentity(st *state.State, network home.Network, name string) (string
 	}
 	if sub, ok := byIMPI(st, name, qualified); ok {
 		return defaultIdentity(sub), nil
+	}
+	if err := dialplan.CheckSingle(name); err != nil {
+		return "", api.Errorf(api.Invalid, "%v", err)
 	}
 	if aor, ok := network.Identity(st, readings[0]); ok { // as a phone writes it
 		if _, ok := st.SubscriptionByIdentity(aor); ok {

@@ -2,7 +2,6 @@ package provisioning
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -10,6 +9,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning/sheet"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
 )
 
 // person reads the details of a row. Like row, it repeats no cell in a message.
@@ -164,8 +164,6 @@ func (p *person) publicNumbers() (all []string) {
 	return all
 }
 
-var telephoneNumber = regexp.MustCompile(`^\+?[\d\s\p{Zs}()./-]{1,40}$`)
-
 // publicNumber checks the form of a number; the node reads it by the rules of its country.
 func (p *person) publicNumber(d detail, text string) string {
 	if fault := p.numberFault(text); fault != "" {
@@ -189,7 +187,7 @@ func (p *person) numberFault(text string) string {
 	case text == "", p.isOwnExtension(text):
 	case decimal.MatchString(text):
 		return "the number has a decimal point; " + formatAsText
-	case !telephoneNumber.MatchString(text):
+	case !dialplan.IsTypedNumber(text):
 		return "it is not a telephone number such as +4930123456"
 	case isDigits(text) && len(text) <= maxExtension:
 		return "it is as short as an extension; write a public number such as +4930123456, or a further extension in a column impus"

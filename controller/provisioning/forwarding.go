@@ -11,6 +11,7 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning/sheet"
 	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
 )
 
 // services returns the forwardings, the pickup group and the switches of a row.
@@ -103,7 +104,7 @@ func (p *person) target(d detail, text string) *string {
 		p.omit(d, "of FreePBX's destinations, only extensions, mailboxes, ring groups and conferences are read; see 'bellwether user services --help'")
 	case decimal.MatchString(text):
 		p.omit(d, "the number has a decimal point; %s", formatAsText)
-	case !telephoneNumber.MatchString(text) && state.Target(user).Validate() != nil:
+	case !dialplan.IsTypedNumber(text) && state.Target(user).Validate() != nil:
 		p.omit(d, "it is not a target such as 22, +4930123456 or mailbox")
 	default:
 		return &text

@@ -10,6 +10,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/provisioning/sheet"
+	"bellwether/cscf/service/dialplan"
 )
 
 // row turns a record into an update. Any cell may hold a secret that slipped out of
@@ -217,25 +218,19 @@ func (r *row) identities(impi string) []api.Identity {
 func (r *row) numbers() []string {
 	var all []string
 	for number := range strings.FieldsFuncSeq(r.values[colMSISDN], func(c rune) bool { return strings.ContainsRune(`,;[]"`, c) }) {
-		if number = strings.TrimPrefix(compact(number), "tel:"); number == "" {
+		if number = sheet.Trim(number); number == "" {
 			continue
 		}
-		digits := strings.Map(func(c rune) rune {
-			if strings.ContainsRune("-./()", c) {
-				return -1
-			}
-			return c
-		}, strings.TrimPrefix(number, "+"))
-		switch {
-		case decimal.MatchString(number):
+		if decimal.MatchString(number) {
 			r.fault("the number in the column %s has a decimal point; %s", r.heading(colMSISDN), formatAsText)
-		case !isDigits(digits) || len(digits) > 15:
-			r.fault("the column %s holds no telephone number; write up to 15 digits, such as +4930123456", r.heading(colMSISDN))
-		case digits[0] == '0' || strings.Contains(number, "(0)"):
-			r.fault("the number in the column %s has a national or international prefix 0; write country code and number, such as +4930123456", r.heading(colMSISDN))
-		default:
-			all = append(all, "tel:+"+digits)
+			continue
 		}
+		msisdn, err := dialplan.ParseMSISDN(number)
+		if err != nil {
+			r.fault("the number in the column %s %v", r.heading(colMSISDN), err)
+			continue
+		}
+		all = append(all, "tel:"+msisdn)
 	}
 	return all
 }

@@ -76,6 +76,9 @@ func All(file string) (all []Finding) {
 	if _, err := config.WholeDocument(file, []byte(cfg.Text)); err != nil {
 		all = append(all, Finding{"config", Warning, err.Error(), "fix the file"})
 	}
+	if doubt := cfg.SIP.EmergencyDoubt; doubt != "" {
+		all = append(all, Finding{"config", Warning, "sip.emergency_numbers: " + doubt, "fix the file"})
+	}
 	if err := cfg.WebCall.CheckFiles(); err != nil {
 		all = append(all, failure("config", err, "name a PEM file of certificates, or remove the key"))
 	}

@@ -98,7 +98,7 @@ var imports = map[string][]string{
 	"controller/machine/virtual":   {"controller/api", "controller/front/fastpath", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},
 
-	"controller/provisioning":            {"controller/provisioning/sheet", "controller/api", "controller/state", "cscf/hss/aka", "cscf/hss/digest", "cscf/sipmsg"},
+	"controller/provisioning":            {"controller/provisioning/sheet", "controller/api", "controller/state", "cscf/hss/aka", "cscf/hss/digest", "cscf/service/dialplan", "cscf/sipmsg"},
 	"controller/provisioning/configtext": {"controller/api"},
 	"controller/state":                   {"controller/state/locked", "cscf/encoding/cbordec", "cscf/encoding/cborenc"},
 	"controller/api":                     {"controller/state/locked"},

@@ -57,9 +57,7 @@ func (d *draft) doubts() []api.ConfigDoubt {
 	}
 	for u := range st.AllMMTel() {
 		for _, blocked := range u.Blocked {
-			if strings.HasSuffix(blocked, "*") { // a whole one may be a user
-				add("user "+d.userName(u.IMPI), dialplan.CheckBlock(st, blocked))
-			}
+			add("user "+d.userName(u.IMPI), dialplan.CheckCaller(st, d.domain, blocked))
 		}
 	}
 	for r := range st.Routes() {

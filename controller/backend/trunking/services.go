@@ -172,7 +172,7 @@ func (a *Admin) blockedCaller(text string, stored []string) (caller string, err 
 	if caller, err = dialplan.ParseMatch(a.State, caller, true); err != nil {
 		return "", apiError(err)
 	}
-	if err := a.Rule.Check(dialplan.CheckBlock(a.State, caller), stored...); err != nil {
+	if err := a.Rule.Check(dialplan.CheckCaller(a.State, a.Home.Domain, caller), stored...); err != nil {
 		return "", apiError(err)
 	}
 	return caller, nil

@@ -75,6 +75,9 @@ var ErrNoUser = errors.New("is not a user name in the domain")
 
 // AOR reads "1001", "1001@domain" or a SIP URI.
 func (dir *Directory) AOR(name string) (string, error) {
+	if err := dialplan.CheckSingle(name); err != nil {
+		return "", err
+	}
 	uri := name
 	if !strings.HasPrefix(strings.ToLower(uri), "sip:") {
 		uri = "sip:" + uri

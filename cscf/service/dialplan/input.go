@@ -28,7 +28,7 @@ func ParseSetting(st *state.State, name, value string) (string, error) {
 	case state.AreaCodeSetting:
 		return parseAreaCode(st, value)
 	case state.EmergencySetting:
-		return parseEmergencyNumbers(st, value)
+		return parseEmergencySetting(st, value)
 	case CorrectionsSetting:
 		return checkCorrections(st, value)
 	}

@@ -84,12 +84,36 @@ func (s spelling) groups() (all []string) {
 // errTwo refuses a text that may be cut at a gap. one is its reading as a whole; "" if it has none.
 func (s spelling) errTwo(g gap, one string) error {
 	const apart = "give each by itself, or with commas in a list"
-	left, right := s.text[:g.start], s.text[g.end:]
-	if one == "" || len(one) > maxE164 || g.list {
-		return fmt.Errorf("%.60q is more than one number, %.30q and %.30q; %s", s.text, left, right, apart)
+	count, parts := "two", fmt.Sprintf("%.30q and %.30q", s.text[:g.start], s.text[g.end:])
+	if groups := s.groups(); len(groups) > 2 && haveOneLength(groups) {
+		last := len(groups) - 1
+		count, parts = "several", fmt.Sprintf(`"%s" and "%s"`, strings.Join(groups[:last], `", "`), groups[last])
 	}
-	return fmt.Errorf("%.60q may be %.30q and %.30q, or the one number %s; for two, %s; for one, write %[4]s", s.text, left, right, one, apart)
+	if one == "" || len(one) > maxE164 || g.list {
+		return fmt.Errorf("%.60q is more than one number, %s; %s", s.text, parts, apart)
+	}
+	return fmt.Errorf("%.60q may be %s, or the one number %s; for %s, %s; for one, write %[3]s", s.text, parts, one, count, apart)
 }
+
+func haveOneLength(groups []string) bool {
+	return !slices.ContainsFunc(groups, func(group string) bool { return len(group) != len(groups[0]) })
+}
+
+// lastGroups returns the digits before and after a gap; false unless that is the last one.
+func (s spelling) lastGroups(g gap) (a, b string, ok bool) {
+	if g != s.gaps[len(s.gaps)-1] {
+		return "", "", false
+	}
+	groups := s.groups()
+	return strings.TrimPrefix(groups[len(groups)-2], "+"), groups[len(groups)-1], true
+}
+
+// hasTwinsAt reports whether a text is two groups of one length that begin alike, as +336 337 is.
+func (s spelling) hasTwinsAt(g gap) bool {
+	return len(s.gaps) == 1 && areTwins(strings.TrimPrefix(s.dialled[:g.at], "+"), s.dialled[g.at:])
+}
+
+func areTwins(a, b string) bool { return len(a) == len(b) && len(a) >= 3 && a[:2] == b[:2] }
 
 // reader has what decides whether the parts of a spelling are numbers by themselves.
 type reader struct {
@@ -177,9 +201,32 @@ func (r reader) splitsUnprefixed(s spelling, g gap) bool {
 	case r.isLocal(left) && r.isLocal(right):
 		return true
 	}
-	groups := s.groups()
-	return !slices.ContainsFunc(groups, func(group string) bool { return len(group) != len(groups[0]) })
+	return haveOneLength(s.groups()) || slices.ContainsFunc(s.groups(), r.isInternal)
 }
+
+// splitsOutgoing is splitsPrefix for the match of an outgoing route, which price lists also write as ranges.
+func (r reader) splitsOutgoing(s spelling, g gap) bool {
+	if r.splitsPrefix(s, g) {
+		return true
+	}
+	a, b, last := s.lastGroups(g)
+	if !last {
+		return false
+	}
+	var isRange bool
+	switch separator := s.text[g.start:g.end]; {
+	case !strings.ContainsFunc(separator, isDash): // +33 336 337
+		isRange = areTwins(a, b)
+	case len(a) == len(b): // +41-44, which is also Zurich; +49 30-40
+		isArea := len(s.gaps) == 2 && !strings.ContainsFunc(s.text[:g.start], isDash)
+		isRange = a < b && (a[0] == b[0] || len(a) >= 4 || isArea)
+	case len(a) > len(b): // +4474-79
+		isRange = len(strings.TrimPrefix(s.dialled[:g.at], "+")) >= 4 && a[len(a)-len(b):] < b
+	}
+	return isRange && r.significantLength(s.dialled) < usualLength
+}
+
+func isDash(r rune) bool { return unicode.Is(unicode.Pd, r) }
 
 // splitsPrefix reports whether a prefix may as well be two that meet at a gap, or a range.
 func (r reader) splitsPrefix(s spelling, g gap) bool {
@@ -200,7 +247,7 @@ func (r reader) splitsPrefix(s spelling, g gap) bool {
 	case right[0] == '0':
 		return !r.precedesZero(left)
 	default: // +336 337
-		return len(digits) == len(right) && digits[:2] == right[:2]
+		return areTwins(digits, right)
 	}
 }
 

@@ -5,6 +5,7 @@ package dialplan
 // vet.Doubt, the result is the value to store if vet.Rule lets it pass.
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,6 +35,63 @@ func ParseNumber(st *state.State, text string) (string, error) {
 		return s.dialled, CheckPublic(st, s.dialled)
 	}
 	return "", r.errNotPublic(text, s.dialled)
+}
+
+// ParseMSISDN returns the +E.164 form of a number that begins with its country code, with or without the +.
+// A private network may use any digits, so it need not be a public number. An error continues a
+// sentence about the number, and repeats the text only if that may be two.
+func ParseMSISDN(text string) (string, error) {
+	if !strings.Contains(text, "+") {
+		text = "+" + strings.TrimPrefix(strings.TrimSpace(text), "tel:")
+	}
+	s, ok := spell(text)
+	number := s.dialled
+	if !ok || !isGlobal(number) || strings.ContainsAny(number, "*#") || len(number) == 1 {
+		return "", errNoMSISDN
+	}
+	if number[1] == '0' {
+		return "", errors.New("has a national or international prefix 0; write country code and number, such as +4930123456")
+	}
+	if g, two := s.cut(func(g gap) bool { return splitsMSISDN(s, g) }); two {
+		return "", fmt.Errorf("is unclear: %w", s.errTwo(g, number))
+	}
+	if len(number) > maxE164 {
+		return "", errNoMSISDN
+	}
+	return number, nil
+}
+
+var errNoMSISDN = errors.New("is no telephone number; write up to 15 digits, such as +4930123456")
+
+// splitsMSISDN is splitsNumber without a state. It asks the numbering plans only where a whole number
+// may precede the gap, since a file has up to 200,000 numbers.
+func splitsMSISDN(s spelling, g gap) bool {
+	const shortest = len("+49") + usualLength
+	if s.hasTwinsAt(g) {
+		return true
+	}
+	if g.at < shortest {
+		return false
+	}
+	return readerOf(state.New(), "").splitsNumber(s, g)
+}
+
+// IsTypedNumber reports whether a text has only digits, + and separators. Which numbers those are depends on a state.
+func IsTypedNumber(text string) bool {
+	s, ok := spell(text)
+	return ok && !strings.ContainsAny(s.dialled, "*#")
+}
+
+// CheckSingle refuses as a user's name several numbers with semicolons, of which a URI keeps only the first.
+func CheckSingle(text string) error {
+	if !strings.Contains(text, ";") {
+		return nil
+	}
+	s, ok := spell(text)
+	if g, list := s.cut(func(gap) bool { return false }); ok && list {
+		return s.errTwo(g, "")
+	}
+	return nil
 }
 
 // CheckPublic doubts a number in its stored form, unless it is a possible one of its country.
@@ -171,7 +229,9 @@ func ParseMatch(st *state.State, text string, incoming bool) (string, error) {
 		return "", err
 	}
 	splits := r.splitsPrefix
-	if incoming && star == "" && isGlobal(match) {
+	if !incoming {
+		splits = r.splitsOutgoing
+	} else if star == "" && isGlobal(match) {
 		splits = r.splitsNumber
 	}
 	if g, two := s.cut(func(g gap) bool { return splits(s, g) }); two {
@@ -215,7 +275,7 @@ func CheckRoute(st *state.State, route *state.Route) error {
 	case route.Incoming:
 		return readerOf(st, "").checkIncoming(route, digits)
 	case route.Block:
-		return CheckBlock(st, digits)
+		return checkBlock(st, digits)
 	}
 	return nil
 }
@@ -234,8 +294,8 @@ func (r reader) checkIncoming(route *state.Route, digits string) error {
 		route.Match, strings.Join(meant, " or "))
 }
 
-// CheckBlock doubts a blocked prefix that begins as the country's public numbers do, since it blocks none of them.
-func CheckBlock(st *state.State, match string) error {
+// checkBlock doubts a blocked prefix that begins as the country's public numbers do, since it blocks none of them.
+func checkBlock(st *state.State, match string) error {
 	const shortest = 3 // digits after the code
 	c, digits := countryOf(st), strings.TrimSuffix(match, "*")
 	for _, code := range []string{strings.TrimPrefix(c.code, "+"), c.national} {
@@ -245,6 +305,29 @@ func CheckBlock(st *state.State, match string) error {
 		}
 	}
 	return nil
+}
+
+// CheckCaller doubts a blocked caller, or a prefix of callers, that is neither a user nor an extension, and lacks its +.
+func CheckCaller(st *state.State, domain, match string) error {
+	r, digits := readerOf(st, domain), strings.TrimSuffix(match, "*")
+	if r.isInternal(match) {
+		return nil
+	}
+	if err := checkBlock(st, match); err != nil {
+		return err
+	}
+	if !isDigits(digits) || len(digits) <= maxExtension || r.country == noCountry {
+		return nil
+	}
+	meant := r.withLostPrefix(digits)
+	if len(meant) > 0 {
+		return vet.Doubtf(match, "%s may be %s, of which a spreadsheet drops the first 0 or +, or a local number without its area code; write the whole number",
+			match, strings.Join(meant, " or "))
+	}
+	if st.OutgoingRoutes(digits) != nil { // the extensions of a PBX
+		return nil
+	}
+	return vet.Doubtf(match, "%s blocks no public number; write it with its area code, or in international form", match)
 }
 
 // parseAreaCode returns an area code without the national prefix.
@@ -279,20 +362,31 @@ func CheckAreaCode(st *state.State, area string) error {
 	return nil
 }
 
-// parseEmergencyNumbers returns a list with commas. Spaces separate numbers only if one of them is known as such.
-func parseEmergencyNumbers(st *state.State, text string) (string, error) {
+// ParseEmergencyNumbers reads a list. Spaces separate numbers without doubt only if one of them is known as such.
+func ParseEmergencyNumbers(st *state.State, text string) (all []string, doubt error) {
 	c := countryOf(st)
 	isKnown := func(number string) bool { return c.isEmergency(st, number) || number == "112" || number == "911" }
-	var all []string
 	for item := range strings.SplitSeq(text, ",") {
 		numbers := strings.Fields(item)
+		if slices.ContainsFunc(numbers, func(number string) bool { return !isDigits(number) }) {
+			return nil, fmt.Errorf("%.40q is not a list of numbers; write one such as 112,19222", text)
+		}
 		if s, ok := spell(item); ok && len(s.gaps) > 0 && !slices.ContainsFunc(numbers, isKnown) {
-			return "", s.errTwo(s.gaps[0], s.dialled)
+			doubt = s.errTwo(s.gaps[0], s.dialled)
 		}
 		all = append(all, numbers...)
 	}
-	if !isDigits(strings.Join(all, "")) {
-		return "", fmt.Errorf("%.40q is not a list of numbers; write one such as 112,19222", text)
+	if doubt != nil {
+		return all, vet.Doubtf(strings.Join(all, ","), "%v", doubt)
 	}
-	return strings.Join(all, ","), nil
+	return all, nil
+}
+
+// parseEmergencySetting returns a list with commas.
+func parseEmergencySetting(st *state.State, text string) (string, error) {
+	all, err := ParseEmergencyNumbers(st, text)
+	if err == nil && len(all) == 0 {
+		err = fmt.Errorf("%.40q has no number; write a list such as 112,19222", text)
+	}
+	return strings.Join(all, ","), err
 }

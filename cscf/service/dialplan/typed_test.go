@@ -30,7 +30,8 @@ var readers = map[string]func(*state.State, string) (string, error){
 	"block":    func(st *state.State, text string) (string, error) { return checkedMatch(st, text, false) },
 	"incoming": func(st *state.State, text string) (string, error) { return checkedMatch(st, text, true) },
 	"area":     parseAreaCode,
-	"sos":      parseEmergencyNumbers,
+	"sos":      parseEmergencySetting,
+	"msisdn":   func(_ *state.State, text string) (string, error) { return ParseMSISDN(text) },
 }
 
 func checkedMatch(st *state.State, text string, incoming bool) (string, error) {
@@ -61,6 +62,7 @@ func TestUsualSpellingsAreOneNumber(t *testing.T) {
 		{"block", "0900 1", "+499001"}, {"block", "+44 20", "+4420"}, {"block", "+39 0121", "+390121"}, {"block", "118", "118"},
 		{"incoming", "030 555 01*", "+493055501*"}, {"incoming", "7001", "7001"},
 		{"area", "0 62 21", "6221"}, {"sos", "112 19222", "112,19222"},
+		{"msisdn", "4930", "+4930"}, {"msisdn", "49 170 1234567", "+491701234567"}, {"msisdn", "(+49) (0)30 555-0104", "+49305550104"},
 	} {
 		if got, err := readers[c[0]](st, c[1]); got != c[2] || err != nil {
 			t.Errorf("%s %q: got %q, %v, want %s", c[0], c[1], got, err, c[2])
@@ -88,7 +90,14 @@ func TestATextWithTwoReadingsIsRefusedWithBoth(t *testing.T) {
 		{"incoming", "5550105", "write +49305550105", "--from-trunk"},
 		{"incoming", "7001 7002", `"7001" and "7002"`},
 		{"block", "0900 0137", `"0900" and "0137"`, "+499000137"},
-		{"block", "030 040 089", `"030" and "040 089"`},
+		{"block", "030 040 089", `"030", "040" and "089"`},
+		{"target", "23 24 25", `"23", "24" and "25"`, "for one, write +4930232425"},
+		{"target", "26 21 280", `"26" and "21 280"`},
+		{"block", "+4474-79", `"+4474" and "79"`, "+447479"},
+		{"block", "+49 30-40", `"+49 30" and "40"`},
+		{"block", "+336 337 338", `"+336 337" and "338"`},
+		{"msisdn", "4930123456/57", `"+4930123456" and "57"`, "+493012345657"},
+		{"msisdn", "4930 4931", `"+4930" and "4931"`},
 		{"block", "0900..0905", `"0900" and "0905"`},
 		{"block", "+336 337", `"+336" and "337"`},
 		{"block", "49900", "write +49900"},
@@ -100,6 +109,18 @@ func TestATextWithTwoReadingsIsRefusedWithBoth(t *testing.T) {
 			if !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%s %q: got %q, %v, want an error with %s", c[0], c[1], got, err, want)
 			}
+		}
+	}
+}
+
+func TestABlockedCallerIsOneThatACallCanShow(t *testing.T) {
+	st := cluster(t, "DE", world) // without an area code
+	for match, want := range map[string]string{
+		"1712345678": "+491712345678", "5550104": "with its area code", "1712345*": "with its area code", "49900*": "write +49900*",
+		"21": "<nil>", "7001": "<nil>", "70*": "<nil>", "+491712345678": "<nil>",
+	} {
+		if err := CheckCaller(st, domain, match); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %s", match, err, want)
 		}
 	}
 }
@@ -138,6 +159,9 @@ func TestTwoNumbersAreNeverReadAsAThird(t *testing.T) {
 				if got, err := readers[field](st, first+separator+second); err == nil {
 					t.Errorf("%s, %s %q: got %q", place[0], field, first+separator+second, got)
 				}
+			}
+			if got, err := ParseMSISDN(want + separator + second); err == nil {
+				t.Errorf("%s, msisdn %q: got %q", place[0], want+separator+second, got)
 			}
 			users := []string{"21", "22", "102", "202"}
 			user, other := users[r.IntN(len(users))], users[r.IntN(len(users))]

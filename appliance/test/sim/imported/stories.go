@@ -76,6 +76,18 @@ func (o *office) combineRestrictions() {
 	}
 }
 
+// refuseLists types two users where one is expected.
+func (o *office) refuseLists() {
+	for _, text := range []string{"20 21", "20;21", "20; 21", "20/21"} {
+		if _, err := o.Admin.SetRingGroup(o.Context(), api.RingGroupChange{Number: "60", Members: []string{text}}); !strings.Contains(fmt.Sprint(err), `"20" and "21"`) {
+			o.Errorf("the member %q: got %v, want both numbers", text, err)
+		}
+		if user, err := o.Admin.Subscriber(o.Context(), text); err == nil {
+			o.Errorf("%q is taken for %s", text, user.IMPI)
+		}
+	}
+}
+
 // keepNewName lets the later of the operator and the file name a user.
 func (o *office) keepNewName() {
 	imported := func(name string, overwrite ...string) string {

@@ -14,19 +14,12 @@ import (
 // maxRange is the most prefixes of one range.
 const maxRange = 10_000
 
-// notation is what the rest of a row says about its prefixes.
-type notation struct {
-	incoming bool // whole numbers, in which a hyphen may precede an extension
-	national bool // the country code is in another column
-}
-
 var (
 	fraction  = regexp.MustCompile(`^\+?\d+[.,]0*$|^0[.,]\d+$`)
 	thousands = regexp.MustCompile(`^\+?\d{1,3}(,\d{3})+$`)
 	date      = regexp.MustCompile(`^(19|20)\d\d-[01]\d-[0-3]\d|^\d\d?[./]\d\d?[./](19|20)\d\d$`)
-	// The two ends of what can only be a range, and two groups of digits that may be one.
+	// The two ends of what can only be a range.
 	explicitRange = regexp.MustCompile(`^(\+?[\d ]+?) *(?:\.{2,}|…|to|- *\+) *\+?([\d ]+)$`)
-	twoGroups     = regexp.MustCompile(`^(\+?(?:\d+[ -])*?)(\d+) *([-/ ]) *(\d+)$`)
 )
 
 // checkNumber refuses a prefix that a spreadsheet has taken for a quantity or a date.
@@ -41,8 +34,9 @@ func checkNumber(text string) error {
 	return nil
 }
 
-// expand calls add for each prefix of a cell: one, or a list of prefixes and ranges.
-func expand(text string, n notation, add func(string) error) error {
+// expand calls add for each prefix of a cell: one, or a list of prefixes and ranges. national says
+// that the country code is in another column. The node reads each prefix, as it does that of route add.
+func expand(text string, national bool, add func(string) error) error {
 	if isDigits(strings.TrimPrefix(text, "+")) {
 		return add(text)
 	}
@@ -54,14 +48,11 @@ func expand(text string, n notation, add func(string) error) error {
 		if item = strings.TrimSpace(item); item == "" {
 			continue
 		}
-		from, to, err := n.ends(item)
-		if err != nil {
-			return err
-		}
+		from, to := ends(item)
 		// In "4474, 75" the 75 may stand for 4475.
 		if digits := compact(from); first == "" {
 			first = from
-		} else if !n.national && isDigits(digits) && from[0] != '+' && len(digits) < len(compact(first)) && shared(digits, compact(first)) < 2 {
+		} else if !national && isDigits(digits) && from[0] != '+' && len(digits) < len(compact(first)) && shared(digits, compact(first)) < 2 {
 			return fmt.Errorf("%.40q may be short for a prefix like %.40q; write each prefix in full, with +", from, first)
 		}
 		if err := count(from, to, add); err != nil {
@@ -76,32 +67,17 @@ func expand(text string, n notation, add func(string) error) error {
 
 // ends returns the ends of a range, or the item and "". A hyphen also groups the digits
 // of one prefix, as in 1-212 and 49-89.
-func (n notation) ends(item string) (from, to string, _ error) {
+func ends(item string) (from, to string) {
 	if m := explicitRange.FindStringSubmatch(item); m != nil {
-		return strings.ReplaceAll(m[1], " ", ""), compact(m[2]), nil
+		return strings.ReplaceAll(m[1], " ", ""), compact(m[2])
 	}
 	// No country code has four digits, so equal halves that begin alike are two prefixes.
 	if left, right, ok := strings.Cut(item, "-"); ok && !strings.Contains(right, "-") {
 		if a, b := compact(left), compact(right); isDigits(a+b) && len(a) == len(b) && len(a) >= 4 && shared(a, b) >= 2 {
-			return strings.ReplaceAll(left, " ", ""), b, nil
+			return strings.ReplaceAll(left, " ", ""), b
 		}
 	}
-	unclear := strings.Contains(item, "..")
-	if m := twoGroups.FindStringSubmatch(item); m != nil && !n.incoming {
-		before, a, separator, b := compact(m[1]), m[2], m[3], m[4]
-		switch {
-		case separator != "-":
-			unclear = len(a) == len(b) && len(a) >= 3 && shared(a, b) >= 2 // 336 337
-		case len(a) == len(b):
-			unclear = a < b && (a[0] == b[0] || len(a) >= 4 || n.national && before == "") // 41-44 is also Zurich
-		case len(a) > len(b):
-			unclear = len(before+a) >= 4 && a[len(a)-len(b):] < b // 4474-79
-		}
-	}
-	if unclear {
-		return "", "", fmt.Errorf("%.40q may be one prefix or several; write one as digits only, a range as 4474..4479, and a list with commas", item)
-	}
-	return item, "", nil
+	return item, ""
 }
 
 // count calls add for from, and for each later prefix up to the digits to.

@@ -57,7 +57,7 @@ func (p *prefixColumns) each(values []string, incoming bool, add func(string) er
 	if extension {
 		text = text[4:]
 	}
-	return expand(text, notation{incoming: incoming, national: country != ""}, func(match string) (err error) {
+	return expand(text, country != "", func(match string) (err error) {
 		switch {
 		case extension, match == "*", strings.Trim(match, "0123456789 -./()*") != "":
 		case p.head >= 0 && !strings.HasPrefix(match, "00"):
@@ -106,6 +106,9 @@ func (p *prefixColumns) join(country, prefix string) (string, error) {
 		return "", errors.New("a 0 follows the country code; leave it out, or write the whole prefix with +")
 	}
 	p.joined++
+	if digits != prefix { // the node judges its groups
+		return "+" + country + " " + prefix, nil
+	}
 	return "+" + country + digits, nil
 }
 

@@ -8,6 +8,8 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"bellwether/controller/api"
+	"bellwether/controller/state"
+	"bellwether/cscf/service/dialplan"
 )
 
 var files = map[string]string{
@@ -48,7 +50,9 @@ func FuzzRead(f *testing.F) {
 
 func quiet(api.RouteProgress) {}
 
-// outcome is the matches and the warnings of a file, or its fault.
+var inGermany, _ = state.New().Apply(1, []state.Command{{Set: &state.Set{Name: state.CountrySetting, Value: "DE"}}})
+
+// outcome is the matches and the warnings of a file, or the fault that it or the node finds.
 func outcome(text string) string {
 	f, err := Read(strings.NewReader(text), "acme", quiet)
 	if err != nil {
@@ -56,6 +60,9 @@ func outcome(text string) string {
 	}
 	var matches []string
 	for _, r := range f.Routes {
+		if _, err := dialplan.ParseMatch(inGermany, r.Match, len(r.Users) > 0); err != nil {
+			return fmt.Sprintf("line %d: %v", r.Line, err)
+		}
 		matches = append(matches, strings.TrimSuffix(r.Match+" "+r.Target(), " trunk acme"))
 	}
 	return strings.Join(matches, ",") + ". " + strings.Join(f.Warnings, ". ")
@@ -66,12 +73,13 @@ var priceLists = []struct{ name, text, want string }{
 	{"ranges in other forms", "prefix\n44 74 – 44 75\n+33-+34\n030..031\next 7 to 8", "+4474,+4475,+33,+34,030,031,7,8."},
 	{"a hyphen after the country code", "prefix\n1-212\n49–89\n351-912\n1-212-555", "+1-212,+49-89,+351-912,+1-212-555."},
 	{"a hyphen before an extension", "number,user\n030555-60,ann", "030555-60 ann."},
-	{"a range or Zurich", "prefix\n41-44", `line 2: "41-44" may be one prefix or several`},
-	{"a range with a short end", "prefix\n4474-79", `line 2: "4474-79" may be`},
+	{"a range or Zurich", "prefix\n41-44", `line 2: "+41-44" may be "+41" and "44", or the one number +4144`},
+	{"a range of area codes", "CC,Area code\n49,30-40", `line 2: "+49 30-40" may be`},
+	{"a range with a short end", "prefix\n4474-79", `line 2: "+4474-79" may be`},
 	{"a range backwards", "prefix\n4479-4474", "line 2: 4479 to 4474 is no range"},
 	{"a huge range", "prefix\n100000..999999", "line 2: 100000 to 999999 is no range"},
 	{"a list", "prefix,destination\n\"336, 337; 3381-3382\",France", "+336,+337,+3381,+3382."},
-	{"a list with spaces", "prefix\n336 337 338", `line 2: "336 337 338" may be`},
+	{"a list with spaces", "prefix\n336 337 338", `line 2: "+336 337 338" may be`},
 	{"a list with short items", "prefix;rate\n4474, 75;1", `line 2: "75" may be short`},
 	{"a list or thousands", "prefix;rate\n4,420;1", `line 2: "4,420" may be`},
 	{"a decimal comma", "prefix;rate\n49,0;1", "line 2: a spreadsheet has turned"},
