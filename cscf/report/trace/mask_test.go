@@ -19,7 +19,7 @@ func TestSecretsAreMasked(t *testing.T) {
 		{"credentials without a scheme", `Authorization: response="0123"`, `Authorization: xxxxxxxxxxxxxxx`},
 		{"keys for the P-CSCF", `WWW-Authenticate: Digest realm="h", nonce="ck", ck="00ff", ik="11ee", qop="auth"`, `WWW-Authenticate: Digest realm="h", nonce="ck", ck="xxxx", ik="xxxx", qop="auth"`},
 		{"the answer of the server", `Authentication-Info: rspauth="0123", qop=auth`, `Authentication-Info: rspauth="xxxx", qop=auth`},
-		{"other headers stay", `Subject: response="0123"`, `Subject: response="0123"`},
+		{"other headers stay", `Warning: response="0123"`, `Warning: response="0123"`},
 		{"the key of media", "a=crypto:1 AES_CM_128_HMAC_SHA1_80 Inline:a2V5|2^20|1:4", "a=crypto:1 AES_CM_128_HMAC_SHA1_80 Inline:xxxxxxxxxxxxx"},
 		{"a key of an unknown method", "a=crypto:1 S other:a2V5", "a=crypto:x x xxxxxxxxxx"},
 		{"an old key", "k=base64:a2V5", "k=xxxxxxxxxxx"},
@@ -75,7 +75,7 @@ func TestWhatPeopleWriteIsMasked(t *testing.T) {
 	messages := []string{
 		"MESSAGE sip:b@h SIP/2.0\r\nCall-ID: shown\r\n\r\n" + text,
 		"\r\nMESSAGE sip:b@h SIP/2.0\nCall-ID: shown\nc: application/unheard-of\n\n--\n\n" + text,
-		"MESSAGE sip:b@h SIP/2.0\r\nSubject: " + text + "\r\nCall-ID: shown\r\n\r\n",
+		"INVITE sip:b@h SIP/2.0\r\nSubject: " + text + "\r\nCall-ID: shown\r\n\r\n",
 		"MESSAGE sip:b@h SIP/2.0\r\nCall-ID: shown\r\n" + fmt.Sprintf(multipart, "Content-ID: untyped"),
 		string(PageMessage([]byte(`<Text v="1" seq="3" id="1">a`+"\n"+text+`</Text>`), "shown")),
 		string(PageMessage([]byte(`<WebCall v="1"><group>shown</group><subject>`+text+`</subject><field name="a">1</field><field name="b">`+text+`</field></WebCall>`), "c")),

@@ -15,7 +15,7 @@ var privateTypes = []string{
 // privateElements are those in which a web page and its proxy send what people write.
 var privateElements = []string{"Text", "subject", "field"}
 
-// maskContent masks what people write and the keys that they press: the Subject and the whole body
+// maskContent masks what people write and the keys that they press: a Subject, the whole body
 // of a MESSAGE, and any other body or part of a private type.
 func maskContent(raw []byte) {
 	if bytes.HasPrefix(raw, []byte("<")) {
@@ -23,8 +23,7 @@ func maskContent(raw []byte) {
 		return
 	}
 	raw = raw[skip(raw, 0):]
-	instant := bytes.HasPrefix(raw, []byte("MESSAGE "))
-	private, inBody := instant, false
+	private, inBody := bytes.HasPrefix(raw, []byte("MESSAGE ")), false
 	for rest := raw; len(rest) > 0; {
 		n := lineLen(rest, true)
 		name, value, _ := bytes.Cut(rest[:n], []byte(":"))
@@ -39,7 +38,7 @@ func maskContent(raw []byte) {
 			inBody = true
 		case isHeader(name, "content-type", "c"):
 			private = private || isPrivateType(value)
-		case instant && isHeader(name, "subject", "s"):
+		case isHeader(name, "subject", "s"):
 			hide(value)
 		}
 		rest = rest[n:]
