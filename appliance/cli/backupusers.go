@@ -88,6 +88,9 @@ func (a *app) printRestoredAccess(r backup.Access, cfg *config.Config) {
 	if len(r.Suspended) > 0 {
 		a.printItem("Suspends", "the access of "+listedInPlan(r.Suspended)+", until 'bellwether access resume NAME'")
 	}
+	if len(r.Peers) > 0 {
+		a.printItem("Leaves out", "the trust in the SIP peers "+listedInPlan(r.Peers))
+	}
 	if len(r.Nodes) > 0 {
 		a.printItem("Refuses", "the machines that were removed or replaced: "+listedInPlan(r.Nodes), "(remove them once more, or join them with new tokens)")
 	}

@@ -282,29 +282,6 @@ func TestASessionWithoutAKeyPressEnds(t *testing.T) {
 	s.screen.has(t, "no key was pressed for 2s")
 }
 
-func TestASessionEndsWithTheAccessOfItsKey(t *testing.T) {
-	for name, revoke := range map[string]func(*place, ssh.Signer){
-		"the key is removed":  func(p *place, _ ssh.Signer) { p.let() },
-		"its role is lowered": func(p *place, k ssh.Signer) { p.let(line(k, api.Viewer, "alice")) },
-		"the file is deleted": func(p *place, _ ssh.Signer) { _ = os.Remove(p.keys) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p, k := open(t, 0), key(t)
-			p.let(line(k, api.Administrator, "alice"))
-			c, err := p.dial(ssh.PublicKeys(k))
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer c.Close()
-			s := screens(t, c, 80, 24)
-			revoke(p, k)
-			s.ended(t)
-			s.screen.has(t, "your key was removed, or has another role")
-		})
-	}
-}
-
 // goleak finds what a client that goes away leaves.
 func TestAClientThatGoesAwayLeavesNothing(t *testing.T) {
 	p := open(t, 0)

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+
+	"bellwether/controller/machine"
 )
 
 // ErrForeign means that whoever answers is no node of the visitor's cluster.
@@ -56,6 +58,7 @@ type Visitor struct {
 	ClusterID   string
 	CA          *x509.CertPool
 	Certificate tls.Certificate
+	Machine     machine.Machine
 }
 
 // Dial opens a connection for a HandlePeople protocol to whatever node of the
@@ -64,7 +67,7 @@ func (v *Visitor) Dial(ctx context.Context, addr, alpn string) (net.Conn, error)
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
 	dialer := net.Dialer{KeepAliveConfig: keepAlive}
-	raw, err := dialer.DialContext(ctx, "tcp", addr)
+	raw, err := v.Machine.Dial(ctx, dialer, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

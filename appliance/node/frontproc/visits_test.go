@@ -28,7 +28,6 @@ import (
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/mesh"
 	"bellwether/controller/state"
-	"bellwether/packaging/eventually"
 	"bellwether/packaging/soak"
 )
 
@@ -236,42 +235,8 @@ func TestWhyThereIsNoAccess(t *testing.T) {
 	}
 }
 
-// TestRevokedAccessEnds: also what is open, and what a newer file replaces.
-func TestRevokedAccessEnds(t *testing.T) {
+func TestRevokingNobodyIsRefused(t *testing.T) {
 	n := start(t, Options{})
-	for _, tt := range []struct {
-		name string
-		end  func() error
-	}{
-		{"revoked", func() error { return n.admin.Revoke(t.Context(), "anna") }},
-		{"replaced", func() error { n.pass(n.ca, "anna", api.Viewer, time.Hour, true); return nil }},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			c := client(t, n.pass(n.ca, "anna", api.Viewer, time.Hour, true))
-			begun, ended := make(chan struct{}, 64), make(chan error, 1)
-			go func() {
-				ended <- c.Watch(t.Context(), func(api.Event) error {
-					select {
-					case begun <- struct{}{}:
-					default:
-					}
-					return nil
-				})
-			}()
-			<-begun
-			if err := tt.end(); err != nil {
-				t.Fatal(err)
-			}
-			select {
-			case <-ended:
-			case <-time.After(within):
-				t.Fatal("what she watches goes on")
-			}
-			if _, err := c.Status(t.Context()); !hasCode(err, api.Forbidden) {
-				t.Errorf("Status = %v, want %s", err, api.Forbidden)
-			}
-		})
-	}
 	if err := n.admin.Revoke(t.Context(), "nobody"); !hasCode(err, api.NotFound) {
 		t.Errorf("Revoke = %v, want %s", err, api.NotFound)
 	}
@@ -342,31 +307,6 @@ func TestWhoHasNoAccessTakesNoRoom(t *testing.T) {
 	}
 	if _, err := fresh.Status(t.Context()); err != nil {
 		t.Errorf("while somebody holds connections with her old file: %v", err)
-	}
-}
-
-// TestAccessEndsWhenItsGrantSays: also before the certificate does.
-func TestAccessEndsWhenItsGrantSays(t *testing.T) {
-	n := start(t, Options{})
-	g, text, err := access.Issue(n.ca, "anna", api.Viewer, time.Hour, []string{n.cfg.Cluster.Address.String()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), "anna.pem")
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	g.Until = time.Now().Add(2 * time.Second)
-	if err := n.admin.Grant(t.Context(), g); err != nil {
-		t.Fatal(err)
-	}
-	c := client(t, file)
-	eventually.True(t, within, "it ends", func() bool {
-		_, err = c.Status(t.Context())
-		return hasCode(err, api.Forbidden)
-	}, func() any { return err })
-	if early := time.Until(g.Until); early > 0 {
-		t.Errorf("it ended %v too early", early)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,8 @@ type Access struct {
 	// Revoked and Suspended name the grants that do not return, and those that return suspended.
 	Revoked   []string `json:"revoked_access,omitempty"`
 	Suspended []string `json:"suspended_access,omitempty"`
+	// Peers are trusted in the backup, and are not any more.
+	Peers []string `json:"revoked_peers,omitempty"`
 	// Nodes are members in the backup whose certificates have been revoked.
 	Nodes []string `json:"revoked_nodes,omitempty"`
 }
@@ -37,21 +40,27 @@ func (b Backup) keepRevoked(to Target) (*state.State, Access) {
 	var revoked api.RestoredUsers
 	st, present := b.State, to.survey("raft")
 	if !b.OldCredentials {
-		later := b.laterState(present, to)
+		later, forked := b.laterState(present, to)
 		a.Unknown = later == nil
 		if a.Unknown {
 			st = apply(st, a.suspendGrants(st)...)
 		} else {
-			st = apply(st, slices.Concat(saveduser.KeepRevoked(st, later, &revoked), a.keepGrants(st, later), a.keepRevokedNodes(to, st, later))...)
-			present = cmp.Or(present, later)
+			st = apply(st, slices.Concat(saveduser.KeepRevoked(st, later, &revoked), a.keepGrants(st, later), a.keepPeers(st, later), a.keepRevokedNodes(to, st, later))...)
 		}
+		// The present state descends from an earlier backup. What it lacks may have been revoked, or never known to it.
+		if forked && present != nil {
+			st = apply(st, slices.Concat(saveduser.KeepRevokedInFork(st, present, &revoked), a.keepGrantsOfFork(st, present), a.keepPeers(st, present), a.keepRevokedNodes(to, st, present))...)
+		}
+		present = cmp.Or(present, later)
 	}
 	if present != nil {
 		a.Users = new(saveduser.Compare(st, present))
-		a.Users.Locked, a.Users.Replaced = revoked.Locked, revoked.Replaced
+		a.Users.Locked, a.Users.Replaced = distinct(revoked.Locked), distinct(revoked.Replaced)
 	}
 	return st, a
 }
+
+func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 // survey returns the state in a log of the node, or nil if that cannot be read.
 func (to Target) survey(name string) *state.State {
@@ -64,20 +73,37 @@ func (to Target) survey(name string) *state.State {
 
 // laterState returns the node's latest state that has gone on from the backup's, or nil. After the
 // restore of an earlier backup, that is in a log which the restore has set aside.
-func (b Backup) laterState(present *state.State, to Target) *state.State {
+// forked reports whether an operator has made a change since, in a log that has gone on from such a restore.
+func (b Backup) laterState(present *state.State, to Target) (later *state.State, forked bool) {
 	if b.precedes(present) {
-		return present
+		return present, false
 	}
+	forked = b.changedSince(present, to.Node)
 	entries, _ := os.ReadDir(to.DataDir) // a bare machine has none
 	for _, e := range slices.Backward(entries) {
 		if !strings.HasPrefix(e.Name(), "raft.before-restore-") {
 			continue
 		}
-		if st := to.survey(e.Name()); b.precedes(st) {
-			return st
+		st := to.survey(e.Name())
+		if b.precedes(st) {
+			return st, forked
+		}
+		forked = forked || b.changedSince(st, to.Node)
+	}
+	return nil, forked
+}
+
+// changedSince reports whether the audit log of a state, which may be nil, has an operator's change after the backup.
+func (b Backup) changedSince(st *state.State, node string) bool {
+	if st == nil {
+		return false
+	}
+	for e := range st.RecentAudit() {
+		if e.At >= b.Manifest.Made.UnixMilli() && e.Who != "cluster" && e.Who != node {
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
 // precedes reports whether a state, which may be nil, has gone on from the backup's. Indexes repeat
@@ -110,6 +136,45 @@ func (a *Access) keepGrants(saved, later *state.State) (cmds []state.Command) {
 		cmds = append(cmds, access.Revoke(g.Name))
 	}
 	return cmds
+}
+
+// keepGrantsOfFork gives each person the access of a state of another history, and suspends one whom that lacks.
+func (a *Access) keepGrantsOfFork(saved, fork *state.State) (cmds []state.Command) {
+	for _, g := range access.Grants(saved) {
+		if now, ok := access.GrantOf(fork, g.Name); ok {
+			g = now
+		} else {
+			g.Suspended = true
+			a.Suspended = distinct(append(a.Suspended, g.Name))
+		}
+		cmds = append(cmds, access.Put(g))
+	}
+	return cmds
+}
+
+// keepPeers trusts no peer or application server that a later state does not.
+func (a *Access) keepPeers(saved, later *state.State) (cmds []state.Command) {
+	var kept, ended []string
+	for _, peer := range saved.ListedPeers() {
+		if slices.ContainsFunc(later.TrustedPeers(), func(p netip.Prefix) bool { return p.Bits() <= peer.Bits() && p.Contains(peer.Addr()) }) {
+			kept = append(kept, peer.String())
+		} else {
+			ended = append(ended, peer.String())
+		}
+	}
+	if len(ended) > 0 {
+		cmds = append(cmds, state.Command{Set: &state.Set{Name: state.TrustedPeersSetting, Value: strings.Join(kept, " ")}})
+	}
+	var servers []state.TrustedServer
+	for _, server := range saved.TrustedServers() {
+		if later.TrustedPeer(server.Addr) {
+			servers = append(servers, server)
+		} else {
+			ended = append(ended, server.String())
+		}
+	}
+	a.Peers = append(a.Peers, ended...)
+	return append(cmds, state.SetTrustedServers(servers))
 }
 
 func (a *Access) suspendGrants(saved *state.State) (cmds []state.Command) {
@@ -152,7 +217,7 @@ func (a *Access) keepRevokedNodes(to Target, saved, later *state.State) []state.
 	if err != nil {
 		return nil // the state would refuse it too
 	}
-	a.Nodes = names
+	a.Nodes = distinct(append(a.Nodes, names...))
 	return []state.Command{{PutMembership: &next}}
 }
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"bellwether/appliance/trust/access"
-	"bellwether/appliance/trust/sshkey"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover/membership"
@@ -37,6 +36,10 @@ func withClass(class string) state.Command {
 
 func granted(certificate string) state.Command {
 	return access.Put(api.Grant{Name: "leaver", Role: api.Administrator, Certificate: certificate})
+}
+
+func trusted(peers string) state.Command {
+	return state.Command{Set: &state.Set{Name: state.TrustedPeersSetting, Value: peers}}
 }
 
 // admitted lists the credentials that a state accepts.
@@ -98,30 +101,48 @@ func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
 		"removed SIM":   {[]state.Command{{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "sim@x"}}}, "password 0a, forwarding, abroad, no SIM, file first, node n2"},
 		"revoked file":  {[]state.Command{access.Revoke("leaver")}, "password 0a, forwarding, abroad, SIM 1, node n2"},
 		"new file":      {[]state.Command{granted("second")}, "password 0a, forwarding, abroad, SIM 1, file second, node n2"},
+		"removed peer":  {[]state.Command{trusted("192.0.2.1")}, saved},
 		"replaced node": {[]state.Command{{PutMembership: &replaced}}, "password 0a, forwarding, abroad, SIM 1, file first"},
 	} {
-		for _, way := range []string{"once", "twice", "after an earlier backup", "with old credentials", "on a new machine"} {
+		for _, way := range []string{"once", "twice", "after an earlier backup", "between two restores", "with old credentials", "on a new machine"} {
 			t.Run(name+"/"+way, func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
 					o, want := emptyOffice(t), tt.want
-					o.commit(withPassword("09", false))
+					o.commit(state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}}, withPassword("09", false))
+					if way == "between two restores" {
+						o.commit(withSIM(1), granted("first"), withClass(state.ClassInternational), trusted("192.0.2.1 192.0.2.16/28"))
+					}
 					earlier := opened(t, o.backUp())
-					o.commit(withPassword("0a", false), withSIM(1), granted("first"), withClass(state.ClassInternational), state.MMTel{IMPI: "alice@x", ForwardAlways: "+33199001234"}.Put())
+					o.commit(withPassword("0a", false), withSIM(1), granted("first"), trusted("192.0.2.1 192.0.2.16/28"),
+						withClass(state.ClassInternational), state.MMTel{IMPI: "alice@x", ForwardAlways: "+33199001234"}.Put())
 					b := opened(t, o.backUp())
+					to := o.target()
+					to.Members = members
+					if way == "between two restores" {
+						pass(time.Second)
+						_, err := earlier.Restore(t.Context(), to)
+						must(t, err)
+						pass(time.Second)
+						o.st = to.survey("raft")
+					}
 					o.commit(tt.change...)
-					backups := []Backup{b}
+					const savedPeers = "[192.0.2.1/32 192.0.2.16/28]"
+					backups, peers := []Backup{b}, savedPeers
+					if name == "removed peer" {
+						peers = "[192.0.2.1/32]"
+					}
 					switch way {
 					case "twice":
 						backups = []Backup{b, b}
 					case "after an earlier backup":
 						backups = []Backup{earlier, b}
 					case "with old credentials":
-						backups[0].OldCredentials, want = true, saved
+						backups[0].OldCredentials, want, peers = true, saved, savedPeers
 					case "on a new machine":
-						o, want = emptyOffice(t), "password 0a, forwarding, abroad, SIM 1, node n2"
+						o, want, peers = emptyOffice(t), "password 0a, forwarding, abroad, SIM 1, node n2", savedPeers
 					}
-					to := o.target()
+					to = o.target()
 					to.Members = members
 					for _, b := range backups {
 						pass(time.Second)
@@ -130,6 +151,9 @@ func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
 					}
 					pass(time.Second)
 					st := to.survey("raft")
+					if got := fmt.Sprint(st.TrustedPeers()); got != peers {
+						t.Errorf("the restored cluster trusts %s, want %s", got, peers)
+					}
 					if got := admitted(st); got != want || st.HolderOfIMPI("alice@x") != b.State.HolderOfIMPI("alice@x") {
 						t.Errorf("the restored cluster admits %q, want %q and the backup's holder", got, want)
 					}
@@ -139,18 +163,9 @@ func TestARestoreBringsBackNothingThatWasRevoked(t *testing.T) {
 	}
 }
 
-func TestRestoredConsoleKeysAdmitNobodyUnasked(t *testing.T) {
+func TestRestoredConsoleKeysAreKeptAsComments(t *testing.T) {
 	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA leaver"
-	path, _ := made(t)
-	for old, want := range map[bool]int{false: 0, true: 1} {
-		b, cfg := opened(t, path), node(t)
-		b.OldCredentials = old
-		b.Node.Files[consoleKeys] = []byte(key)
-		must(t, b.Settle(cfg))
-		file := filepath.Join(cfg.Node.DataDir, consoleKeys)
-		people, err := sshkey.Read(file, os.Geteuid())
-		if text, _ := os.ReadFile(file); err != nil || len(people.All) != want || !strings.Contains(string(text), key) {
-			t.Errorf("with old credentials %t, the file admits %d, %v:\n%s", old, len(people.All), err, text)
-		}
+	if got := string(commentedOut([]byte(key))); !strings.HasSuffix(got, "\n# "+key) {
+		t.Errorf("got %q", got)
 	}
 }

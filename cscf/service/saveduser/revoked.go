@@ -21,10 +21,31 @@ import (
 //     too, since the backup's forwardings may be a thief's.
 //   - A user who has been removed returns without password, SIM and services.
 //   - The values that no import may bring back are those of the later state.
-func KeepRevoked(saved, later *state.State, r *api.RestoredUsers) (cmds []state.Command) {
+func KeepRevoked(saved, later *state.State, r *api.RestoredUsers) []state.Command {
+	return keepRevoked(saved, later, r, func(state.Subscriber) bool { return true })
+}
+
+// KeepRevokedInFork is KeepRevoked for a state that has gone on from an earlier backup. It passes over
+// the users whom that state has never had.
+func KeepRevokedInFork(saved, fork *state.State, r *api.RestoredUsers) []state.Command {
+	return keepRevoked(saved, fork, r, func(sub state.Subscriber) bool {
+		now, exists := fork.Subscription(sub.IMPI)
+		return exists && now.Holder() == sub.Holder() || hasFormerSecret(sub, fork.FormerValues(sub.IMPI))
+	})
+}
+
+func hasFormerSecret(sub state.Subscriber, former state.FormerValues) bool {
+	secrets := slices.Collect(maps.Values(sub.HA1))
+	if sub.AKA != nil {
+		secrets = append(secrets, hex.EncodeToString(sub.AKA.K)+hex.EncodeToString(sub.AKA.OPc))
+	}
+	return slices.ContainsFunc(secrets, func(secret string) bool { return former.Has(state.Fingerprint(secret)) })
+}
+
+func keepRevoked(saved, later *state.State, r *api.RestoredUsers, known func(state.Subscriber) bool) (cmds []state.Command) {
 	var changed []state.Subscriber
 	for sub := range saved.Subscribers() {
-		if saved.External(sub.IMPI) {
+		if saved.External(sub.IMPI) || !known(sub) {
 			continue
 		}
 		if former := later.FormerValues(sub.IMPI); former != "" {
