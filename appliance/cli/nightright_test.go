@@ -5,8 +5,8 @@ import "testing"
 func TestTheOperatorNamesWhoSetsANightSwitch(t *testing.T) {
 	s := newDialShell(t)
 	s.expect(OK, "group set 60 --members alice")
-	s.expect(OK, "hours set 60 --closed bob", "night switch by anybody", "when every node is upgraded") // at schema 4
-	s.expect(OK, "hours set 60 --closed alice", "night switch by anybody")
+	s.expect(OK, "hours set 60 --closed bob", "night switch by callees") // at schema 4
+	s.expect(OK, "hours set 60 --night-by anybody", "night switch by anybody")
 	s.expect(OK, "hours set 60 --night-by Callees,bob", "night switch by callees, bob")
 	s.expect(OK, "hours set 60 --closed bob", "night switch by callees, bob")
 	s.expect(OK, "hours list", "NIGHT BY", "bob callees, bob")

@@ -71,7 +71,6 @@ type OpeningHours struct {
 	Night      bool       `json:"night"`
 	Open       bool       `json:"open"` // now
 	// NightBy says whose phones may set the night switch: users, and words such as NightByCallees.
-	// It is empty for hours that version 0.2.0 has stored, which anybody may switch.
 	NightBy []string `json:"night_by,omitempty"`
 }
 

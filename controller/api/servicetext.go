@@ -111,9 +111,7 @@ func (h OpeningHours) Schedule() string {
 }
 
 // NightUsers says whose phones may set the night switch.
-func (h OpeningHours) NightUsers() string {
-	return cmp.Or(strings.Join(h.NightBy, ", "), NightByAnybody)
-}
+func (h OpeningHours) NightUsers() string { return strings.Join(h.NightBy, ", ") }
 
 // String describes the hours in one line.
 func (h OpeningHours) String() string {

@@ -56,7 +56,7 @@ type OpeningHours struct {
 	Closed     Target `cbor:"c,omitempty"` // takes the calls outside the hours
 	Night      bool   `cbor:"n,omitempty"` // the night switch: closed, whatever the hours say
 
-	NightBy *NightRight `cbor:"b,omitempty"` // nil: anybody, since the hours are older than NightRightVersion
+	NightBy *NightRight `cbor:"b,omitempty"` // nil: the hours are older than NightRightVersion; see Right
 }
 
 // Targets returns where the extension sends calls. Some may be "".

@@ -15,6 +15,14 @@ type NightRight struct {
 	Users   Names `cbor:"u,omitempty"` // by IMPI
 }
 
+// Right returns who may set the night switch. Hours that were stored without one have the default.
+func (h *OpeningHours) Right() NightRight {
+	if h.NightBy == nil {
+		return NightRight{Callees: true}
+	}
+	return *h.NightBy
+}
+
 func (r *NightRight) validate() error {
 	if r == nil {
 		return nil

@@ -26,5 +26,5 @@ func pnDialPlan(ctx context.Context, pn p2p.Client) []Finding {
 
 // dialPlan reports what only a running node or PN can tell of its dial plan.
 func dialPlan(ctx context.Context, c *api.Client) []Finding {
-	return slices.Concat(emergency(ctx, c), PublicNumbers(ctx, c), doubts(ctx, c), nightSwitches(ctx, c))
+	return slices.Concat(emergency(ctx, c), PublicNumbers(ctx, c), doubts(ctx, c))
 }

@@ -52,7 +52,7 @@ func TestHoursAndTargetsAreStoredDuringAnUpgrade(t *testing.T) {
 		done(admin.RemoveExtension(ctx, api.ExtensionRemoval{Number: "115", Part: api.ExtensionRoom}))
 		all, err := admin.Extensions(ctx)
 		c.must(err)
-		if got, want := fmt.Sprint(all[0].Group.MemberList(), ", by ", all[0].Hours.NightBy), "115 (does not exist), by []"; got != want {
+		if got, want := fmt.Sprint(all[0].Group.MemberList(), ", by ", all[0].Hours.NightBy), "115 (does not exist), by [callees]"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

@@ -20,7 +20,7 @@ func (a *Admin) openingHours(e state.Extension) *api.OpeningHours {
 	}
 	return &api.OpeningHours{
 		Hours: h.Week, Timezone: h.Timezone, ClosedDays: h.ClosedDays, Closed: a.shownTarget(a.call().Closed, a.identityOf(e.Number), h.Closed),
-		Night: h.Night, Open: !reach.IsClosed(h, time.Now()), NightBy: a.nightBy(h.NightBy),
+		Night: h.Night, Open: !reach.IsClosed(h, time.Now()), NightBy: a.nightBy(h.Right()),
 	}
 }
 

@@ -13,10 +13,8 @@ import (
 const nightByAdvice = "give users such as 21,22, or callees, anybody or nobody"
 
 // nightBy returns a right as api.OpeningHours has it.
-func (a *Admin) nightBy(right *state.NightRight) (words []string) {
+func (a *Admin) nightBy(right state.NightRight) (words []string) {
 	switch {
-	case right == nil:
-		return nil
 	case right.Anybody:
 		return []string{api.NightByAnybody}
 	case right.Callees:
@@ -79,10 +77,7 @@ func (a *Admin) nightUser(name string, before *state.NightRight) (string, error)
 
 // nightWarnings says so if the right of a number's callees is that of no phone.
 func (a *Admin) nightWarnings(e state.Extension) []string {
-	switch right := e.Hours.NightBy; {
-	case right == nil:
-		return []string{earlyHoursWarning(e.Number)}
-	case right.Callees && len(right.Users) == 0 && len(a.call().Callees(e.Number)) == 0:
+	if right := e.Hours.Right(); right.Callees && len(right.Users) == 0 && len(a.call().Callees(e.Number)) == 0 {
 		return []string{fmt.Sprintf("%s rings no user directly, so no phone can set its night switch; name users with 'bellwether hours set %[1]s --night-by USERS'", e.Number)}
 	}
 	return nil

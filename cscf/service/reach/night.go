@@ -9,8 +9,8 @@ import (
 
 // maySwitch reports whether a subscriber may set the night switch of a number that has hours.
 func (c Call) maySwitch(impi string, e state.Extension) bool {
-	by := e.Hours.NightBy
-	return by == nil || by.Anybody || slices.Contains(by.Users, impi) || by.Callees && slices.Contains(c.Callees(e.Number), impi)
+	by := e.Hours.Right()
+	return by.Anybody || slices.Contains(by.Users, impi) || by.Callees && slices.Contains(c.Callees(e.Number), impi)
 }
 
 // Callees returns the IMPIs of the users whom a number rings while it is open: its own user, the

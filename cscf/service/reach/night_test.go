@@ -29,7 +29,7 @@ func TestWhoMaySetANightSwitch(t *testing.T) {
 		{"the named beside the callees", "60", &state.NightRight{Callees: true, Users: state.Names{"4"}}, "1234"},
 		{"nobody", "60", &state.NightRight{}, ""},
 		{"anybody", "60", &state.NightRight{Anybody: true}, "123456"},
-		{"anybody, for the hours of an earlier version", "60", nil, "123456"},
+		{"the callees, for hours that were stored without a right", "60", nil, "123"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			e, _ := st.Extension(tt.number)
