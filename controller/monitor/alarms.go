@@ -242,6 +242,7 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	out = append(out, amrAlarms(seen.Reports)...)
 	out = append(out, storeLossAlarms(seen.Reports)...)
 	out = append(out, mon.voicemail.alarms(mon.cfg.Controller.State(), seen, now)...)
+	out = append(out, refusedCallAlarms(seen.Reports)...)
 	out = append(out, mediaPortAlarms(seen.Reports)...)
 	out = append(out, mon.hssRefusals.alarms(seen.Reports, now)...)
 	out = append(out, diameterAlarms(seen.Reports)...)

@@ -48,6 +48,7 @@ type PN struct {
 	Responses         [5]uint64 // 2xx to 6xx
 	RecordsError      string    // why call records cannot be stored
 	RecordsOneCopy    bool
+	MediaRefused      bool // as in role.Stats
 	Emergencies       []rpc.EmergencyCall
 }
 
@@ -72,6 +73,10 @@ func (p PN) Alarms() (out []api.Alarm) {
 		say(alarm.VoicemailFull, "", "delete messages, or "+free, "the voicemail storage of PN %s is full (%s): callers cannot leave messages", p.Self, use)
 	case u.Bytes > 0 && u.NearlyFull() && p.Level == diskspace.OK:
 		say(alarm.VoicemailLow, "", "delete messages, or "+free, "the voicemail storage of PN %s is nearly full (%s)", p.Self, use)
+	}
+	if p.MediaRefused {
+		say(alarm.VoicemailRefused, p.Self, "give PN "+p.Self+" more cores, or spread the trunks and phones over more PNs",
+			"PN %s has refused calls to mailboxes, attendants or rooms: it had as many as it takes", p.Self)
 	}
 	if u.Unmailed > 0 {
 		say(alarm.VoicemailEmail, "", "", "%s", u.EmailWarning())

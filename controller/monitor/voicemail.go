@@ -2,12 +2,14 @@ package monitor
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/fitness"
 	"bellwether/controller/hub"
+	"bellwether/controller/link/rpc"
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
@@ -73,6 +75,17 @@ func (v *voicemailStorage) alarms(st *state.State, seen hub.Picture, now time.Ti
 		say(alarm.AudioLost, "audio files of mailboxes or attendants are missing or damaged on every node (%d)", u.Lost)
 	}
 	return append(out, mailboxAlarms(u, st.HomeNode(g.ID))...)
+}
+
+// refusedCallAlarms names the nodes where a voicemail worker has been at its limit.
+func refusedCallAlarms(reports map[string]rpc.LoadMsg) (out []api.Alarm) {
+	for node, r := range reports {
+		if slices.ContainsFunc(r.Groups, func(g rpc.GroupLoad) bool { return g.MediaRefused }) {
+			text := "node " + node + " has refused calls to mailboxes, attendants or rooms: it was at voicemail.max_calls"
+			out = append(out, alarm.VoicemailRefused.Alarm(node, node, text))
+		}
+	}
+	return out
 }
 
 // oneCopy says why messages have no second copy, unless that is being made or cannot exist.

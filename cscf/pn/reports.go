@@ -157,11 +157,12 @@ type CallStats struct {
 	calls.Stats
 	Responses      [5]uint64 // final ones to its phones, from 2xx to 6xx
 	FailedRequests uint64    // those of them that are 408 or 5xx
+	MediaRefused   bool      // as in role.Stats
 }
 
 // CallStats waits for no other PN.
 func (p *PN) CallStats() CallStats {
-	s := CallStats{Stats: p.Calls.Stats()}
+	s := CallStats{Stats: p.Calls.Stats(), MediaRefused: p.media.Stats().Refused}
 	s.Subscriptions += p.events.notifier.Subscriptions()
 	p.sipMu.Lock()
 	defer p.sipMu.Unlock()

@@ -217,7 +217,8 @@ type Stats struct {
 	ServersDown map[string]string // causes, by the host and port of an application server
 	NoMediaPort bool              // the media relay ran out of ports within the last minute
 
-	Storage *storage.Usage // of the group that has the mailboxes
+	MediaRefused bool           // the media server was at its limit for a call within the last 10 minutes
+	Storage      *storage.Usage // of the group that has the mailboxes
 }
 
 // Registrar is a role that holds registrations.

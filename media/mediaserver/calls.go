@@ -13,6 +13,9 @@ import (
 
 const closing = "the server is closing"
 
+// refusalMemory is how long a call that was refused at the limit is reported.
+const refusalMemory = 10 * time.Minute
+
 // calls is the table of a server's calls. It is safe for concurrent use.
 type calls struct {
 	limit    int
@@ -24,6 +27,7 @@ type calls struct {
 	closed   bool
 	reserved int                       // also the calls that are not answered yet
 	sessions map[string][]*ivr.Session // by Call-ID
+	refused  time.Time                 // the last call, at the limit
 }
 
 func newCalls(limit int, log *slog.Logger) *calls {
@@ -40,6 +44,7 @@ func (t *calls) reserve() (status int) {
 		return 503
 	case t.reserved >= t.limit && t.reserved >= t.limit+min(t.ended(), t.limit):
 		t.warnBusy.Do(func() { t.log.Warn("the media server refuses calls: it is at its limit", "calls", t.reserved) })
+		t.refused = time.Now()
 		return 486
 	}
 	t.reserved++
@@ -109,6 +114,12 @@ func (t *calls) count() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.reserved
+}
+
+func (t *calls) refusedLately() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return !t.refused.IsZero() && time.Since(t.refused) < refusalMemory
 }
 
 // close ends all calls and takes no more. The channel is closed when all are released.

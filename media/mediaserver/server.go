@@ -75,6 +75,7 @@ type Config struct {
 type Stats struct {
 	Calls    int    // now, with those whose recording is not stored yet
 	Recorded uint64 // messages since the start
+	Refused  bool   // a call has met Config.MaxCalls within the last 10 minutes
 }
 
 // Server is safe for concurrent use.
@@ -137,7 +138,7 @@ func Start(cfg Config) (*Server, error) {
 
 // Stats returns the figures.
 func (s *Server) Stats() Stats {
-	return Stats{Calls: s.calls.count(), Recorded: s.voicemail.Recorded()}
+	return Stats{Calls: s.calls.count(), Recorded: s.voicemail.Recorded(), Refused: s.calls.refusedLately()}
 }
 
 // Has reports whether a call is here.

@@ -2,10 +2,13 @@ package mediaserver
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pion/rtp"
@@ -204,6 +207,22 @@ func TestCallsAreBounded(t *testing.T) {
 	p := startProxy(t, Config{MaxCalls: 1})
 	p.expectStatus(200, loginURI)
 	p.expectStatus(486, loginURI)
+}
+
+func TestARefusedCallIsReportedForTenMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := newCalls(1, slog.New(slog.DiscardHandler))
+		var got []bool
+		for _, pause := range []time.Duration{0, refusalMemory - time.Second} {
+			table.reserve()
+			time.Sleep(pause)
+			got = append(got, table.refusedLately())
+		}
+		time.Sleep(time.Second)
+		if got = append(got, table.refusedLately()); !slices.Equal(got, []bool{false, true, false}) {
+			t.Errorf("a refusal is reported at the limit, beyond it, and later: %v", got)
+		}
+	})
 }
 
 func TestAnotherSourceIsNotServed(t *testing.T) {

@@ -53,7 +53,7 @@ func (p *Process) report(ctx context.Context) {
 				Group: id, Load: float64(e.inFlight.Load()) + m.CPU, Users: f.Users, Calls: f.Calls, Begun: f.Begun,
 				InFlight: int(e.inFlight.Load()), Messages: e.messages.Load(), Rejected: f.Rejected,
 				Started: f.Started, Registered: f.Registered, Failed: e.failed.Load(), Counters: f.Counters,
-				Silent: !p.lease.ValidFor(id, p.clock()), ServersDown: f.ServersDown, NoMediaPort: f.NoMediaPort, Storage: f.Storage,
+				Silent: !p.lease.ValidFor(id, p.clock()), ServersDown: f.ServersDown, NoMediaPort: f.NoMediaPort, Storage: f.Storage, MediaRefused: f.MediaRefused,
 			}
 			if f.Lost > 0 {
 				l.Lost, l.LostAgo = f.Lost, now.Sub(f.LostAt)

@@ -283,7 +283,8 @@ type GroupLoad struct {
 	ServersDown map[string]string `cbor:"16,keyasint,omitempty"` // of an S-CSCF: causes, by application server
 	NoMediaPort bool              `cbor:"20,keyasint,omitempty"` // of a P-CSCF: see role.Stats
 
-	Storage *storage.Usage `cbor:"25,keyasint,omitempty"` // of the group that has the mailboxes
+	Storage      *storage.Usage `cbor:"25,keyasint,omitempty"` // of the group that has the mailboxes
+	MediaRefused bool           `cbor:"26,keyasint,omitempty"` // of a voicemail group: see role.Stats
 }
 
 // Defect is the cause, in LoadMsg.Dropped, of what a defect of the program broke.

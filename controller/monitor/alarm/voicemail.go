@@ -10,6 +10,9 @@ var (
 	VoicemailFull = define(Definition{Code: "voicemail_storage_full", Severity: Critical,
 		Means: "audio has reached voicemail.storage_mb, or the room on the disk, so callers cannot leave messages",
 		Do:    VoicemailLow.Do})
+	VoicemailRefused = define(Definition{Code: "voicemail_calls_refused", About: "node", Severity: Warning,
+		Means: "within the last 10 minutes a call to a mailbox, an attendant or a room was refused, because a voicemail worker or a PN had as many as it takes",
+		Do:    "raise voicemail.max_calls on node NODE and restart it, or add a voicemail worker on another node"})
 	VoicemailEmail = define(Definition{Code: "voicemail_email_failing", Severity: Warning, After: time.Minute,
 		Means: "voice messages cannot be sent by e-mail; they stay in their mailboxes, and are retried",
 		Do:    "run 'bellwether voicemail test-email ADDRESS', and correct the mail server's settings or the mailbox's addresses"})

@@ -125,7 +125,8 @@ func (cfg Config) start(env role.Env, files *filestore.Node) (role.Role, error) 
 
 // Stats implements role.Role. The calls began, and are listed, at the S-CSCFs.
 func (g *group) Stats() role.Stats {
-	return role.Stats{Calls: g.server.Stats().Calls, Storage: g.store.report()}
+	server := g.server.Stats()
+	return role.Stats{Calls: server.Calls, MediaRefused: server.Refused, Storage: g.store.report()}
 }
 
 // Stop implements role.Role.
