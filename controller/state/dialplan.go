@@ -223,8 +223,14 @@ func (c *change) changeDialPlan(d *DialPlanChange) Result {
 			return refused(NotFound, "subscriber %s is unknown", p.IMPI)
 		}
 	}
+	extensions := c.s.dial.extensions
 	if err := c.s.dial.apply(d); err != nil {
 		return Result{Err: err}
+	}
+	if e := d.PutExtension; e != nil {
+		if was, _ := valueAt(extensions, e.Number); (was.Group == nil) != (e.Group == nil) {
+			c.vacateGroup(e.Number)
+		}
 	}
 	return Result{N: 1}
 }

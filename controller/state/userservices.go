@@ -53,8 +53,10 @@ type Owner struct {
 // outside HSS who is not registered.
 var UnknownOwner = Owner{External: true}
 
-// GroupOwner has the mailbox of a ring group. Like a user of an outside HSS, it keeps the mailbox
-// until a subscriber gets the number.
+// GroupMailboxVersion is the first Version in which the mailbox of a ring group ends with it.
+const GroupMailboxVersion = 6
+
+// GroupOwner has the mailbox of a ring group, until the group is removed or a subscriber gets the number.
 var GroupOwner = Owner{IMPI: "ring group", External: true}
 
 // Keeps reports whether the mailbox of o stays with an identity that is now of current. A
@@ -200,6 +202,17 @@ func (c *change) checkOwners(cmd *Command) {
 		c.storeServices(identity, u)
 	}
 	c.touched = nil
+}
+
+// vacateGroup ends the mailbox of a number whose ring group has begun or ended. At a beginning
+// there is one only if an earlier schema has left it, or if it was made during the removal.
+func (c *change) vacateGroup(number string) {
+	domain, _ := c.settings.get(DomainSetting)
+	identity := sipScheme + number + "@" + domain
+	u, _ := c.services.get(identity)
+	if c.s.Schema() >= GroupMailboxVersion && (u.Owner == GroupOwner || u.Owner == UnknownOwner) {
+		c.storeServices(identity, UserServices{Attendant: u.Attendant, Vacated: true})
+	}
 }
 
 // serviceRecords goes through the services as a snapshot has them.

@@ -29,8 +29,8 @@ type Admin struct {
 
 	Owner   state.Owner                                 // of a mailbox that SetMailbox makes; in a ring the PN adds it
 	Storage func(context.Context) *api.VoicemailStorage // for the lists; may be nil
-	// Vacant, if not nil, reports whether an identity has no subscriber. It then stands for its
-	// mailbox that is set aside.
+	// Vacant, if not nil, reports whether an identity has no subscriber and is no ring group. It then
+	// stands for its mailbox that is set aside.
 	Vacant func(ctx context.Context, aor string) bool
 	// Exists, if not nil, reports whether an identity is a user, a group, a room or an attendant. A
 	// transfer that is stored with such a target never goes to an outside number.

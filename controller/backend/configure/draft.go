@@ -117,7 +117,7 @@ func (d *draft) putMailbox(b api.StoredMailbox) {
 	}
 }
 
-// mayHaveMailbox is false for a group that is removed, whose mailbox waits for the next of its number.
+// mayHaveMailbox is false for a number whose group an earlier version has removed without its mailbox.
 func (d *draft) mayHaveMailbox(identity string) bool {
 	_, subscribed := d.plan.State.PrivateIdentity(identity)
 	return subscribed || service.IsGroup(d.plan.State, d.domain, identity)

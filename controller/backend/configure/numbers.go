@@ -37,9 +37,7 @@ func (d *draft) exportExtensions(e *export) {
 				Number: x.Number, Hours: h.Hours, Timezone: h.Timezone, ClosedDays: h.ClosedDays, Closed: e.target("hours "+x.Number, "closed", h.Closed),
 				NightBy: h.NightBy, Night: switchIf(h.Night, api.On),
 			}
-			if len(h.NightBy) == 0 {
-				c.NightBy = []string{api.NightByAnybody}
-			} else if slices.Equal(h.NightBy, []string{api.NightByCallees}) {
+			if slices.Equal(h.NightBy, []string{api.NightByCallees}) {
 				c.NightBy = nil
 			}
 			e.Hours = append(e.Hours, c)
@@ -69,8 +67,8 @@ func (t *trial) pruneNumbers() {
 	steps := len(t.steps)
 	t.pruneHours()
 	for name, g := range unnamed(t, "group", t.before.Groups) {
-		t.removeMailbox(t.long(g.Number))
 		t.removeExtension(name, g.Number, api.ExtensionGroup)
+		t.vacateGroup(g.Number)
 	}
 	for name, r := range unnamed(t, "room", t.before.Rooms) {
 		t.removeExtension(name, r.Number, api.ExtensionRoom)
@@ -195,6 +193,7 @@ func (t *trial) tryGroup(g *api.ConfigGroup) {
 	if !t.differs(name, "name", "members", "strategy", "ring") {
 		return
 	}
+	t.vacateGroup(g.Number)
 	change := api.RingGroupChange{
 		Number: g.Number, Name: &g.Name, Members: append([]string{}, g.Members...),
 		Strategy: new(cmp.Or(g.Strategy, api.RingAll)), RingSeconds: new(cmp.Or(int(g.Ring), state.DefaultRingSeconds)),
@@ -202,6 +201,13 @@ func (t *trial) tryGroup(g *api.ConfigGroup) {
 	t.dial(name, "members", func(ctx context.Context, plan *trunking.Admin) (api.DialPlanResult, error) {
 		return plan.SetRingGroup(ctx, change)
 	})
+}
+
+// vacateGroup has the draft lose the mailbox of a number that is neither a user nor a group.
+func (t *trial) vacateGroup(number string) {
+	if _, exists := t.mailboxes[t.long(number)]; exists && !t.mayHaveMailbox(t.long(number)) {
+		t.setAside(t.long(number))
+	}
 }
 
 func (t *trial) tryOverflows() {

@@ -217,7 +217,12 @@ func (a *Admin) RemoveExtension(ctx context.Context, r api.ExtensionRemoval) (re
 		left.Hours = e.Hours
 	}
 	names := senders(a.referencesTo(a.identityOf(e.Number)))
-	result, err = a.putExtension(ctx, r.Part+" remove", left, func(api.Extension) string { return "removed " + r.Part + " " + e.Number })
+	text := "removed " + r.Part + " " + e.Number
+	setsAside := a.Ring != nil || a.State.Schema() >= state.GroupMailboxVersion
+	if setsAside && e.Group != nil && !taken && a.State.UserServices(a.identityOf(e.Number)).Mailbox() {
+		text += "; its mailbox is set aside"
+	}
+	result, err = a.putExtension(ctx, r.Part+" remove", left, func(api.Extension) string { return text })
 	if len(names) > 0 && !taken {
 		result.Warnings = slices.Insert(result.Warnings, 0, e.Number+" is still a target of "+strings.Join(names, ", "))
 	}

@@ -38,6 +38,9 @@ func (dir *Directory) CopyServices(ctx context.Context, current func() *state.St
 		if len(changes) == 0 {
 			continue
 		}
+		for _, number := range dir.groupsEnding(changes) {
+			dir.endGroup(ctx, number)
+		}
 		err := dir.storePlan(ctx, changes)
 		if err != nil && !failing && ctx.Err() == nil {
 			dir.cfg.Log.Warn("the cluster's services, groups, rooms and hours are not all copied to the ring yet", "err", err)

@@ -78,6 +78,12 @@ func (dir *Directory) storeExtension(ctx context.Context, e, base *state.Extensi
 	if e == nil {
 		return nil
 	}
+	hadGroup := dir.hadGroup(e.Number, base)
+	if !hadGroup && e.Group != nil {
+		if err := dir.beginGroup(ctx, e.Number); err != nil {
+			return err
+		}
+	}
 	var l listing
 	if !e.Answers() && !strings.HasPrefix(e.Number, "+") {
 		l = dir.listingNow(ctx, e.Number+"@"+dir.cfg.Home.Domain)
@@ -85,7 +91,11 @@ func (dir *Directory) storeExtension(ctx context.Context, e, base *state.Extensi
 	dir.plan.mu.Lock()
 	since := dir.plan.extensionHolder(e.Number, l)
 	dir.plan.mu.Unlock()
-	return dir.storeEdit(ctx, extensionKey(e.Number), since, state.DialPlanChange{PutExtension: e, BaseExtension: base})
+	err := dir.storeEdit(ctx, extensionKey(e.Number), since, state.DialPlanChange{PutExtension: e, BaseExtension: base})
+	if now, _ := dir.State().Extension(e.Number); err == nil && hadGroup && e.Group == nil && now.Group == nil {
+		dir.endGroup(ctx, e.Number)
+	}
+	return err
 }
 
 func (dir *Directory) storeEdit(ctx context.Context, key string, since uint64, edit state.DialPlanChange) error {

@@ -58,7 +58,10 @@ func (g *group) answer(ctx context.Context, q api.MediaQuery) (result any, err e
 	}
 	admin := g.admin
 	admin.Storage = func(context.Context) *api.VoicemailStorage { return new(g.store.Storage()) }
-	admin.Vacant = func(_ context.Context, aor string) bool { return g.env.State().OwnerOf(aor) == state.Owner{} }
+	admin.Vacant = func(_ context.Context, aor string) bool {
+		st := g.env.State()
+		return st.OwnerOf(aor) == state.Owner{} && !service.IsGroup(st, admin.Domain, aor)
+	}
 	switch q.Op {
 	case api.ListMailboxes, api.ExportMedia:
 		_ = g.setAsideVacated(ctx) // maintain retries it

@@ -255,6 +255,36 @@ func manyMailboxes(t *testing.T, n int) {
 
 func TestMailboxesAreListedInPages(t *testing.T) { manyMailboxes(t, 2100) }
 
+func TestAGroupsMailboxEndsWithIt(t *testing.T) {
+	const team = "sip:60@example.org"
+	group := state.Extension{Number: "60", Group: &state.RingGroup{Members: []state.Target{"21"}, Strategy: state.RingAll, RingSeconds: 20}}.Put()
+	removal, latest := state.Extension{Number: "60"}.Put(), state.Command{RaiseSchema: &state.RaiseSchema{To: state.Version}}
+	for name, c := range map[string]struct {
+		cmds []state.Command
+		kept bool
+	}{
+		"an upgrade and an edit keep it":     {[]state.Command{latest, group}, true},
+		"a removal ends it":                  {[]state.Command{latest, removal}, false},
+		"an earlier schema has left it":      {[]state.Command{removal, latest}, true},
+		"the next group does not get it":     {[]state.Command{removal, latest, group}, false},
+		"nor one that follows in an instant": {[]state.Command{latest, removal, group}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			domain := state.Command{Set: &state.Set{Name: state.DomainSetting, Value: "example.org"}}
+			d := newDirectory(t, state.Command{RaiseSchema: &state.RaiseSchema{To: state.GroupMailboxVersion - 1}}, domain, group)
+			d.ask(api.SetMailbox, team)
+			d.apply(c.cmds...)
+			if b, err := voicemail.Open(t.Context(), ownedStore{store: d.store}, team); err != nil || b.Enabled != c.kept {
+				t.Errorf("calls see %+v, %v", b, err)
+			}
+			d.check(d.audit(t.Context()))
+			if all := d.ask(api.ListMailboxes, "").(api.MailboxPage).Mailboxes; len(all) != 1 || all[0].SetAsideUntil.IsZero() != c.kept {
+				t.Errorf("the mailboxes are %+v", all)
+			}
+		})
+	}
+}
+
 func TestAGroupKeepsItsMailboxUntilASubscriberGetsTheNumber(t *testing.T) {
 	const team = "sip:60@example.org"
 	group := state.Extension{Number: "60", Group: &state.RingGroup{Members: []state.Target{"21"}, Strategy: state.RingAll, RingSeconds: 20}}
