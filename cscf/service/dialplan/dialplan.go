@@ -85,10 +85,13 @@ func Class(st *state.State, own string) string {
 // follow adds the steps of each list of routes, up to a blocking route.
 func (c *call) follow(lists [][]*state.Route, called number) {
 	var found *state.Route // the first that has found its user
+	deadAfter := 0         // the number of steps before the last overflow that is dead
 	for _, routes := range lists {
 		for _, r := range c.ownFirst(shuffle(routes, c.id)) {
 			switch {
 			case found != nil && !overflows(found, r):
+			case found != nil && isDead(c.st, r):
+				deadAfter = len(c.Steps)
 			case r.Block:
 				c.Status, c.Reason = 403, cmp.Or(c.Reason, ReasonBlocked)
 				return
@@ -103,6 +106,9 @@ func (c *call) follow(lists [][]*state.Route, called number) {
 				}
 			}
 		}
+	}
+	if last := len(c.Steps) - 1; last >= 0 && deadAfter == len(c.Steps) && len(c.Steps[last].Users) == 1 {
+		c.Steps[last].Ring = 0 // it would only cut the user's mailbox off
 	}
 }
 

@@ -38,6 +38,9 @@ func cluster(t testing.TB, region string, routes ...state.Route) *state.State {
 			{IMPI: "alice", Identities: []state.Identity{{URI: alice}, {URI: "sip:21@ims.test"}}},
 			{IMPI: "bob", Identities: []state.Identity{{URI: bob}, {URI: "tel:+49305550122"}, {URI: "sip:110@ims.test"}}},
 		}}},
+		state.Command{PutServices: &state.PutServices{Users: []state.IdentityServices{
+			{Identity: bob, Services: state.UserServices{RingSeconds: 20, Owner: state.Owner{IMPI: "bob", External: true}}},
+		}}},
 		state.PutTrunk(state.Trunk{Name: "a", Server: "sip:a.test", User: "account", Number: "+4930555010"}),
 		state.PutTrunk(state.Trunk{Name: "b", Server: "sip:b.test", Format: state.FormatNational}),
 		state.PutTrunk(state.Trunk{Name: "pbx", Server: "sip:pbx.test", Format: state.FormatDigits}),

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/service"
 )
 
 // Incoming decides a call from a trunk. called and calling are user parts as received.
@@ -156,19 +157,47 @@ func RingsSomebody(st *state.State, r *state.Route) bool {
 	return slices.ContainsFunc(r.Users, func(user string) bool { return Exists(st, user) && !st.Lapsed(r, user) })
 }
 
-// withoutDeserted drops each route whose users are all gone, if one of the same priority rings somebody.
-// As a step it would make that user a member of a group, whose forwarding and mailbox take no call.
+// isDead reports whether a route names users or a mailbox, of which none can take a call. As a step
+// it would make the user before it a member of a group, whose forwarding and mailbox take no call.
+func isDead(st *state.State, r *state.Route) bool {
+	if r.Mailbox != "" {
+		return st.Lapsed(r, r.Mailbox) || !service.IsAnyMailbox(r.Mailbox) && !st.UserServices(r.Mailbox).Mailbox()
+	}
+	return len(r.Users) > 0 && !slices.ContainsFunc(r.Users, func(user string) bool { return !st.Lapsed(r, user) && takesCalls(st, user) })
+}
+
+// takesCalls is false for an identity that is gone or barred, and for a user who is locked out and has
+// nothing that could send a call on.
+func takesCalls(st *state.State, identity string) bool {
+	sub, subscribed := st.SubscriptionByIdentity(identity)
+	switch {
+	case !subscribed:
+		return Exists(st, identity) || service.IsAnyMailbox(identity)
+	case slices.ContainsFunc(sub.Identities, func(id state.Identity) bool { return id.URI == identity && id.Barred }):
+		return false
+	case !st.LockedOut(identity):
+		return true
+	}
+	services, _ := st.MMTel(sub.IMPI)
+	e, _ := st.Extension(userOf(identity))
+	forwards := slices.ContainsFunc(services.Targets(), func(t state.Target) bool { return t != "" })
+	answers := slices.ContainsFunc(sub.Identities, func(id state.Identity) bool {
+		u := st.UserServices(id.URI)
+		return u.Mailbox() || u.Attendant
+	})
+	return forwards || answers || e.Hours != nil
+}
+
+// withoutDeserted drops each dead route to users, if one of the same priority rings somebody.
 func withoutDeserted(st *state.State, routes []*state.Route) []*state.Route {
 	if len(routes) < 2 {
 		return routes
 	}
 	rings := map[int]bool{} // by priority
 	for _, r := range routes {
-		rings[r.Priority] = rings[r.Priority] || RingsSomebody(st, r)
+		rings[r.Priority] = rings[r.Priority] || len(r.Users) > 0 && !isDead(st, r)
 	}
-	return slices.DeleteFunc(routes, func(r *state.Route) bool {
-		return len(r.Users) > 0 && rings[r.Priority] && !RingsSomebody(st, r)
-	})
+	return slices.DeleteFunc(routes, func(r *state.Route) bool { return len(r.Users) > 0 && rings[r.Priority] && isDead(st, r) })
 }
 
 // toUsers adds the step of a route, and reports whether its user or mailbox is there.

@@ -2,6 +2,7 @@ package dialplan
 
 import (
 	"testing"
+	"time"
 
 	"bellwether/controller/state"
 )
@@ -18,6 +19,30 @@ func TestACallStaysWithTheUserThatItsRouteHasFound(t *testing.T) {
 	desk := alice + " mailbox " + bob
 	expectFrom(t, st, "a", map[string]string{"030555023": bob, "030555021": uri("21"), "030555099": desk, "030555024": "sip:removed@ims.test " + desk})
 	expectFrom(t, st, "pbx", map[string]string{"21": uri("21"), "030555023": bob, "0891234567": "a +49891234567"})
+}
+
+func TestAnOverflowThatCanTakeNoCallIsSkipped(t *testing.T) {
+	const number, gone = "+4930555023", "sip:removed@ims.test"
+	first := state.Route{Incoming: true, Match: number, Users: []string{bob}, RingSeconds: 10}
+	overflow := func(priority int, r state.Route) state.Route {
+		r.Incoming, r.Match, r.Priority = true, number, priority
+		return r
+	}
+	for name, c := range map[string]struct {
+		routes []state.Route
+		steps  int
+		ring   time.Duration
+	}{
+		"a removed user":    {[]state.Route{overflow(1, state.Route{Users: []string{gone}})}, 1, 0},
+		"a removed mailbox": {[]state.Route{overflow(1, state.Route{Mailbox: gone})}, 1, 0},
+		"a user after it":   {[]state.Route{overflow(1, state.Route{Users: []string{gone}}), overflow(2, state.Route{Users: []string{alice}})}, 2, 10 * time.Second},
+		"one user is left":  {[]state.Route{overflow(1, state.Route{Users: []string{gone, alice}})}, 2, 10 * time.Second},
+	} {
+		d := Incoming(cluster(t, "DE", append(c.routes, first)...), domain, &state.Trunk{Name: "a"}, number, "", "")
+		if len(d.Steps) != c.steps || d.Steps[0].Ring != c.ring {
+			t.Errorf("%s: got %s with the ring time %v, want %d steps and %v", name, summary(d), d.Steps[0].Ring, c.steps, c.ring)
+		}
+	}
 }
 
 func TestNumbersOfUnknownCostNeedTheHighestClass(t *testing.T) {
