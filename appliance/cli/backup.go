@@ -439,6 +439,7 @@ func (a *app) backupRestore() *cobra.Command {
 				kept := b.Kept(target)
 				a.printRestorePlan(b, kept, cfg)
 				a.printRestoredAccess(kept.Access, cfg)
+				a.printItem("Warning", deadEndsOf(kept.State).Warnings()...)
 				a.printConsoleKeys(b, cfg)
 				a.printMove(cfg, move)
 			}

@@ -71,7 +71,8 @@ func (a *app) restoreRing(ctx context.Context, b backup.Backup, nodeOnly bool, t
 			a.printItem("Loses", counted(b.Expired, "message")+" of the backup whose retention has ended")
 		}
 	}
-	return a.runRestore(ctx, f, restorePlan{b.Manifest, backup.Access{Users: &users}}, a.repeatable(func() error { return pn.Restore(ctx, b, a.backupProgress()) }))
+	run := a.warningOfDeadEnds(ctx, pn.Admin, func() error { return pn.Restore(ctx, b, a.backupProgress()) })
+	return a.runRestore(ctx, f, restorePlan{b.Manifest, backup.Access{Users: &users}}, a.repeatable(run))
 }
 
 func (a *app) planPNRestore(b backup.Backup) (run func() error, _ error) {

@@ -107,6 +107,7 @@ func (a *app) restoreUser(cmd *cobra.Command, b backup.Backup, user string, f co
 	ctx, pn := cmd.Context(), p2p.Client{Dir: a.pnHome()}
 	plan := func() (api.RestoredUsers, error) { return pn.PlanRestore(ctx, b, user) }
 	run := func() error { return pn.RestoreUser(ctx, b, user, a.backupProgress()) }
+	connect := pn.Admin
 	switch {
 	case b.Ring == nil && pn.Dir != "":
 		return errClusterBackup
@@ -120,6 +121,7 @@ func (a *app) restoreUser(cmd *cobra.Command, b backup.Backup, user string, f co
 		defer node.Close()
 		plan = func() (api.RestoredUsers, error) { return b.PlanUser(ctx, node, user) }
 		run = func() error { return b.RestoreUser(ctx, node, user, a.backupProgress()) }
+		connect = func(context.Context) (*api.Client, error) { return a.client(cmd) }
 	}
 	users, err := plan()
 	if err != nil {
@@ -134,7 +136,7 @@ func (a *app) restoreUser(cmd *cobra.Command, b backup.Backup, user string, f co
 			a.printItem("Then", "'bellwether voicemail restore' gives a mailbox that is set aside back")
 		}
 	}
-	return a.runRestore(ctx, f, restorePlan{b.Manifest, backup.Access{Users: &users}}, a.repeatable(run))
+	return a.runRestore(ctx, f, restorePlan{b.Manifest, backup.Access{Users: &users}}, a.repeatable(a.warningOfDeadEnds(ctx, connect, run)))
 }
 
 // repeatable adds the last line to a restore that only adds.

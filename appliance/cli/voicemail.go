@@ -31,6 +31,7 @@ func (a *app) voicemailSet() *cobra.Command {
 	var askPIN, pinStdin bool
 	var greeting string
 	var ring time.Duration
+	var cutOff []string
 	c := askMedia(a, &cobra.Command{
 		Use: "set USER", Short: "Give a subscriber or a group a mailbox, or change it", Args: exactly(pnUserArg),
 		Annotations: runs(onNode | bySSH | onPN),
@@ -60,8 +61,14 @@ func (a *app) voicemailSet() *cobra.Command {
 		if err := mediaserver.CheckMailboxChange(change); err != nil { // before it adds workers
 			return api.Mailbox{}, err
 		}
-		return s.SetMailbox(ctx, args[0], change)
-	}, func(b api.Mailbox) error { return cmp.Or(a.printAdded(b.AddedWorkers), a.printMailbox(b)) })
+		b, err := s.SetMailbox(ctx, args[0], change)
+		if err == nil && b.Full {
+			cutOff = deadEnds(ctx, s, api.NumberQuery{FullMailbox: b.User}).Warnings()
+		}
+		return b, err
+	}, func(b api.Mailbox) error {
+		return cmp.Or(a.printAdded(b.AddedWorkers), a.printMailbox(b), a.printWithWarnings(cutOff))
+	})
 	f := c.Flags()
 	f.BoolVar(&askPIN, "pin", false, "ask for a new PIN of 4 to 12 digits")
 	f.BoolVar(&pinStdin, "pin-stdin", false, "read the new PIN from standard input")

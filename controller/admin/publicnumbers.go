@@ -25,12 +25,14 @@ func (h *handler) publicNumberRoutes() []Route {
 			optional("without_user", "A user to be removed.", "alice"),
 			optional("without_mailbox", "The user of a mailbox to be removed.", "alice"),
 			optional("without_attendant", "The number of an attendant to be removed.", "100"),
+			optional("full_mailbox", "In place of a removal: the user of a mailbox that is taken to be full.", "alice"),
 		},
 		Response: api.NumberReport{},
 		answer: func(r *http.Request) (any, error) {
 			v := r.URL.Query()
 			return h.src.Numbers().PublicNumbers(r.Context(), api.NumberQuery{
 				WithoutUser: v.Get("without_user"), WithoutMailbox: v.Get("without_mailbox"), WithoutAttendant: v.Get("without_attendant"),
+				FullMailbox: v.Get("full_mailbox"),
 			})
 		},
 	}}

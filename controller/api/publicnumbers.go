@@ -21,6 +21,7 @@ type NumberQuery struct {
 	WithoutUser      string
 	WithoutMailbox   string
 	WithoutAttendant string
+	FullMailbox      string // alone: asks for those that do so while this mailbox is full
 }
 
 // NumberReport is the answer to a NumberQuery.
@@ -60,7 +61,7 @@ func (r NumberReport) Warnings() (lines []string) {
 // PublicNumbers follows a call to each public number, open and closed.
 func (c *Client) PublicNumbers(ctx context.Context, q NumberQuery) (NumberReport, error) {
 	return get[NumberReport](ctx, c, PathPublicNumbers,
-		values("without_user", q.WithoutUser, "without_mailbox", q.WithoutMailbox, "without_attendant", q.WithoutAttendant))
+		values("without_user", q.WithoutUser, "without_mailbox", q.WithoutMailbox, "without_attendant", q.WithoutAttendant, "full_mailbox", q.FullMailbox))
 }
 
 // ListChoices asks a MenuSource. Only a node does so.

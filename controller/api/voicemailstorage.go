@@ -17,15 +17,19 @@ type VoicemailStorage struct {
 	Unmailed   int    `json:"unmailed_messages,omitempty"` // whose e-mail has failed, and is retried
 	EmailError string `json:"email_error,omitempty"`       // the cause for one of them
 
-	// The mailboxes that need attention, each in one list, sorted. A list is cut after MaxNamedMailboxes + 1.
+	// The mailboxes that need attention, each in one list, sorted. The first list is cut after
+	// MaxFullMailboxes, and each other after MaxNamedMailboxes + 1.
 	FullMailboxes     []string `json:"full_mailboxes,omitempty"`     // that turn callers away
 	FillingMailboxes  []string `json:"filling_mailboxes,omitempty"`  // that soon will
 	UnheardMailboxes  []string `json:"unheard_mailboxes,omitempty"`  // with an unheard message beyond its retention
 	ExpiringMailboxes []string `json:"expiring_mailboxes,omitempty"` // with an unheard message that will be deleted
 }
 
-// MaxNamedMailboxes is the length up to which a list of VoicemailStorage is complete.
+// MaxNamedMailboxes is how many mailboxes of a list of VoicemailStorage have an alarm of their own.
 const MaxNamedMailboxes = 25
+
+// MaxFullMailboxes bounds a report. The check of public numbers needs all that are full.
+const MaxFullMailboxes = 10_000
 
 // Full reports whether callers are refused.
 func (s VoicemailStorage) Full() bool { return s.Bytes >= s.Limit }

@@ -116,7 +116,7 @@ func (s *Backend) checkMerge(ctx context.Context, all []api.SubscriberUpdate, dr
 	if dryRun {
 		draft := s.dialPlan()
 		draft.State = st
-		m.Result.Warnings = m.Result.Warnings.With(draft.NewDeadEnds(ctx, nil).ImportWarnings())
+		m.Result.Warnings = m.Result.Warnings.With(draft.ImportDeadEnds(ctx, all, m.Result).ImportWarnings())
 	}
 	return m.Result, nil
 }

@@ -9,7 +9,6 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/backend/trunking"
 	"bellwether/controller/failover/plan"
-	"bellwether/controller/monitor"
 	"bellwether/controller/state"
 	"bellwether/cscf/role"
 	"bellwether/cscf/service/adminquery"
@@ -28,7 +27,7 @@ func (s *Backend) newNumberWatch() *deadend.Watch {
 			return s.cfg.Controller.State(), dialplan.Network{Domain: s.cfg.Domain}
 		},
 		Menu: s.menuChoices,
-		Full: func() []string { return monitor.FullMailboxes(s.cfg.Monitor.Alarms(time.Now())) },
+		Full: func() []string { return s.cfg.Monitor.FullMailboxes(time.Now()) },
 	}
 }
 

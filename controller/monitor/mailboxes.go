@@ -20,7 +20,7 @@ func mailboxAlarms(u api.VoicemailStorage, node string) (out []api.Alarm) {
 		{alarm.MailboxUnheard, u.UnheardMailboxes, "has messages that nobody has heard within their retention", "have old unheard messages"},
 		{alarm.MailboxExpiring, u.ExpiringMailboxes, "has unheard messages that will be deleted within a week", "have unheard messages that will be deleted"},
 	} {
-		for i, mailbox := range c.mailboxes {
+		for i, mailbox := range c.mailboxes[:min(len(c.mailboxes), api.MaxNamedMailboxes+1)] {
 			name := strings.TrimPrefix(mailbox, "sip:")
 			a := c.alarm.Alarm(name, node, fmt.Sprintf("the mailbox %s %s", name, c.one))
 			if i == api.MaxNamedMailboxes {

@@ -2,7 +2,7 @@ package monitor
 
 import (
 	"fmt"
-	"strings"
+	"time"
 
 	"bellwether/controller/api"
 	"bellwether/controller/monitor/alarm"
@@ -24,12 +24,12 @@ func NumberAlarms(r api.NumberReport) (out []api.Alarm) {
 	return out
 }
 
-// FullMailboxes returns the identities of those that some alarms name.
-func FullMailboxes(alarms []api.Alarm) (identities []string) {
-	for _, a := range alarms {
-		if name, ok := strings.CutPrefix(a.Code, alarm.MailboxFull.Code+":"); ok {
-			identities = append(identities, "sip:"+name)
-		}
+// FullMailboxes returns their identities, by the last report of the voicemail worker.
+func (mon *Monitor) FullMailboxes(now time.Time) []string {
+	mon.voicemail.mu.Lock()
+	defer mon.voicemail.mu.Unlock()
+	if now.Sub(mon.voicemail.at) >= storageFor {
+		return nil
 	}
-	return identities
+	return mon.voicemail.last.FullMailboxes
 }

@@ -9,13 +9,13 @@ import (
 // maxRoutingChanges is the number of changed keys from which they are not listed.
 const maxRoutingChanges = 2000
 
-// RoutingChanges is what differs between two states for the way of a call. Registrations, secrets,
-// names and workers are no part of it.
+// RoutingChanges is what differs between two states for the way of a call. Registrations, names
+// and workers are no part of it.
 type RoutingChanges struct {
 	All        bool     // anything may differ, and the other fields are incomplete
-	Outgoing   bool     // an outgoing route
-	Identities []string // whose holder, barring, class, services, mailbox or attendant differ
-	Numbers    []string // whose incoming routes, group, room or hours differ
+	Outgoing   bool     // an outgoing route, the settings of a trunk, or the default class
+	Identities []string // whose holder, barring, LockedOut, class, services, mailbox or attendant differ
+	Numbers    []string // whose incoming routes, group, room or hours differ, or that a trunk has got or lost
 }
 
 // None reports whether all calls go the same way in both states.
@@ -26,8 +26,15 @@ func (c RoutingChanges) None() bool {
 // RoutingChangesSince compares two states. It skips what they share, so its time grows with the
 // changes between them.
 func (s *State) RoutingChangesSince(old *State) (c RoutingChanges) {
-	if s.schema != old.schema || s.psis.root != old.psis.root || s.wildcards.root != old.wildcards.root || !slices.Equal(s.dial.trunks, old.dial.trunks) {
+	if s.schema != old.schema || s.psis.root != old.psis.root || s.wildcards.root != old.wildcards.root || !slices.EqualFunc(s.dial.trunks, old.dial.trunks, sameName) {
 		return RoutingChanges{All: true}
+	}
+	for i, now := range s.dial.trunks {
+		was := old.dial.trunks[i]
+		c.Outgoing = c.Outgoing || was != now
+		if was.Number != now.Number {
+			c.Numbers = append(c.Numbers, was.Number, now.Number)
+		}
 	}
 	more := func() bool {
 		c.All = c.All || len(c.Identities)+len(c.Numbers) > maxRoutingChanges
@@ -43,7 +50,13 @@ func (s *State) RoutingChangesSince(old *State) (c RoutingChanges) {
 		return more()
 	}
 	diffTrees(old.settings, s.settings, equal, func(name string) bool {
-		c.All = c.All || strings.HasPrefix(name, "dial.") || name == DomainSetting
+		switch name {
+		case BurstSetting, MaxCallsSetting, MaxMinutesSetting: // they change the way of no call
+		case ClassSetting:
+			c.Outgoing = true
+		default:
+			c.All = c.All || strings.HasPrefix(name, "dial.") || name == DomainSetting
+		}
 		return more()
 	})
 	diffTrees(old.subscribers, s.subscribers, sameLine, addUser)
@@ -74,13 +87,16 @@ func equal[T comparable](a, b T) bool { return a == b }
 
 func deepEqual[T any](a, b T) bool { return reflect.DeepEqual(a, b) }
 
-// sameLine reports whether two versions of a subscriber have the same holder and identities.
+func sameName(a, b *Trunk) bool { return a.Name == b.Name }
+
+// sameLine reports whether two versions of a subscriber have the same holder and identities, and
+// are both locked out, or neither.
 func sameLine(a, b kept) bool {
 	if a == b {
 		return true
 	}
 	first, second := a.subscriber(false), b.subscriber(false)
-	return first.Holder() == second.Holder() && slices.Equal(first.Identities, second.Identities)
+	return first.Holder() == second.Holder() && slices.Equal(first.Identities, second.Identities) && a.lockedOut() == b.lockedOut()
 }
 
 // diffTrees yields each key that only one tree has, or whose values differ, until yield returns false.

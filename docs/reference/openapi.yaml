@@ -1386,6 +1386,11 @@ paths:
           description: The number of an attendant to be removed.
           schema: {type: string}
           example: "100"
+        - name: full_mailbox
+          in: query
+          description: 'In place of a removal: the user of a mailbox that is taken to be full.'
+          schema: {type: string}
+          example: alice
       responses:
         "200":
           content:

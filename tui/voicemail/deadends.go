@@ -21,3 +21,12 @@ func cutOff(q api.NumberQuery) func(context.Context, *api.Client) (string, error
 		return strings.Join(lines, "\n"), nil
 	}
 }
+
+// cutOffByFull names the public numbers that lead nowhere because a mailbox is full.
+func cutOffByFull(ctx context.Context, c *api.Client, user string) []string {
+	if c == nil {
+		return nil
+	}
+	report, _ := c.PublicNumbers(ctx, api.NumberQuery{FullMailbox: user}) // a failed check undoes no change
+	return report.Warnings()
+}

@@ -36,10 +36,12 @@ func settings(source api.VoicemailSource, box api.Mailbox) view.Open {
 			number(retention, "Retention, days", box.RetentionDays),
 		},
 		Check: func(v form.Values) map[string]string { _, faults := parseChange(v); return faults },
-		Send: func(ctx context.Context, _ *api.Client, v form.Values) (any, error) {
+		Send: func(ctx context.Context, c *api.Client, v form.Values) (any, error) {
 			change, _ := parseChange(v)
 			saved, err := source.SetMailbox(ctx, box.User, withRecipients(change, box, v))
 			switch added := api.DescribeAdded(saved.AddedWorkers); {
+			case saved.Full:
+				return strings.Join(append([]string{"the mailbox is saved, and is full"}, cutOffByFull(ctx, c, saved.User)...), "; "), err
 			case saved.TrivialPIN:
 				return strings.TrimSuffix("the mailbox is saved, but its PIN is refused from outside; "+added, "; "), err
 			case added != "":

@@ -72,6 +72,16 @@ var losses = []loss{{
 		},
 	},
 }, {
+	name: "user without a password", target: "24", cause: "24, which has no password",
+	provide: func(s numberStage) {
+		row := crowd.Config{Domain: domain, Password: chainPassword, Users: []string{"24"}}.Subscribers()[0]
+		s.imported(api.SubscriberUpdate{NewSubscriber: row, Overwrite: []string{"password"}})
+		s.agents["24"].Register()
+	},
+	commands: map[string]func(numberStage) [][]string{"import": func(s numberStage) [][]string {
+		return s.imported(api.SubscriberUpdate{IMPI: impiOf("24"), Disabled: true})
+	}},
+}, {
 	name: "loop", target: "24", cause: "which would be a loop",
 	provide: func(s numberStage) {
 		s.forward("24", api.TargetOff)
@@ -102,13 +112,27 @@ var losses = []loss{{
 		return s.planned(api.NumberQuery{WithoutUser: impiOf("24")}, func() error { return s.removeUser("24") })
 	}},
 }, {
-	name: "full mailbox", target: "mailbox:24", cause: "mailbox 24, which is full", provide: numberStage.provideMailbox,
-	commands: map[string]func(numberStage) [][]string{"a message": func(s numberStage) [][]string {
-		_, err := s.admin.SetMailbox(s.Context, "24", api.MailboxChange{MaxMessages: 1})
-		s.must(errors.Join(err, wantTrue(s.arrives(byRoute))))
-		time.Sleep(20 * time.Second)
-		return nil
+	name: "mailbox of a removed group", target: "mailbox:61", cause: "mailbox 61, which does not exist",
+	provide: func(s numberStage) { s.provideGroupMailbox("61", api.MailboxChange{}) },
+	commands: map[string]func(numberStage) [][]string{"group remove": func(s numberStage) [][]string {
+		return s.warned(s.admin.RemoveExtension(s.Context, api.ExtensionRemoval{Number: "61", Part: "group"}))
 	}},
+}, {
+	name: "full mailbox", target: "mailbox:24", cause: "mailbox 24, which is full", provide: numberStage.provideMailbox,
+	commands: map[string]func(numberStage) [][]string{
+		"a message": func(s numberStage) [][]string {
+			_, err := s.admin.SetMailbox(s.Context, "24", api.MailboxChange{MaxMessages: 1})
+			s.must(errors.Join(err, wantTrue(s.arrives(byRoute))))
+			time.Sleep(20 * time.Second)
+			return nil
+		},
+		"voicemail set": func(s numberStage) [][]string {
+			s.must(wantTrue(s.arrives(byRoute)))
+			b, err := s.admin.SetMailbox(s.Context, "24", api.MailboxChange{MaxMessages: 1})
+			s.must(errors.Join(err, wantTrue(b.Full)))
+			return s.planned(api.NumberQuery{FullMailbox: b.User}, func() error { return nil })
+		},
+	},
 }, {
 	name: "removed group", target: "61", cause: "61, which does not exist",
 	provide: func(s numberStage) {
@@ -201,8 +225,10 @@ func TestANumberThatLeadsNowhereIsNamed(t *testing.T) {
 	}))
 }
 
+var numberSites = map[string]chain.Habits{"cluster": {"nodes=1"}, "ring": {"ring", "nodes=2"}}
+
 func playLosses(t *testing.T, losses []loss) {
-	for mode, habits := range map[string]chain.Habits{"cluster": {"nodes=1"}, "ring": {"ring", "nodes=2"}} {
+	for mode, habits := range numberSites {
 		for _, l := range losses {
 			for command, cause := range l.commands {
 				if l.clusterOnly && mode == "ring" {
@@ -255,8 +281,9 @@ func (s numberStage) play(l loss, command func(numberStage) [][]string) {
 	}
 }
 
-// clearNumbers removes the routes of the site.
+// clearNumbers removes the routes of the site, and retires the number of its trunk.
 func (s numberStage) clearNumbers() {
+	s.warned(s.admin.PutRoutes(s.Context, api.RouteChange{Routes: []api.Route{{Incoming: true, Match: chain.Public("00"), Block: true}}}))
 	for _, number := range append([]string{chain.Menu, chain.Group, chain.Route, chain.Room}, chain.Users...) {
 		s.warned(s.admin.RemoveRoutes(s.Context, api.RouteRemoval{Route: api.Route{Incoming: true, Match: chain.Public(number)}}))
 	}
@@ -328,7 +355,11 @@ func (s numberStage) arrives(number string) bool {
 			time.Sleep(6 * time.Second)
 		}
 	}
-	before, _ := s.Messages("24") // 0 without a mailbox
+	box, isMailbox := strings.CutPrefix(s.target, chain.MailboxPrefix)
+	if !isMailbox {
+		box = "24"
+	}
+	before, _ := s.Messages(box) // 0 without a mailbox
 	caller.Do(chain.Action{Verb: "dial", Target: number})
 	time.Sleep(2 * time.Second)
 	if number == byMenu {
@@ -350,7 +381,7 @@ func (s numberStage) arrives(number string) bool {
 	}
 	caller.HangUp(true)
 	time.Sleep(2 * time.Second)
-	after, _ := s.Messages("24")
+	after, _ := s.Messages(box)
 	return arrived || after > before
 }
 
@@ -445,6 +476,12 @@ func (s numberStage) provideMailbox() {
 	s.provideUser()
 	s.must(s.Edit(chain.Action{Verb: "mailbox", Target: "24"}))
 	_, err := s.admin.SetMailbox(s.Context, "24", api.MailboxChange{MaxMessages: 20})
+	s.must(err)
+}
+
+func (s numberStage) provideGroupMailbox(number string, change api.MailboxChange) {
+	s.warned(s.admin.SetRingGroup(s.Context, api.RingGroupChange{Number: number, Members: []string{"24"}}))
+	_, err := s.admin.SetMailbox(s.Context, number, change)
 	s.must(err)
 }
 

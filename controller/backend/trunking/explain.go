@@ -50,7 +50,7 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 	for i, s := range d.Steps {
 		s.Users = slices.DeleteFunc(slices.Clone(s.Users), dialplan.IsFormer)
 		step := api.RouteStep{Route: apiRoute(s.Route), Users: s.Users, Number: s.Number, CallerID: s.CallerID}
-		step.Text = cmp.Or(strings.Join(s.Users, ", "), step.Route.Target())
+		step.Text = cmp.Or(strings.Join(s.Users, ", "), step.Route.Target()) + a.explained("").IfFull(s.Mailbox)
 		if q.FromTrunk != "" && reach.IsClosed(a.extension(d.Number).Hours, time.Now()) && !d.Emergency {
 			step.Text = "the opening hours of " + d.Number
 		}
@@ -67,7 +67,7 @@ func (a *Admin) Explain(ctx context.Context, q api.RouteQuery) (api.Explanation,
 		step.Text += ")"
 		step.Hops = a.hops(q, d, s.Users...)
 		if called := a.identityOf(d.Number); q.FromTrunk != "" && i == len(d.Steps)-1 && !slices.Contains(s.Users, called) {
-			for _, h := range a.call().WhenClosed(called) {
+			for _, h := range a.explained("").WhenClosed(called) {
 				step.Hops = append(step.Hops, api.RouteHop(h))
 			}
 		}

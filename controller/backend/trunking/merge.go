@@ -28,11 +28,15 @@ func (a *Admin) Expect(all map[string]Expected) {
 			apply(state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{*e.Subscriber}}})
 		}
 		if e.Mailbox && !a.State.UserServices(identity).Mailbox() {
-			mailbox := state.UserServices{RingSeconds: 1, Owner: a.State.OwnerOf(identity)}
-			apply(state.Command{PutServices: &state.PutServices{Users: []state.IdentityServices{{Identity: identity, Services: mailbox}}}})
+			apply(a.expectedMailbox(identity))
 		}
 		return identity, err
 	}
+}
+
+func (a *Admin) expectedMailbox(identity string) state.Command {
+	mailbox := state.UserServices{RingSeconds: 1, Owner: a.State.OwnerOf(identity)}
+	return state.Command{PutServices: &state.PutServices{Users: []state.IdentityServices{{Identity: identity, Services: mailbox}}}}
 }
 
 // DefaultIdentity returns the first identity of a subscriber that is not barred, or else sip:IMPI.

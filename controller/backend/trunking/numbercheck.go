@@ -1,6 +1,7 @@
 package trunking
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,9 @@ func (n NumberCheck) PublicNumbers(ctx context.Context, q api.NumberQuery) (api.
 	now := n.Plan.Numbers.Current(ctx, true)
 	if q == (api.NumberQuery{}) {
 		return now.Report(), nil
+	}
+	if q.FullMailbox != "" {
+		return n.Plan.cutOffByFull(now, q.FullMailbox)
 	}
 	draft := n.Plan.Draft()
 	err := errors.Join(draft.stageWithoutUser(q.WithoutUser), draft.StageWithoutMailbox(q.WithoutMailbox), draft.stageWithoutAttendant(q.WithoutAttendant))
@@ -49,6 +53,53 @@ func (a *Admin) NewDeadEnds(ctx context.Context, menus map[string]api.MenuChoice
 	f.Menus = maps.Clone(f.Menus)
 	maps.Copy(f.Menus, menus)
 	return now.Plan(f)
+}
+
+// ImportDeadEnds is NewDeadEnds for a draft that has the subscribers of an import's dry run. It counts on
+// what the import stores after them: the mailboxes of its rows, and the secrets of the staged users.
+func (a *Admin) ImportDeadEnds(ctx context.Context, all []api.SubscriberUpdate, result api.MergeResult) api.NumberReport {
+	if len(a.State.Trunks()) == 0 {
+		return api.NumberReport{}
+	}
+	var cmds []state.Command
+	for _, impi := range result.Staged {
+		if sub, ok := a.State.Subscription(impi); ok { // without secrets, it is not locked out
+			cmds = append(cmds, state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}}})
+		}
+	}
+	for _, u := range all {
+		if u.Details.Mailbox == nil || u.Disabled {
+			continue
+		}
+		if identity := a.DefaultIdentity(u.IMPI); hss.MailboxOf(a.State, identity) == "" {
+			cmds = append(cmds, a.expectedMailbox(identity))
+		}
+	}
+	a.State, _ = a.State.Apply(a.State.Index(), cmds) // a failed check stops no import
+	return a.NewDeadEnds(ctx, nil)
+}
+
+// cutOffByFull returns the public numbers that lead nowhere because the mailbox of a name is full, also
+// if no report says so yet.
+func (a *Admin) cutOffByFull(now *deadend.Result, name string) (api.NumberReport, error) {
+	identity, err := a.Identity(name)
+	if err != nil {
+		return api.NumberReport{}, apiError(err)
+	}
+	identity = cmp.Or(hss.MailboxOf(a.State, identity), identity)
+	withRoom, full := now.Facts(), now.Facts()
+	withRoom.Full, full.Full = maps.Clone(full.Full), maps.Clone(full.Full)
+	delete(withRoom.Full, identity)
+	full.Full[identity] = true
+	return now.Update(full).Since(now.Update(withRoom)), nil
+}
+
+// fullMailboxes returns the identities of those that turn callers away.
+func (a *Admin) fullMailboxes() []string {
+	if a.Numbers == nil {
+		return nil
+	}
+	return a.Numbers.Full()
 }
 
 // facts returns those of a result, with the staged dial plan.

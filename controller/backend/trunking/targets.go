@@ -213,7 +213,7 @@ func (a *Admin) hops(q api.RouteQuery, d dialplan.Decision, identities ...string
 		caller, _ = a.Identity(q.From) // decide has checked it
 	}
 	for _, identity := range identities {
-		way, depth := reach.Explain(a.State, a.Home.Domain, identity, caller, time.Now()), 0
+		way, depth := a.explained(caller).Explain(identity), 0
 		if len(identities) > 1 && len(way) > 0 {
 			all, depth = append(all, api.RouteHop{When: "at once", Target: dialplan.UserOf(identity), What: "by the route"}), 1
 		}
@@ -222,6 +222,13 @@ func (a *Admin) hops(q api.RouteQuery, d dialplan.Decision, identities ...string
 		}
 	}
 	return all
+}
+
+// explained returns a call that knows the full mailboxes.
+func (a *Admin) explained(caller string) reach.Call {
+	c := a.call()
+	c.Caller, c.FullMailboxes = caller, a.fullMailboxes()
+	return c
 }
 
 // adviseGroup warns of a route that was probably meant as a ring group.

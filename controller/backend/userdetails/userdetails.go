@@ -102,6 +102,11 @@ func (s Store) Merge(ctx context.Context, all []api.SubscriberUpdate, dryRun boo
 
 // warnOfDeadEnds names the public numbers that the details of a dry run would cut off.
 func (m *merger) warnOfDeadEnds(ctx context.Context, plan *trunking.Admin, rows []*row) error {
+	for identity, e := range m.expected {
+		if e.Mailbox {
+			_, _ = plan.Identity(identity) // which has the plan see what is expected of it
+		}
+	}
 	for _, r := range rows {
 		if !r.Details.RemoveMailbox || !r.Overwrites("mailbox") {
 			continue

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/encoding/cbordec"
 	"bellwether/cscf/hss/digest"
@@ -147,6 +148,14 @@ func (a Account) HA1(algorithm digest.Algorithm, name string) (HA1 string, offer
 		return "", true
 	}
 	return HA1, offered
+}
+
+// isLocked reports whether the account has api.LockedCredentials in place of a password.
+func (a Account) isLocked() bool {
+	impi := strings.TrimPrefix(a.AOR, "sip:")
+	md5, _ := a.HA1(digest.MD5, impi)
+	sha, _ := a.HA1(digest.SHA256, impi)
+	return api.Credentials{MD5: md5, SHA256: sha}.Locked()
 }
 
 func contactName(c registration.Contact) string {

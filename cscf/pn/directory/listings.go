@@ -8,7 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"bellwether/controller/api"
 	"bellwether/controller/state"
+	"bellwether/cscf/hss/digest"
 	"bellwether/cscf/pn/peers"
 	"bellwether/ha/chord"
 	"bellwether/media/mediaserver/attendant"
@@ -29,6 +31,7 @@ type listing struct {
 	Site        string `cbor:"6,keyasint,omitempty"` // as in siteName; a state lacks it, and the edits
 	NameEdit    dot    `cbor:"7,keyasint,omitzero"`
 	SiteEdit    dot    `cbor:"8,keyasint,omitzero"`
+	LockedOut   bool   `cbor:"9,keyasint,omitempty"` // as in state.State
 }
 
 // editOf returns the edit whose value a listing shows for a stored name; the zero value is none.
@@ -51,6 +54,7 @@ func listingOf(aor string, records []kv.Record) listing {
 	l := listing{RingSeconds: u.RingSeconds, Attendant: u.Attendant}
 	if a.Password != nil {
 		l.Subscriber, l.Since, l.Name, l.Site = true, a.Since, a.name, a.site
+		l.LockedOut = !a.OfCluster && a.isLocked() // the cluster's user may have a SIM
 	}
 	return l
 }
@@ -58,7 +62,7 @@ func listingOf(aor string, records []kv.Record) listing {
 func listingIn(st *state.State, aor string) listing {
 	sub, subscriber := st.SubscriptionByIdentity(aor)
 	u := st.UserServices(aor)
-	return listing{Subscriber: subscriber, RingSeconds: u.RingSeconds, Attendant: u.Attendant, Since: sub.Since, Name: sub.Name}
+	return listing{Subscriber: subscriber, RingSeconds: u.RingSeconds, Attendant: u.Attendant, Since: sub.Since, Name: sub.Name, LockedOut: st.LockedOut(aor)}
 }
 
 // listed returns the listing that is in force at this PN.
@@ -123,10 +127,14 @@ func listingCommands(st *state.State, impi string, l listing) (cmds []state.Comm
 	if was.Subscriber && !stays {
 		cmds = append(cmds, state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: impi}})
 	}
-	if l.Subscriber && !stays {
+	if l.Subscriber && (!stays || was.LockedOut != l.LockedOut) {
 		sub := state.Subscriber{IMPI: impi, Identities: []state.Identity{{URI: aor}}, Since: l.Since, Name: l.Name}
+		if l.LockedOut { // the state has no other secrets
+			sub.Realm, sub.HA1 = impi[strings.LastIndex(impi, "@")+1:], state.HA1{string(digest.MD5): api.LockedCredentials().MD5}
+		}
 		cmds = append(cmds, state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}, Restore: true}})
-	} else if stays && was.Name != l.Name {
+	}
+	if stays && was.Name != l.Name {
 		cmds = append(cmds, state.Command{Rename: &state.Rename{IMPI: impi, Name: l.Name}})
 	}
 	u := state.UserServices{RingSeconds: l.RingSeconds, Attendant: l.Attendant}

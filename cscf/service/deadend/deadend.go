@@ -5,8 +5,8 @@
 // Update are pure; a Watch keeps their last result, and asks the media server.
 //
 // Invariants: a result depends on no clock and no registration, and not on whether a trunk is up.
-// A user's phones count as somebody, also with do not disturb. What an operator has chosen in
-// order to refuse calls, such as a blocking route or a menu that only speaks, is no dead end.
+// A user's phones count as somebody, also with do not disturb, unless none can register. What an operator
+// has chosen in order to refuse calls, such as a blocking route or a menu that only speaks, is no dead end.
 //
 // Failure mode: what cannot be known counts as reached, such as a menu that cannot be read.
 package deadend
@@ -76,7 +76,8 @@ type outcome struct {
 func keyOf(user string) string { return strings.TrimPrefix(user, "+") }
 
 // Check follows a call to each public number: each match of an incoming route, each public number
-// with opening hours, and each number that a route to all subscribers leads to a service.
+// with opening hours, each trunk's own, and each number that a route to all subscribers leads to a
+// service or to a user who is locked out.
 func Check(f Facts) *Result {
 	r := &Result{facts: f, platform: f.platform(), numbers: map[string]*outcome{}}
 	st, due := f.State, map[string]bool{}
@@ -93,12 +94,21 @@ func Check(f Facts) *Result {
 	for e := range st.Extensions() {
 		r.addNumbers(due, e.Number)
 	}
+	for _, t := range st.Trunks() {
+		due[t.Number] = true
+	}
+	addSubscriber := func(sub state.Subscriber) {
+		for _, id := range sub.Identities {
+			r.addNumbers(due, dialplan.UserOf(id.URI))
+		}
+	}
 	if r.direct { // any other subscriber only has phones that ring
 		for u := range st.AllMMTel() {
 			sub, _ := st.Subscription(u.IMPI)
-			for _, id := range sub.Identities {
-				r.addNumbers(due, dialplan.UserOf(id.URI))
-			}
+			addSubscriber(sub)
+		}
+		for sub := range st.AllLockedOut() {
+			addSubscriber(sub)
 		}
 		for identity := range f.Menus {
 			r.addNumbers(due, dialplan.UserOf(identity))

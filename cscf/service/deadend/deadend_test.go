@@ -29,6 +29,16 @@ func user(name string) state.Command {
 	return state.Command{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}}}
 }
 
+func lockedUser(name string) state.Command {
+	cmd := user(name)
+	cmd.PutSubscribers.Subscribers[0].HA1 = state.HA1{"MD5": api.LockedCredentials().MD5}
+	return cmd
+}
+
+func trunkWith(number, class string) state.Command {
+	return state.PutTrunk(state.Trunk{Name: "acme", Server: "sip:sip.example.net", Number: number, Class: class})
+}
+
 func removeUser(name string) state.Command {
 	return state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: name + "@" + domain}}
 }
@@ -122,6 +132,23 @@ func TestWhatLeadsNowhere(t *testing.T) {
 			commands{mailbox("23"), forward("21", "mailbox:23"), route(mainNumber, "21")}, prefix + ": the forwarding of 21 leads to mailbox 23, which is full",
 		},
 		"hours have lost their route": {commands{opens(mainNumber, dayShift, "21")}, prefix + ": it has opening hours, but no incoming route"},
+		"a trunk's number has no route": {
+			commands{trunkWith(mainNumber, "")}, prefix + ": it is the number of trunk acme, but has no incoming route",
+		},
+		"a prefix takes a trunk's number":       {commands{trunkWith(mainNumber, ""), route("+49305*", "21")}, ""},
+		"a trunk's number is meant to refuse":   {commands{trunkWith(mainNumber, ""), state.PutRoutes(state.Route{Incoming: true, Match: "*", Block: true})}, ""},
+		"a user without a password is nobody":   {commands{lockedUser("21"), route(mainNumber, "21")}, prefix + ": the route of " + mainNumber + " leads to 21, which has no password"},
+		"the mailbox of such a user is reached": {commands{lockedUser("21"), mailbox("21"), route(mainNumber, "21")}, ""},
+		"so is the forwarding for unreachable phones": {
+			commands{lockedUser("21"), state.MMTel{IMPI: "21@" + domain, ForwardUnreachable: "22"}.Put(), route(mainNumber, "21")}, "",
+		},
+		"phones that cannot register are never busy": {
+			commands{lockedUser("21"), state.MMTel{IMPI: "21@" + domain, ForwardBusy: "22"}.Put(), route(mainNumber, "21")},
+			prefix + ": the route of " + mainNumber + " leads to 21, which has no password",
+		},
+		"a route to all subscribers finds a user without a password": {
+			commands{directDial, lockedUser("21")}, "calls to +49305550121 reach nobody: the route of +49305550121 leads to 21, which has no password",
+		},
 		"a prefix is one number": {
 			commands{route("+49305*", "29")}, "calls to +49305* reach nobody: the route of +49305* leads to 29, which does not exist",
 		},
@@ -202,8 +229,9 @@ func TestAPlanCountsOnTheVoicemailWorkerThatItAdds(t *testing.T) {
 }
 
 func TestAnUpdateAgreesWithAWholeCheck(t *testing.T) {
-	for seed := range uint64(6) {
-		random, f := rand.New(rand.NewPCG(seed, 0)), office(t)
+	for _, seed := range []uint64{0, 1, 2, 3, 4, 5, 9, 14} {
+		random := rand.New(rand.NewPCG(seed, 0))
+		f := with(t, office(t), state.PutTrunk(state.Trunk{Name: "other", Server: "sip:sip.example.com"}))
 		pick := func(all ...string) string { return all[random.IntN(len(all))] }
 		name := func() string { return pick("21", "22", "23", "24") }
 		number := func() string { return pick(mainNumber, "+49305550121", "+49305550160", "+49305550199") }
@@ -221,6 +249,11 @@ func TestAnUpdateAgreesWithAWholeCheck(t *testing.T) {
 				state.PutRoutes(mobiles...), {DialPlan: &state.DialPlanChange{RemoveRoutes: mobiles}},
 				{DialPlan: &state.DialPlanChange{PutCaller: &state.Caller{IMPI: name() + "@" + domain, Class: pick(state.Classes...)}}},
 			}
+			overflow := route(number(), name())
+			overflow.DialPlan.PutRoutes[0].Priority = 1
+			transit := state.Route{Incoming: true, Match: number(), Trunk: "other", From: "acme"}
+			cmds = append(cmds, overflow, lockedUser(name()), trunkWith(pick("", number()), pick(state.Classes...)), state.PutRoutes(transit),
+				state.Command{Set: &state.Set{Name: state.ClassSetting, Value: pick(state.Classes...)}})
 			if seed%2 == 0 {
 				cmds = append(cmds, directDial)
 			}
@@ -268,6 +301,9 @@ func TestAnUpdateFollowsOnlyWhatHasChanged(t *testing.T) {
 		"a registration": {[]state.Command{register}, 0, 0},
 		"a name":         {[]state.Command{rename}, 0, 0},
 		"a price list":   {[]state.Command{state.PutRoutes(state.Route{Match: "+44", Trunk: "acme"})}, 0, 0},
+		"a trunk":        {[]state.Command{trunkWith("", state.ClassPremium)}, 0, 0},
+		"the class":      {[]state.Command{{Set: &state.Set{Name: state.ClassSetting, Value: state.ClassPremium}}}, 0, 0},
+		"a call limit":   {[]state.Command{{Set: &state.Set{Name: state.MaxCallsSetting, Value: "3"}}}, 0, 0},
 		"a removal":      {[]state.Command{removeUser("10123")}, 1, 1},
 	} {
 		after := before.Update(with(t, f, c.cmds...))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
 )
 
@@ -82,6 +83,17 @@ func noRoute(number string) *fault {
 		cause:  "it has opening hours, but no incoming route",
 		remedy: "run 'bellwether route add " + number + " --user USER', or 'bellwether hours remove " + number + "'",
 	}
+}
+
+func trunkWithoutRoute(t *state.Trunk) *fault {
+	return &fault{
+		cause:  "it is the number of trunk " + t.Name + ", but has no incoming route",
+		remedy: "run 'bellwether route add " + t.Number + " --user USER'",
+	}
+}
+
+func lockedOut(at place, user string) *fault {
+	return at.leadsTo(user, "has no password").advise("run 'bellwether user set %s --new-password', or %s", user, at.remedy())
 }
 
 func noMailbox(at place, user string) *fault {

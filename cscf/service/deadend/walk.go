@@ -46,7 +46,7 @@ func (w *walker) check(number string) *outcome {
 	for _, t := range trunks {
 		d := dialplan.IncomingTo(w.State, w.domain, t, number)
 		if !routed && !w.isPublic(number, d) {
-			return nil
+			return w.checkOwnNumber(number)
 		}
 		w.trunk = t
 		for _, share := range shares(d) {
@@ -74,6 +74,26 @@ func (w *walker) check(number string) *outcome {
 		dead.When = strings.TrimSpace(dead.When + " after key " + first.key)
 	}
 	w.outcome.dead = dead
+	return w.outcome
+}
+
+// checkOwnNumber is check for a number that is public only if a trunk shows it to callees, who may call
+// back. Any route that takes it is checked as its own match.
+func (w *walker) checkOwnNumber(number string) *outcome {
+	trunks := w.State.Trunks()
+	owner := slices.IndexFunc(trunks, func(t *state.Trunk) bool { return t.Number == number })
+	takes := func(t *state.Trunk) bool {
+		d := dialplan.IncomingTo(w.State, w.domain, t, number)
+		return len(d.Steps) > 0 || d.Status == 403
+	}
+	if owner < 0 {
+		return nil
+	}
+	w.visitRoutes(number, place{kind: inRoute, owner: number})
+	if !slices.ContainsFunc(trunks, takes) {
+		f := trunkWithoutRoute(trunks[owner])
+		w.outcome.dead = &api.DeadEnd{Number: number, Cause: f.cause, WhatToDo: f.remedy}
+	}
 	return w.outcome
 }
 
@@ -130,7 +150,7 @@ func (w *walker) isPublic(number string, d dialplan.Decision) bool {
 	}
 	identity := d.Steps[0].Users[0]
 	_, hasMenu := w.Menus[identity]
-	return hasMenu || reach.Applies(w.State, identity)
+	return hasMenu || reach.Applies(w.State, identity) || w.State.LockedOut(identity)
 }
 
 // visit notes that the outcome depends on a user part.
@@ -182,6 +202,8 @@ func (w *walker) visitRoutes(number string, from place) (f *fault) {
 		for _, r := range routes {
 			switch {
 			case r.Exact() && r.Match != number:
+			case r.Trunk != "": // also if the class gives it no step now
+				w.outcome.outgoing = true
 			case r.Subscribers && !r.Exact() && r.Match == number: // it has no number but those of the subscribers
 				return nil
 			case r.Subscribers:
@@ -225,6 +247,8 @@ func (w *walker) enter(c reach.Call, identity string, from place) *fault {
 	}
 	p := c.WayOf(identity)
 	switch {
+	case w.State.LockedOut(identity) && !w.State.UserServices(identity).Attendant:
+		return w.followWithoutPhones(c, p, from)
 	case p.Event == service.Busy: // do not disturb
 		return nil
 	case len(p.Steps) > 0 && reach.DialledMailbox(w.State, identity) != "":
@@ -238,6 +262,22 @@ func (w *walker) enter(c reach.Call, identity string, from place) *fault {
 		return f
 	}
 	return from.leadsTo(user, "takes no call of a group")
+}
+
+// followWithoutPhones is follow for a user who is locked out, and so is never busy, and never rings.
+func (w *walker) followWithoutPhones(c reach.Call, p reach.Plan, from place) *fault {
+	steps := p.Steps
+	p.Steps = nil
+	for _, s := range steps {
+		s.Phones = false
+		if len(s.Targets) > 0 && (s.On == 0 || s.On == service.Unreachable || p.Steps != nil) {
+			p.Steps = append(p.Steps, s)
+		}
+	}
+	if len(p.Steps) == 0 {
+		return lockedOut(from, dialplan.UserOf(p.Identity))
+	}
+	return w.follow(c, p, w.placeOf(p.Identity, p))
 }
 
 // placeOf returns where the targets of an identity's plan are stored.
@@ -286,6 +326,9 @@ func (w *walker) target(c reach.Call, served string, t reach.Target, at place) *
 	w.visit(t.Name)
 	w.visit(t.Decision.Number)
 	w.visit(dialplan.UserOf(t.URI))
+	if dialplan.IsPublic(t.Decision.Number) { // who gets an own number's calls depends on all users of its routes
+		w.visitRoutes(t.Decision.Number, at)
+	}
 	name := t.Name
 	if t.Kind == reach.Mailbox {
 		name = mailboxOf(name)

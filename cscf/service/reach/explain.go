@@ -3,9 +3,7 @@ package reach
 import (
 	"fmt"
 	"slices"
-	"time"
 
-	"bellwether/controller/state"
 	"bellwether/cscf/hss"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
@@ -22,14 +20,13 @@ type Hop struct {
 }
 
 // Explain returns the way of a call to a canonical identity; none if it only rings a user's phones.
-// caller is an identity or a number, or "" if it is not known.
-func Explain(st *state.State, domain, identity, caller string, now time.Time) []Hop {
-	if caller != "" && dialplan.UserOf(caller) == "" {
-		caller = uriOf(caller, domain)
+// The Caller may also be a number, or "" if it is not known.
+func (c Call) Explain(identity string) []Hop {
+	if c.Caller != "" && dialplan.UserOf(c.Caller) == "" {
+		c.Caller = uriOf(c.Caller, c.Domain)
 	}
-	c := Call{State: st, Domain: domain, Now: now, Caller: caller}
 	hops := c.explain(nil, identity)
-	if name := dialplan.UserOf(identity); len(hops) == 0 && st.UserServices(identity).Attendant {
+	if name := dialplan.UserOf(identity); len(hops) == 0 && c.State.UserServices(identity).Attendant {
 		hops = []Hop{{0, "at once", name, "attendant; 'bellwether attendant show " + name + "' has its keys"}}
 	}
 	return append(hops, c.WhenClosed(identity)...)
@@ -48,9 +45,9 @@ func (c Call) WhenClosed(identity string) []Hop {
 func (c Call) explain(hops []Hop, identity string) []Hop {
 	depth, name := len(c.Diverters), dialplan.UserOf(identity)
 	p, ok := c.PlanFor(identity)
-	switch _, box := hss.ServicesOf(c.State, identity); {
+	switch at, box := hss.ServicesOf(c.State, identity); {
 	case !ok && box.Mailbox() && !c.Member && !c.State.UserServices(identity).Attendant:
-		return append(hops, Hop{depth, fmt.Sprintf("when busy, or after %d s", box.RingSeconds), name, "mailbox"})
+		return append(hops, Hop{depth, fmt.Sprintf("when busy, or after %d s", box.RingSeconds), name, "mailbox" + c.IfFull(at)})
 	case ok && len(p.Steps) == 0 && p.Event == service.Busy:
 		return append(hops, Hop{depth, "do not disturb", name, "busy"})
 	case ok && len(p.Steps) == 0:
@@ -106,6 +103,14 @@ func forTime(s Step) string {
 	return fmt.Sprintf(", for %.0f s", s.Ring.Seconds())
 }
 
+// IfFull returns the words that follow the name of a mailbox: none unless it is full.
+func (c Call) IfFull(mailbox string) string {
+	if slices.Contains(c.FullMailboxes, mailbox) {
+		return ", which is full"
+	}
+	return ""
+}
+
 func (c Call) describePhones(identity string) string {
 	if u, _ := c.State.MMTelOf(identity); u.NoCallWaiting {
 		return "phones unless in a call"
@@ -126,8 +131,10 @@ func (c Call) describe(t Target, s Step) string {
 		return "does not exist"
 	case t.Kind == Outside:
 		return fmt.Sprintf("trunk %s, class %s%s", d.Steps[0].Trunk, d.Class, forTime(s))
-	case t.Kind == Mailbox, DialledMailbox(c.State, t.URI) != "":
-		return "mailbox"
+	case t.Kind == Mailbox:
+		return "mailbox" + c.IfFull(t.URI)
+	case DialledMailbox(c.State, t.URI) != "":
+		return "mailbox" + c.IfFull(c.Resolve("", DialledMailbox(c.State, t.URI)).URI)
 	case c.State.UserServices(t.URI).Attendant:
 		return "attendant"
 	case dialplan.HasUser(c.State, t.URI):

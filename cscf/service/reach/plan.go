@@ -88,6 +88,7 @@ type Call struct {
 	ClosedIf func(state.Extension) bool
 
 	EmergencyNumbers []string // of the configuration, beside those of the dial plan
+	FullMailboxes    []string // by identity; only Explain reads them
 
 	Caller     string   // canonical identity
 	Transferor string   // the user who has sent the caller here

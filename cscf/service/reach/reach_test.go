@@ -42,7 +42,7 @@ func TestTheWayOfACallIsBounded(t *testing.T) {
 		"60": {MaxGroupDepth, "at once", "62", "refused with 480"},
 		"61": {1, "at once", "9", "user, for 5 s"},
 	} {
-		if hops := Explain(st, "x", uriOf(number, "x"), "", time.Time{}); hops[len(hops)-1] != want {
+		if hops := (Call{State: st, Domain: "x"}).Explain(uriOf(number, "x")); hops[len(hops)-1] != want {
 			t.Errorf("%s goes %v, want %v at the end", number, hops, want)
 		}
 	}

@@ -166,7 +166,7 @@ func (s *Sweeper) firstExpiry(ctx context.Context, key string) time.Duration {
 	return ttl
 }
 
-// publish names one mailbox more than api.MaxNamedMailboxes, which says that there are further ones.
+// publish names at least one mailbox more than api.MaxNamedMailboxes, which says that there are further ones.
 func (s *Sweeper) publish() {
 	named := map[condition][]string{}
 	for key, last := range s.swept {
@@ -176,7 +176,11 @@ func (s *Sweeper) publish() {
 	}
 	for c, keys := range named {
 		slices.Sort(keys)
-		named[c] = keys[:min(len(keys), api.MaxNamedMailboxes+1)]
+		limit := api.MaxNamedMailboxes + 1
+		if c == full {
+			limit = api.MaxFullMailboxes
+		}
+		named[c] = keys[:min(len(keys), limit)]
 	}
 	s.report.Store(&named)
 }

@@ -38,6 +38,7 @@ type answers struct {
 // raisesSame reports whether two reports lead to the same alarms.
 func (r report) raisesSame(other report) bool {
 	return r.Complete == other.Complete && r.NoPhones == other.NoPhones && slices.Equal(r.Sent, other.Sent) &&
+		slices.Equal(r.FullMailboxes, other.FullMailboxes) &&
 		slices.EqualFunc(r.Alarms, other.Alarms, func(a, b api.Alarm) bool { return a.Code == b.Code && a.Severity == b.Severity })
 }
 

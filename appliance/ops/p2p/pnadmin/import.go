@@ -154,6 +154,7 @@ func (s *Source) MergeSubscribers(ctx context.Context, all []api.SubscriberUpdat
 		return api.MergeResult{}, err
 	}
 	if progress(api.MergeProgress{Phase: api.MergeChecked, Done: len(all), Total: len(all)}); dryRun {
+		m.Result.Warnings = m.Result.Warnings.With(s.plannedDeadEnds(ctx, changed, all, m.Result).ImportWarnings())
 		return m.Result, nil
 	}
 	if intent := all[0].Intent; intent != "" && len(changed) > 0 {
@@ -172,5 +173,6 @@ func (s *Source) MergeSubscribers(ctx context.Context, all []api.SubscriberUpdat
 		return api.MergeResult{}, err
 	}
 	report(len(changed))
+	s.awaitListed(ctx, changed)
 	return m.Result, nil
 }

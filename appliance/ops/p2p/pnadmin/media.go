@@ -39,7 +39,11 @@ func newRingMedia(host MediaHost, domain string) ringMedia {
 	r := ringMedia{pn: host}
 	r.Admin = mediaserver.Admin{Store: host, Domain: domain, Storage: r.storage, Vacant: func(ctx context.Context, aor string) bool {
 		u, err := host.LookupUser(ctx, aor)
-		return err == nil && !u.Subscriber
+		if err != nil || u.Subscriber {
+			return false
+		}
+		isGroup, err := directory.IsGroup(ctx, host, aor)
+		return err == nil && !isGroup
 	}}
 	r.Exists, r.NameOf = r.exists, directory.NameIn
 	r.Holder = func(ctx context.Context, aor string) state.Holder {
@@ -67,10 +71,10 @@ func (r ringMedia) storage(ctx context.Context) (sum *api.VoicemailStorage) {
 		sum.Bytes, sum.Limit, sum.InMemory, sum.Files = sum.Bytes+s.Bytes, sum.Limit+s.Limit, sum.InMemory+s.InMemory, sum.Files+s.Files
 		sum.Uncopied, sum.Missing, sum.Lost = sum.Uncopied+s.Uncopied, sum.Missing+s.Missing, sum.Lost+s.Lost
 		sum.Unmailed, sum.EmailError = sum.Unmailed+s.Unmailed, cmp.Or(sum.EmailError, s.EmailError)
-		sum.FullMailboxes = mergeNamed(sum.FullMailboxes, s.FullMailboxes)
-		sum.FillingMailboxes = mergeNamed(sum.FillingMailboxes, s.FillingMailboxes)
-		sum.UnheardMailboxes = mergeNamed(sum.UnheardMailboxes, s.UnheardMailboxes)
-		sum.ExpiringMailboxes = mergeNamed(sum.ExpiringMailboxes, s.ExpiringMailboxes)
+		sum.FullMailboxes = mergeNamed(sum.FullMailboxes, s.FullMailboxes, api.MaxFullMailboxes)
+		sum.FillingMailboxes = mergeNamed(sum.FillingMailboxes, s.FillingMailboxes, api.MaxNamedMailboxes+1)
+		sum.UnheardMailboxes = mergeNamed(sum.UnheardMailboxes, s.UnheardMailboxes, api.MaxNamedMailboxes+1)
+		sum.ExpiringMailboxes = mergeNamed(sum.ExpiringMailboxes, s.ExpiringMailboxes, api.MaxNamedMailboxes+1)
 		if s.Copies > 0 {
 			sum.Copies = min(cmp.Or(sum.Copies, s.Copies), s.Copies)
 		}
@@ -79,11 +83,11 @@ func (r ringMedia) storage(ctx context.Context) (sum *api.VoicemailStorage) {
 }
 
 // mergeNamed joins two lists of api.VoicemailStorage.
-func mergeNamed(a, b []string) []string {
+func mergeNamed(a, b []string, limit int) []string {
 	all := slices.Concat(a, b)
 	slices.Sort(all)
 	all = slices.Compact(all)
-	return all[:min(len(all), api.MaxNamedMailboxes+1)]
+	return all[:min(len(all), limit)]
 }
 
 func (r ringMedia) SetMailbox(ctx context.Context, user string, change api.MailboxChange) (api.Mailbox, error) {

@@ -38,6 +38,8 @@ type report struct {
 	Alarms      []api.Alarm  `json:"alarms"`
 	Backlog     *api.Backlog `json:"backlog,omitempty"`
 
+	FullMailboxes []string `json:"full_mailboxes,omitempty"` // as in api.VoicemailStorage
+
 	// Sends is always set, for a PN of 0.3.0. Sent are the ring's alarms that the PN has sent.
 	Sends bool     `json:"sends,omitempty"`
 	Sent  []string `json:"sent,omitempty"`
@@ -58,6 +60,7 @@ func (s *Source) figures() monitor.PN {
 	f := monitor.PN{Self: s.cfg.Self, Version: s.cfg.Version, Disk: diskspace.Of(s.cfg.Machine, s.cfg.Dir), Storage: s.pn.Audio.Usage(), Backlog: s.pn.Backlog()}
 	calls := s.pn.CallStats()
 	f.Started, f.Failures, f.Responses, f.RecordsError, f.RecordsOneCopy = calls.Started, calls.FailedRequests, calls.Responses, calls.RecordsError, calls.RecordsOneCopy
+	f.MediaRefused = calls.MediaRefused
 	plan, sites := s.pn.Directory.DialPlan()
 	for _, r := range calls.Emergency {
 		call := emergencycall.Describe(r)
@@ -77,6 +80,7 @@ func (s *Source) figures() monitor.PN {
 
 func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, error) {
 	r := report{Version: s.cfg.Version, Clock: time.Now(), Complete: s.pn.Directory.Complete(), Calls: s.pn.Calls.Begun(), NoPhones: !s.pn.HasPhones()}
+	r.FullMailboxes = s.pn.Audio.Sweeper.Report(api.VoicemailStorage{}).FullMailboxes
 	r.Backlog = monitor.DescribeBacklog(s.pn.Backlog())
 	r.Subscribers, r.Registered = s.pn.Directory.CountUsers()
 	r.Alarms, r.Sends, r.Sent = s.ownAlarms(r.Clock), true, s.sending.dutyTo(s.targets()).names()
