@@ -24,9 +24,7 @@ func PendingCredentials() Credentials {
 }
 
 // Pending reports whether c has the form of PendingCredentials.
-func (c Credentials) Pending() bool {
-	return len(c.SHA256) == 64 && c.MD5 == locked.Checksum(c.SHA256)[:32]
-}
+func (c Credentials) Pending() bool { return locked.IsPending(c.MD5, c.SHA256) }
 
 // LockedAKA returns keys that no SIM has. They mark a user whose SIM is not stored yet.
 func LockedAKA() *AKA {

@@ -10,6 +10,7 @@ import (
 
 	"bellwether/controller/admin"
 	"bellwether/controller/api"
+	"bellwether/controller/backend/merge"
 	"bellwether/controller/backend/trunking"
 	"bellwether/controller/failover"
 	"bellwether/controller/hub"
@@ -18,7 +19,6 @@ import (
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/monitor/incident"
 	"bellwether/controller/state"
-	"bellwether/cscf/service/lockout"
 )
 
 const settleWithin = time.Second // for a change to reach the worker processes
@@ -186,7 +186,7 @@ func (s *Backend) User(ctx context.Context, identity string) (api.User, error) {
 		return api.User{}, s.unstored(ctx, st, aor)
 	}
 	withSecrets, _ := st.Subscriber(sub.IMPI)
-	if err := lockout.Check(withSecrets, aor); err != nil {
+	if err := merge.CheckLockout(withSecrets, aor); err != nil {
 		return api.User{}, err
 	}
 	sc, assigned := serving(st, state.SCSCF, sub.IMPI)

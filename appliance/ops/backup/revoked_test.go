@@ -14,7 +14,6 @@ import (
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover/membership"
 	"bellwether/controller/state"
-	"bellwether/cscf/service/lockout"
 )
 
 func withPassword(hash string, barred bool) state.Command {
@@ -45,7 +44,7 @@ func trusted(peers string) state.Command {
 // admitted lists the credentials that a state accepts.
 func admitted(st *state.State) string {
 	var all []string
-	if sub, _ := st.Subscriber("alice@x"); lockout.Of(sub) == lockout.NoPassword {
+	if sub, _ := st.Subscriber("alice@x"); sub.Lockout() == state.LacksPassword {
 		all = append(all, "no password")
 	} else if !sub.Identities[0].Barred {
 		all = append(all, fmt.Sprintf("password %.2s", sub.HA1["MD5"]))
@@ -56,7 +55,7 @@ func admitted(st *state.State) string {
 	if st.Caller("alice@x").Class == state.ClassInternational {
 		all = append(all, "abroad")
 	}
-	if sub, _ := st.Subscriber("sim@x"); lockout.Of(sub) == lockout.NoSIM {
+	if sub, _ := st.Subscriber("sim@x"); sub.Lockout() == state.LacksSIM {
 		all = append(all, "no SIM")
 	} else if sub.AKA != nil {
 		all = append(all, fmt.Sprint("SIM ", sub.AKA.K[15]))

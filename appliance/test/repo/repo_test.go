@@ -93,8 +93,7 @@ var imports = map[string][]string{
 	"cscf/service/replace":         {"cscf/role", "cscf/sipmsg", "cscf/ua"},
 	"cscf/service/adminquery":      {"controller/api", "cscf/role", "cscf/service"},
 	"cscf/service/deadend":         sip("controller/api", "controller/machine/cadence", "cscf/hss", "cscf/service/..."),
-	"cscf/service/lockout":         {"controller/api", "controller/state", "controller/state/locked"},
-	"cscf/service/saveduser":       {"controller/api", "controller/state", "cscf/service/dialplan", "cscf/service/lockout", "cscf/service/reach"},
+	"cscf/service/saveduser":       {"controller/api", "controller/state", "cscf/service/dialplan", "cscf/service/reach"},
 	"controller/machine/virtual":   {"controller/api", "controller/front/fastpath", "controller/machine/...", "ha"},
 	"controller/machine/diskspace": {"controller/machine"},
 

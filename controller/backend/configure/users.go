@@ -14,7 +14,6 @@ import (
 	"bellwether/controller/provisioning"
 	"bellwether/controller/state"
 	"bellwether/cscf/hss/digest"
-	"bellwether/cscf/service/lockout"
 )
 
 func (d *draft) exportUsers(e *export) {
@@ -55,8 +54,8 @@ func (d *draft) account(e *export, sub state.Subscriber) api.ConfigUser {
 	}
 	u.Realm, u.Algorithm = unless(provisioning.RealmOf(n.IMPI), n.Realm), algorithmOf(n)
 	// A new secret would let such a user in, which is for an import to do.
-	reason := lockout.Of(sub)
-	suspended := reason == lockout.Disabled || reason == lockout.Pending
+	reason := sub.Lockout()
+	suspended := reason == state.DisabledByImport || reason == state.ImportPending
 	if n.AKA != nil {
 		u.SIM, u.Password, u.AMF = new(api.Secret), hiddenIf(n.HasPassword()), unless(api.DefaultAMF, n.AKA.AMF)
 		e.secret(n.AKA.Locked() && !suspended, "user", u.User, "sim")

@@ -6,7 +6,6 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/state"
-	"bellwether/cscf/service/lockout"
 )
 
 func TestWhoIsLockedOut(t *testing.T) {
@@ -37,7 +36,7 @@ func TestWhoIsLockedOut(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if reason := lockout.Of(sub); (reason != lockout.None) != c.want {
+		if reason := sub.Lockout(); (reason != state.NoLockout) != c.want {
 			t.Errorf("%s: the reason is %q", name, reason)
 		}
 		st, results := state.New().Apply(1, []state.Command{{PutSubscribers: &state.PutSubscribers{Subscribers: []state.Subscriber{sub}}}})

@@ -40,3 +40,6 @@ func DisabledMark(md5 string) string {
 
 // IsDisabled reports whether two hashes are those of a disabled user.
 func IsDisabled(md5, sha string) bool { return sha != "" && strings.HasSuffix(sha, DisabledMark(md5)) }
+
+// IsPending reports whether two hashes are those of a user whose import is not finished.
+func IsPending(md5, sha string) bool { return len(sha) == 64 && md5 == Checksum(sha)[:32] }

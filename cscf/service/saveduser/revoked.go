@@ -10,7 +10,6 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/service/dialplan"
-	"bellwether/cscf/service/lockout"
 )
 
 // KeepRevoked returns the commands after which a backup's state admits no phone that a later state
@@ -105,8 +104,8 @@ func keepServices(saved *state.State, services state.MMTel, impi string) []state
 
 // hasCredentials reports whether a subscriber has a password or a SIM, also one that is disabled.
 func hasCredentials(sub state.Subscriber) bool {
-	reason := lockout.Of(sub)
-	return sub.Schemes() != 0 && reason != lockout.NoPassword && reason != lockout.NoSIM
+	reason := sub.Lockout()
+	return sub.Schemes() != 0 && reason != state.LacksPassword && reason != state.LacksSIM
 }
 
 // locked returns a subscriber whose password and SIM are marked as missing.

@@ -8,7 +8,6 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/backend/merge"
 	"bellwether/cscf/pn/directory"
-	"bellwether/cscf/service/lockout"
 	"bellwether/ha/chord"
 )
 
@@ -48,7 +47,7 @@ func (s *Source) unregistered(ctx context.Context, u directory.User) error {
 		return unavailable(err)
 	}
 	sub, _ := merge.Stored(withSecrets(stored, s.cfg.Domain), s.cfg.Domain) // its identity is a stored one
-	if err := lockout.Check(sub, u.AOR); err != nil {
+	if err := merge.CheckLockout(sub, u.AOR); err != nil {
 		return err
 	}
 	if r := u.Refusal; r != nil {
