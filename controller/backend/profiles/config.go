@@ -144,7 +144,9 @@ func (a *Admin) PutProfile(ctx context.Context, owner api.IFCOwner, p api.Config
 	if err != nil {
 		return api.IFCChange{}, err
 	}
-	change := api.IFCChange{Text: fmt.Sprintf("the profile of %s has %d criteria", d.owner, len(list.Criteria)), Warnings: a.serverWarnings(ctx, list.Criteria)}
+	after := *a // a listed server is trusted once it has its criterion
+	after.State, _ = a.State.Apply(a.State.Index()+1, []state.Command{cmd})
+	change := api.IFCChange{Text: fmt.Sprintf("the profile of %s has %d criteria", d.owner, len(list.Criteria)), Warnings: after.serverWarnings(ctx, list.Criteria)}
 	return a.commit(ctx, cmd, "ifc import", d.owner.String(), change)
 }
 

@@ -104,3 +104,14 @@ func TestTrustEndsWithTheLastCriterionOfItsServer(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileThatTrustsItsServerGetsNoWarning(t *testing.T) {
+	c := cluster{t, new(admintest.Source)}
+	c.propose(state.Command{Set: &state.Set{Name: state.TrustedServersSetting, Value: "as.example.org=192.0.2.9"}})
+	c.wantTrusted("without a criterion", false)
+	change, err := c.admin().PutProfile(c.Context(), alice, api.ConfigProfile{Criteria: []api.ConfigCriterion{{Server: "as.example.org"}}})
+	if err != nil || len(change.Warnings) > 0 {
+		t.Errorf("got %q, %v", change.Warnings, err)
+	}
+	c.wantTrusted("with it", true)
+}
