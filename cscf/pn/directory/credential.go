@@ -55,7 +55,6 @@ func (dir *Directory) revocation(key string, changes []kv.Record) (_ []kv.Record
 	i := slices.IndexFunc(changes, func(r kv.Record) bool { return IsPassword(r.Name) && r.Value != nil })
 	if ends && old.Password != nil && !old.OfCluster {
 		last := formerValuesRecord(old, nil)
-		last.TTL = formerLifetime
 		others := slices.DeleteFunc(slices.Clone(changes), func(r kv.Record) bool { return r.Name == last.Name })
 		return append(others, last), true
 	}

@@ -134,6 +134,11 @@ func (dir *Directory) lockRemoved(ctx context.Context, r *Restoration) error {
 		gets.Go(func() error {
 			reply, _, err := dir.peers.AskOwner(ctx, peers.Query{Op: peers.GetOp, Key: u.AOR, Name: formerName})
 			_, removed[i] = kv.Find(reply.Records, heldName(formerName, u.Since))
+			if err == nil && !removed[i] { // that record expires, and the fingerprints do not
+				reply, _, err = dir.peers.AskOwner(ctx, peers.Query{Op: peers.GetOp, Key: u.AOR, Name: formerValuesName})
+				password := u.Password.Credentials(strings.TrimPrefix(u.AOR, "sip:"))
+				removed[i] = formerValuesIn(reply.Records).Has(state.Fingerprint(cmp.Or(password.MD5, password.SHA256)))
+			}
 			return err
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"bellwether/controller/api"
+	"bellwether/cscf/pn/directory"
 )
 
 // The ring is switched off while the year passes, which shows too that it keeps what nobody has removed.
@@ -30,6 +31,7 @@ func TestAPNThatWasAwayForAYearBringsNothingRemovedBack(t *testing.T) {
 				trunk.Name, trunk.Server = "old", "sip:192.0.2.9"
 				f.must(failure(hq.admin().DialPlan().PutTrunk(f.Context(), api.TrunkChange{Settings: trunk})))
 				time.Sleep(time.Minute)
+				saved, _ := hq.Directory.Users(f.Context(), directory.UserQuery{Secrets: true})
 				spare.kill()
 				time.Sleep(time.Minute)
 				f.must(hq.removeUser("21"))
@@ -46,6 +48,10 @@ func TestAPNThatWasAwayForAYearBringsNothingRemovedBack(t *testing.T) {
 				}
 				time.Sleep(5 * time.Minute)
 
+				plan, err := hq.Directory.PlanRestore(f.Context(), directory.Saved{Users: saved})
+				if want := "[21@" + domain + "]"; err != nil || fmt.Sprint(plan.Locked) != want {
+					f.Errorf("a restore leaves out the passwords of %v, %v; want %s", plan.Locked, err, want)
+				}
 				for _, b := range f.branches {
 					page, err := b.admin().Subscribers(f.Context(), api.SubscriberQuery{Limit: 5})
 					f.must(err)
