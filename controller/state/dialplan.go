@@ -90,6 +90,8 @@ type Caller struct {
 
 	EmergencyNumber string   `cbor:"e,omitempty"` // caller id of emergency calls, +E.164; "": as for other calls
 	Networks        Networks `cbor:"w,omitempty"`
+
+	Exceptions Exceptions `cbor:"x,omitempty"`
 }
 
 func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
@@ -97,6 +99,9 @@ func (c Caller) empty() bool { return c == Caller{IMPI: c.IMPI} }
 func (d *DialPlanChange) since() int {
 	if d.PutFormer != nil {
 		return FormerValuesVersion
+	}
+	if c := d.PutCaller; c != nil && c.Exceptions != 0 {
+		return ExceptionsVersion
 	}
 	if c := d.PutCaller; c != nil && (c.EmergencyNumber != "" || c.Networks != "") {
 		return NetworksVersion

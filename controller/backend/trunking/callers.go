@@ -43,7 +43,9 @@ func (a *Admin) Callers(_ context.Context, user string) (all []api.Caller, err e
 		return []api.Caller{a.caller(sub.IMPI)}, err
 	}
 	for c := range a.State.Callers() {
-		all = append(all, a.caller(c.IMPI))
+		if c != (state.Caller{IMPI: c.IMPI, Exceptions: c.Exceptions}) {
+			all = append(all, a.caller(c.IMPI))
+		}
 	}
 	return all, nil
 }
@@ -74,6 +76,7 @@ func (a *Admin) SetCaller(ctx context.Context, change api.CallerChange) (result 
 	if err := cmp.Or(setLimit(&own.MaxCalls, "calls", change.MaxCalls), setLimit(&own.MaxMinutes, "minutes", change.MaxMinutes)); err != nil {
 		return result, err
 	}
+	own = a.State.WithExceptions(own)
 	if err := a.stage(state.DialPlanChange{PutCaller: &own}); err != nil {
 		return result, err
 	}

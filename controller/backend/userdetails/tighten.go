@@ -12,13 +12,11 @@ import (
 )
 
 // The restrictions of a row also apply to an existing user, without --overwrite: where the row and
-// what is stored differ, the user gets what both allow.
+// what is stored differ, the user gets what both allow. An exception that an operator has made since
+// stays, and so does what the user can set from a phone.
 
 // tightening returns the restrictions that a row adds to those of its user.
 func tightening(ctx context.Context, plan *trunking.Admin, r *row) (d api.UserDetails, _ error) {
-	if s := r.Details.Services; s != nil && s.Withhold != nil && *s.Withhold {
-		d.Services = &api.ServicesChange{Withhold: s.Withhold}
-	}
 	if r.Details.Caller == nil {
 		return d, nil
 	}
@@ -30,8 +28,21 @@ func tightening(ctx context.Context, plan *trunking.Admin, r *row) (d api.UserDe
 	if r.GuessedClass {
 		given.Class = ""
 	}
-	d.Caller = new(tighterCaller(stored[0], given))
+	tighter := tighterCaller(stored[0], given)
+	d.Caller = new(withoutExceptions(tighter, plan.State.Caller(stored[0].IMPI).Exceptions))
 	return d, nil
+}
+
+func withoutExceptions(c api.CallerChange, exceptions state.Exceptions) api.CallerChange {
+	for restriction, field := range map[state.Exceptions]*string{
+		state.ExceptClass: &c.Class, state.ExceptMaxCalls: &c.MaxCalls, state.ExceptMaxMinutes: &c.MaxMinutes,
+		state.ExceptNetworks: &c.Networks, state.ExceptEmergencyNumber: &c.EmergencyCallerID,
+	} {
+		if exceptions.Has(restriction) {
+			*field = ""
+		}
+	}
+	return c
 }
 
 // tighterCaller returns the part of a change that loosens nothing.

@@ -49,7 +49,7 @@ type recordKind struct {
 }
 
 var (
-	callerKind    = &recordKind{what: "the caller %s", decoded: reflect.TypeFor[state.Caller](), idPath: "/i"}
+	callerKind    = &recordKind{what: "the caller %s", decoded: reflect.TypeFor[state.Caller](), idPath: "/i", derived: []string{"/x"}}
 	mmtelKind     = &recordKind{what: "the services of %s", decoded: reflect.TypeFor[state.MMTel](), idPath: "/i", derived: []string{marksPath}}
 	extensionKind = &recordKind{what: "the number %s", decoded: reflect.TypeFor[state.Extension](), idPath: "/e", derived: []string{marksPath}, valid: validExtension}
 	trunkKind     = &recordKind{what: "the trunk %s", decoded: reflect.TypeFor[storedTrunk](), valid: validTrunk}

@@ -36,7 +36,7 @@ var columns = []column{
 	{headings: "outboundcid,emergency_cid", cells: "08001234567,+498912345678", was: "08001234567,", mobile: mobile + " as +498001234567", sos: "112 as +498912345678"},
 	{headings: "outboundcid,emergency_cid", cells: "08001234567,reception", noAccount: true, warning: "emergency_cid is for emergency calls"},
 	{headings: "emergency_cid", cells: "+0123456789", noAccount: true, warning: "cannot register until an import stores its emergency caller id"},
-	{headings: "outboundcid", cells: "hidden", was: "030 5550100", mobile: mobile + " as " + mainNumber + ", withheld"},
+	{headings: "outboundcid", cells: "hidden", mobile: mobile + " as " + mainNumber + ", withheld"},
 	{headings: "outboundcid", cells: `"""Desk"" <hidden>"`, mobile: mobile + " as " + mainNumber + ", withheld"},
 	{headings: "deny,permit", cells: everybody + ",192.168.0.0/255.255.0.0&198.51.100.7/255.255.255.0", was: everybody + ",198.51.0.0/16&203.0.113.0/24", from: branch, refusedFrom: outside},
 	{headings: "deny,permit", cells: "203.0.113.0/24," + everybody, noAccount: true, warning: "deny forbids addresses"},

@@ -84,6 +84,7 @@ func Run(t *testing.T, s System) {
 	}
 	o.repeatImport(colleague)
 	o.combineRestrictions()
+	o.keepExceptions()
 	o.refuseLists()
 	o.keepNewName()
 	o.switchAlgorithm()

@@ -57,21 +57,52 @@ func (o *office) repeatImport(colleague *phone.Phone) {
 
 // combineRestrictions imports rows that are tighter than the operator's settings in a part, or cannot be read.
 func (o *office) combineRestrictions() {
-	o.importFile("extension,secret\n28," + password + "\n")
-	for _, c := range []struct{ stored, cells, want string }{
+	for i, c := range []struct{ stored, cells, want string }{
 		{"private", "10.9.0.0/24 198.51.100.0/24,,", "international 2 [10.9.0.0/24]"},
 		{"10.9.0.0/24 198.51.100.0/24", "private,premium,3", "international 2 [10.9.0.0/24]"},
 		{"private", "198.51.100.0/24,,unlimited", "international 2 [private]"},
 		{"any", ",intrenational,", "international 2 []"},
 		{"any", ",,many", "international 2 []"},
 	} {
-		o.setCaller(api.CallerChange{User: "28", Class: "international", MaxCalls: "2", Networks: c.stored})
-		result := o.importFile("extension,networks,class,max_calls\n28," + c.cells + "\n")
-		all, err := o.Admin.Callers(o.Context(), "28")
+		user := fmt.Sprint(520 + i)
+		o.importFile("extension,secret\n" + user + "," + password + "\n")
+		o.setCaller(api.CallerChange{User: user, Class: "international", MaxCalls: "2", Networks: c.stored})
+		result := o.importFile("extension,networks,class,max_calls\n" + user + "," + c.cells + "\n")
+		all, err := o.Admin.Callers(o.Context(), user)
 		o.must(err)
 		o.want(c.cells+" after "+c.stored, fmt.Sprint(all[0].Class, " ", all[0].MaxCalls, " ", all[0].Networks), c.want)
 		if len(result.Kept) == 0 {
 			o.Errorf("%s after %s: the result names nothing as kept", c.cells, c.stored)
+		}
+	}
+}
+
+// keepExceptions loosens each restriction of a file in each way, and imports the file again.
+func (o *office) keepExceptions() {
+	const headings = "extension,secret,class,max_calls,max_minutes,networks,emergency_caller_id,withhold\n"
+	for i, exception := range []api.CallerChange{
+		{Class: "international"}, {Class: "default"},
+		{MaxCalls: "2"}, {MaxCalls: "unlimited"}, {MaxCalls: "default"},
+		{MaxMinutes: "60"}, {MaxMinutes: "unlimited"}, {MaxMinutes: "default"},
+		{Networks: "any"}, {Networks: "private,198.51.100.0/24"},
+		{EmergencyCallerID: "default"},
+	} {
+		exception.User = fmt.Sprint(500 + i)
+		file := headings + exception.User + "," + password + ",internal,1,30,private,+498912345678,on\n"
+		settings := func() string {
+			callers, err := o.Admin.Callers(o.Context(), exception.User)
+			o.must(err)
+			return fmt.Sprint(callers)
+		}
+		o.importFile(file)
+		o.setCaller(exception)
+		_, err := o.Admin.SetUserServices(o.Context(), api.ServicesChange{User: exception.User, Withhold: new(false)})
+		o.must(err)
+		want := settings()
+		result := o.importFile(file)
+		o.want(fmt.Sprintf("the exception %+v", exception), settings(), want)
+		if len(result.Kept) != 2 || len(result.Warnings) > 0 {
+			o.Errorf("the exception %+v: the import keeps %v, and warns %v", exception, result.Kept, result.Warnings)
 		}
 	}
 }
