@@ -337,7 +337,7 @@ func TestFeatureCodes(t *testing.T) {
 	runTrunks(t, "set services, and are confirmed", func(t *testing.T, c *ims) {
 		bob, provider, server := c.bob(), c.trunk(1, state.Trunk{}), c.mediaServer(t)
 		registered(bob)
-		c.Apply(state.Extension{Number: mainNumber, Hours: &state.OpeningHours{Closed: "alice"}}.Put())
+		c.Apply(state.Extension{Number: mainNumber, Hours: &state.OpeningHours{Closed: "alice", NightBy: &state.NightRight{Users: state.Names{"bob"}}}}.Put())
 		dial := func(code, says string, headers ...string) {
 			t.Helper()
 			invite := bob.Call("INVITE", "sip:"+code+"@ims.test", headers...)
