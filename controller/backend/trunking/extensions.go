@@ -218,8 +218,7 @@ func (a *Admin) RemoveExtension(ctx context.Context, r api.ExtensionRemoval) (re
 	}
 	names := senders(a.referencesTo(a.identityOf(e.Number)))
 	text := "removed " + r.Part + " " + e.Number
-	setsAside := a.Ring != nil || a.State.Schema() >= state.GroupMailboxVersion
-	if setsAside && e.Group != nil && !taken && a.State.UserServices(a.identityOf(e.Number)).Mailbox() {
+	if a.endsGroupMailboxes() && e.Group != nil && !taken && a.State.UserServices(a.identityOf(e.Number)).Mailbox() {
 		text += "; its mailbox is set aside"
 	}
 	result, err = a.putExtension(ctx, r.Part+" remove", left, func(api.Extension) string { return text })

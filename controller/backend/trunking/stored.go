@@ -10,3 +10,9 @@ func (a *Admin) initialNightRight() *state.NightRight {
 	}
 	return &state.NightRight{Callees: true}
 }
+
+// endsGroupMailboxes is false in a stored state of an earlier schema, which leaves the mailbox of a
+// removed group until the number has a new holder.
+func (a *Admin) endsGroupMailboxes() bool {
+	return a.Ring != nil || a.State.Schema() >= state.GroupMailboxVersion
+}
