@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 
@@ -41,7 +42,7 @@ func (p *PN) Found(domain string) error {
 // Join starts a new PN with the token of a member, and returns when it serves. If the member
 // does not hold the CA's key, the PN that it has joined by is asked.
 func (p *PN) Join(ctx context.Context, member *PN) error {
-	token, err := member.Token(ctx)
+	token, err := member.joinToken(ctx)
 	if err != nil && member.via != nil {
 		return p.Join(ctx, member.via)
 	} else if err != nil {
@@ -49,6 +50,18 @@ func (p *PN) Join(ctx context.Context, member *PN) error {
 	}
 	p.via = member
 	return p.start(token, append([]string{"join"}, p.Flags...))
+}
+
+// joinToken asks by the PN's own program, which may be of a release whose API Client does not speak.
+func (p *PN) joinToken(ctx context.Context) (string, error) {
+	var refusal strings.Builder
+	cmd := exec.CommandContext(ctx, p.Binary, "pn", "--dir", p.Dir, "token")
+	cmd.Stderr = &refusal
+	token, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("pn token: %w: %s", err, refusal.String())
+	}
+	return strings.TrimSpace(string(token)), nil
 }
 
 // Run starts a PN again, and returns when it serves.
