@@ -388,7 +388,7 @@ func TestAnImportToAnUnknownSiteStoresNobody(t *testing.T) {
 		rows := []api.SubscriberUpdate{{NewSubscriber: newSubscriber("700", "", password), Details: api.UserDetails{Site: "munik"}}}
 		_, err := hq.admin().MergeSubscribers(f.Context(), rows, false, func(api.MergeProgress) {})
 		if users, _ := hq.Directory.Users(f.Context(), directory.UserQuery{}); err == nil || !strings.Contains(err.Error(), `no PN is at a site "munik"`) || len(users) > 0 {
-			f.Errorf("the import gives %v, and the users %q", err, users)
+			f.Errorf("the import gives %v, and the users %v", err, users)
 		}
 	})
 }
