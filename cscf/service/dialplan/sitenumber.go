@@ -29,12 +29,16 @@ func (s Sites) showOwnNumber(st *state.State, sub state.Subscriber, steps []Step
 		main = cmp.Or(main, t.Number)
 	}
 	own := st.Caller(sub.IMPI).EmergencyNumber
+	var atHome string
 	if site := s.SiteOfNumber(st, own); site != "" && site != here { // the user is away from that address
-		own = ""
+		own, atHome = "", own
 	}
 	for i, step := range steps {
 		t, _ := st.Trunk(step.Trunk)
 		usual := CallerID(st, sub, t.Name)
+		if !s.AtSite(t.Name) && atHome != "" && s.SiteOfNumber(st, atHome) == s.SiteOf(s.Trunks[t.Name].PN) {
+			usual = atHome
+		}
 		site := s.SiteOfNumber(st, usual)
 		if site != "" && site != s.SiteOf(s.Trunks[t.Name].PN) { // it would name neither the caller's site nor the trunk's
 			usual = ""

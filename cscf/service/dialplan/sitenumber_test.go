@@ -38,6 +38,9 @@ func TestAnEmergencyCallShowsANumberOfItsSite(t *testing.T) {
 		{"an own trunk without a number shows no other site's", cmds{trunk("b", ""), did("+49305550103", "")}, "south", " +49305550103"},
 		{"but one of no known site", cmds{trunk("b", ""), callerID("+49897654321")}, "south", "+49897654321 +49897654321"},
 		{"a site without a trunk shows no third site's", cmds{did("+49895550122", "")}, "ship", berlin + " +49895550122"},
+		{"but the emergency caller id of the trunk's", cmds{{DialPlan: &state.DialPlanChange{
+			PutCaller: &state.Caller{IMPI: "alice", Number: "+49305550177", EmergencyNumber: "+49305550178"},
+		}}}, "ship", "+49305550178 " + munich},
 		{"a site without a trunk", cmds{callerID("+49401234567")}, "ship", "+49401234567 +49401234567"},
 	} {
 		st := cluster(t, "DE", state.Route{Match: "+", Trunk: "a"}, state.Route{Match: "+", Trunk: "b"})
