@@ -35,7 +35,7 @@ func referrers(ctx context.Context, c *api.Client, impi string) Referrers {
 // Lines are for people.
 func (r Referrers) Lines() (lines []string) {
 	if len(r.All) > 0 {
-		lines = append(lines, "These name the user, and will not mean the number's next holder:")
+		lines = append(lines, "These name the user, and will not mean the number's next user:")
 	}
 	for _, reference := range r.All {
 		lines = append(lines, "  "+reference.String())

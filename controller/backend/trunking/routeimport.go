@@ -66,7 +66,15 @@ func (a *Admin) ImportRoutes(ctx context.Context, in api.RouteImport, progress f
 		result.Warnings = append(result.Warnings, a.NewDeadEnds(ctx, nil).Warnings()...)
 		result.Changes = diff(before, routes, lines, index, stale, kept)
 	case len(routes) == 1 && len(stale) == 0:
-		result.DialPlanResult, err = a.commit(ctx, "route add", routes[0].Match, apiRoute(&routes[0]).String())
+		text = apiRoute(&routes[0]).String()
+		superseded := a.superseded(&routes[0])
+		if err := a.stageRemoval(superseded); err != nil {
+			return result, err
+		}
+		for _, r := range superseded {
+			text += "; removed the route to " + r.Target() + ", which rang nobody"
+		}
+		result.DialPlanResult, err = a.commit(ctx, "route add", routes[0].Match, text)
 		result.Warnings = append(result.Warnings, a.sharedWith(&routes[0])...)
 		result.Warnings = append(result.Warnings, adviseGroup(&routes[0])...)
 	default:

@@ -184,14 +184,21 @@ func (a *Admin) checkUnshared(r *state.Route) error {
 	return nil
 }
 
+// superseded returns the rivals of a route that ring nobody. If they stayed, a group that gets one of
+// their numbers would take a share of the calls.
+func (a *Admin) superseded(r *state.Route) []state.Route {
+	if !dialplan.RingsSomebody(a.State, r) {
+		return nil
+	}
+	return slices.DeleteFunc(a.rivals(r), func(o state.Route) bool {
+		return o.ID() == r.ID() || len(o.Users) == 0 || dialplan.RingsSomebody(a.State, &o)
+	})
+}
+
 // sharedWith warns of the routes that an incoming route may have been meant to replace.
 func (a *Admin) sharedWith(r *state.Route) (warnings []string) {
 	for _, other := range a.rivals(r) {
 		if other.ID() == r.ID() {
-			continue
-		}
-		if len(other.Users) > 0 && !dialplan.RingsSomebody(a.State, &other) && dialplan.RingsSomebody(a.State, r) {
-			warnings = append(warnings, fmt.Sprintf("the route to %s rings nobody, and gets none of these calls; remove it with 'bellwether route remove'", other.Target()))
 			continue
 		}
 		warnings = append(warnings, fmt.Sprintf("the route to %s has the same priority, and gets a share of these calls; remove it, or give another --priority", other.Target()))
