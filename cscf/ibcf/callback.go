@@ -134,6 +134,7 @@ func (b *IBCF) expectCallback(c *call, t *state.Trunk, a attempt, m *sipmsg.Mess
 	case cb.PBX != "":
 		cb.User = strings.Clone(calling)
 	case len(in.Target) <= maxContact:
+		cb.Holder = b.env.State().HolderOf(cb.User)
 		cb.Contact = in.Target
 		cb.Route = callbackRoute(in.Routes)
 	}
@@ -173,7 +174,9 @@ func (b *IBCF) callbackAttempts(st *state.State, from *state.Trunk, d dialplan.D
 		case !named || d.Emergency:
 		case cb.PBX == "" && len(phones.Users) < maxCallbackPhones:
 			phones.Users = append(phones.Users, cb.User)
-			phones.Phones = append(phones.Phones, emergency.Phone{Contact: cb.Contact, Called: cb.Called, Route: cb.Route})
+			holder := st.HolderOf(cb.User)
+			former := cb.Holder != 0 && holder != 0 && holder != cb.Holder
+			phones.Phones = append(phones.Phones, emergency.Phone{Contact: cb.Contact, Called: cb.Called, Route: cb.Route, Former: former})
 		case exists && pbx.Name != from.Name && len(all) < maxCallbackPBXs:
 			all = append(all, attempt{
 				Callback: true, Ring: callbackRingTime,

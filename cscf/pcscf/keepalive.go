@@ -2,6 +2,7 @@ package pcscf
 
 import (
 	"crypto/rand"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"bellwether/cscf/eventrouter/deadline"
 	"bellwether/cscf/routing/token"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 )
@@ -56,6 +58,24 @@ func (b *binding) needsKeepAlive() bool {
 	return !b.Flow.Transport.Reliable() && !b.Flow.Protected() && !slices.ContainsFunc(b.Contacts, b.direct)
 }
 
+// wantsKeepAlive reports whether a binding is to be kept open through its NAT, with mu held.
+func (t *table) wantsKeepAlive(b *binding, now time.Time) bool {
+	awaitsCallback := len(b.Contacts) > 0 && now.Before(t.emergencies[b.ID])
+	return (b.live(now) || awaitsCallback) && b.needsKeepAlive()
+}
+
+// expectCallback keeps the flow of a binding open after its emergency call, also without a registration.
+func (t *table) expectCallback(id uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(t.emergencies, func(_ uint64, until time.Time) bool { return now.After(until) })
+	if b := t.at(id); b != nil && !t.stopped {
+		t.emergencies[id] = now.Add(emergency.KeepAlivePeriod)
+		t.scheduleKeepAlive(b)
+	}
+}
+
 // keepAliveAfter returns when the first OPTIONS after a time is due. That follows from the stored
 // binding, so a takeover keeps the interval. The id spreads phones that have registered at once.
 func (b *binding) keepAliveAfter(after time.Time, interval time.Duration) deadline.Second {
@@ -69,7 +89,7 @@ func (b *binding) keepAliveAfter(after time.Time, interval time.Duration) deadli
 // mu held.
 func (t *table) scheduleKeepAlive(b *binding) {
 	interval := t.c.cfg.KeepAlive
-	if _, scheduled := t.keptAlive[b.ID]; scheduled || interval <= 0 || b.Gone || !b.needsKeepAlive() {
+	if _, scheduled := t.keptAlive[b.ID]; scheduled || interval <= 0 || !t.wantsKeepAlive(b, time.Now()) {
 		return
 	}
 	t.keptAlive[b.ID] = true
@@ -114,12 +134,12 @@ func (t *table) nextKeepAlive(id uint64, now time.Time) *binding {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	b := t.at(id)
-	if b == nil || !b.live(now) || !b.needsKeepAlive() {
+	if b == nil || !t.wantsKeepAlive(b, now) {
 		delete(t.keptAlive, id)
 		return nil
 	}
 	t.keepAlives.Note(b.keepAliveAfter(now, t.c.cfg.KeepAlive), id)
-	if !t.keptAlive[id] {
+	if !t.keptAlive[id] && b.live(now) { // a phone sends its own only while it is registered
 		return nil
 	}
 	return b

@@ -392,6 +392,9 @@ func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *bi
 		Message: m,
 		Route:   c.toSCSCF,
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
+			if b != nil && emergency.Marked(m) {
+				c.table.expectCallback(b.ID)
+			}
 			cleanTowardsPhone(m)
 			c.showNumber(m)
 			c.passSDP(r.Layer(), m, alg.FromCore, b.edge(r.From.Flow))

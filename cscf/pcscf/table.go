@@ -40,6 +40,7 @@ type table struct {
 	detours     map[uint64]sipmsg.Flow
 	secondFlows map[uint64]sipmsg.Flow // authenticated connections beside the registered flow, see bind
 	keptAlive   map[uint64]bool        // bindings in keepAlives; false for a phone that sends its own
+	emergencies map[uint64]time.Time   // see expectCallback
 	registered  int                    // users with a live binding
 	proxies     map[netip.AddrPort]int // live bindings by the local address of their flow
 	removals    removals
@@ -84,7 +85,7 @@ func newTable(c *CSCF) *table {
 	t := &table{
 		c: c, bindings: make(map[uint64]kept, g.Users), names: newIndex[string](g.Users), flows: newIndex[address](g.Users),
 		detours: make(map[uint64]sipmsg.Flow), secondFlows: make(map[uint64]sipmsg.Flow), keptAlive: make(map[uint64]bool),
-		proxies: make(map[netip.AddrPort]int),
+		proxies: make(map[netip.AddrPort]int), emergencies: make(map[uint64]time.Time),
 	}
 	t.ends = deadline.New(c.core.After, t.expire)
 	t.keepAlives = deadline.New(c.core.After, t.keepAliveDue)

@@ -7,6 +7,7 @@ import (
 	"bellwether/cscf/pn/directory"
 	"bellwether/cscf/pn/transport"
 	"bellwether/cscf/report/cdr"
+	"bellwether/cscf/service/emergency"
 	"bellwether/cscf/service/registration"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
@@ -109,6 +110,8 @@ func (p *PN) observe(r *transaction.Request, resp *sipmsg.Message) {
 		})
 	case resp.Status() == 200 && method == "REGISTER" && r.Message.Top(sipmsg.Contact) != "":
 		p.sockets.NoteRegistration(r.From.Flow, !p.tokenOf(r.Message, r.From.Flow).Direct, transport.KeepAliveInterval, time.Now().Add(longestLifetime(resp)))
+	case method == "INVITE" && transport.IsPhone(r.From) && emergency.Marked(resp): // for the callback
+		p.sockets.NoteRegistration(r.From.Flow, !p.tokenOf(r.Message, r.From.Flow).Direct, transport.KeepAliveInterval, time.Now().Add(emergency.KeepAlivePeriod))
 	}
 }
 

@@ -52,6 +52,8 @@ type chainStage struct {
 
 	outage struct{ from, to time.Time } // of the fault that may end calls
 
+	keptAlive sync.Map // when each party has last had an OPTIONS
+
 	mu       sync.Mutex
 	ladder   []string
 	callIDs  []string      // of INVITEs
@@ -202,6 +204,9 @@ func (s *chainStage) note(format string, args ...any) {
 // trace adds a message of a party to the ladder, and counts it towards the fault.
 func (s *chainStage) trace(name string, sent bool, m *sipmsg.Message) {
 	cseq, method := m.CSeq()
+	if method == "OPTIONS" {
+		s.keptAlive.Store(name, time.Now())
+	}
 	if name == watcher || slices.Contains([]string{"REGISTER", "OPTIONS"}, method) && !wholeMessages {
 		return
 	}

@@ -260,7 +260,7 @@ func (s *Sockets) Send(f sipmsg.Flow, raw []byte) bool {
 	return c != nil && c.enqueue(raw)
 }
 
-// NoteRegistration notes that a phone has registered over a flow.
+// NoteRegistration notes that a phone has registered over a flow, or may be called back over it.
 func (s *Sockets) NoteRegistration(f sipmsg.Flow, behindNAT bool, keepAliveIn time.Duration, until time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,9 +1,15 @@
 package emergency
 
 import (
+	"time"
+
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/sipmsg/private"
 )
+
+// KeepAlivePeriod is for how long after an emergency call has begun the phone's flow is kept open
+// through a NAT, registered or not. That covers a long call, and then its callback.
+const KeepAlivePeriod = 2 * time.Hour
 
 // Phone is the one that has made an emergency call.
 type Phone = private.Phone

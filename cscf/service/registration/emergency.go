@@ -43,6 +43,9 @@ func OnlyEmergency(list []Wish) bool {
 //
 // flowOf names the flow to a phone that an entry of Path or Record-Route leads over; "" for none.
 func CalledBack(contacts []Contact, phone private.Phone, flowOf func(entry string) string) []Contact {
+	if phone.Former { // the contacts are those of the number's next holder
+		contacts = nil
+	}
 	caller, err := sipmsg.ParseURI(phone.Contact)
 	own := slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool {
 		u, _ := sipmsg.ParseURI(c.URI)

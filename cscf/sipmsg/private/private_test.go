@@ -20,7 +20,7 @@ func privateLines(m *sipmsg.Message) (lines []string) {
 }
 
 func TestEachHeaderKeepsItsBytesAndIsStripped(t *testing.T) {
-	trunk := Trunk{Name: "acme" + Outgoing, Emergency: true, Numbers: ";numbers=1/2/3/", Callback: true, Phone: Phone{"sip:a@b", 7, ""}}
+	trunk := Trunk{Name: "acme" + Outgoing, Emergency: true, Numbers: ";numbers=1/2/3/", Callback: true, Phone: Phone{Contact: "sip:a@b", Called: 7}}
 	media := Media{Relayed: true, Measured: true, Access: Quality{9, 1, time.Millisecond, 4.25, false}, Core: Quality{Silent: true}}
 	source := Source{netip.MustParseAddr("203.0.113.7"), netip.MustParseAddr("10.0.0.7")}
 	diverted, transit := Diverted{"sip:a@b", "sip:c@b"}, Transit{"to", 1, "x+y"}
@@ -77,7 +77,7 @@ func FuzzHeaders(f *testing.F) {
 }
 
 func TestACallbackKeepsTheRouteToItsPhone(t *testing.T) {
-	want := Phone{Contact: "sip:a@b;x=/?y=1", Called: 7, Route: "<sip:p@c;lr>,<sip:q@d;lr?z=%2F>"}
+	want := Phone{Contact: "sip:a@b;x=/?y=1", Called: 7, Route: "<sip:p@c;lr>,<sip:q@d;lr?z=%2F>", Former: true}
 	m := sipmsg.NewRequest("INVITE", "sip:a@b")
 	SetTrunk(m, Trunk{Callback: true, Phone: want})
 	if got := TrunkOf(m).Phone; got != want {

@@ -23,6 +23,7 @@ type Phone struct {
 	Contact string // of that call
 	Called  int64  // when, in Unix milliseconds
 	Route   string `cbor:",omitempty"` // its route set towards the phone, separated by commas
+	Former  bool   `cbor:",omitempty"` // its number has another holder by now
 }
 
 const (
@@ -33,6 +34,7 @@ const (
 
 	emergencyMark  = ";sos"
 	callbackPrefix = ";callback="
+	formerMark     = "&former"
 )
 
 // TrunkOf reads a message. Name and Numbers share its memory.
@@ -59,6 +61,7 @@ func TrunkOf(m *sipmsg.Message) (t Trunk) {
 func parsePhone(value string) (p Phone) {
 	called, escaped, _ := strings.Cut(value, "/")
 	contact, route, _ := strings.Cut(escaped, "?")
+	route, p.Former = strings.CutSuffix(route, formerMark)
 	p.Called, _ = strconv.ParseInt(called, 10, 64) // without either, all phones ring
 	p.Contact, _ = url.QueryUnescape(contact)
 	p.Route, _ = url.QueryUnescape(route)
@@ -67,8 +70,11 @@ func parsePhone(value string) (p Phone) {
 
 func (p Phone) format() string {
 	value := strconv.FormatInt(p.Called, 10) + "/" + url.QueryEscape(p.Contact)
-	if p.Route != "" {
+	if p.Route != "" || p.Former {
 		value += "?" + url.QueryEscape(p.Route)
+	}
+	if p.Former {
+		value += formerMark
 	}
 	return value
 }
