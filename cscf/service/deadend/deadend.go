@@ -13,6 +13,7 @@ package deadend
 
 import (
 	"cmp"
+	"hash/maphash"
 	"maps"
 	"reflect"
 	"slices"
@@ -68,12 +69,15 @@ type Result struct {
 type outcome struct {
 	dead     *api.DeadEnd
 	routed   bool     // a route has this very match
-	names    []string // the keys of all users and numbers on its way
+	names    []uint64 // the keys of all users and numbers on its way
 	outgoing bool     // its way depends on the outgoing routes
 }
 
-// keyOf is the same for all identities of one user part, with and without the +.
-func keyOf(user string) string { return strings.TrimPrefix(user, "+") }
+// keyOf is the same for all identities of one user part, with and without the +. It is a hash,
+// since an update compares the keys of all numbers. A collision only has a number followed once more.
+func keyOf(user string) uint64 { return maphash.String(keySeed, strings.TrimPrefix(user, "+")) }
+
+var keySeed = maphash.MakeSeed()
 
 // Check follows a call to each public number: each match of an incoming route, each public number
 // with opening hours, each trunk's own, and each number that a route to all subscribers leads to a
@@ -142,7 +146,7 @@ func (r *Result) Update(f Facts) *Result {
 	if changes.None() {
 		return &next
 	}
-	due, changed := map[string]bool{}, map[string]bool{}
+	due, changed := map[string]bool{}, map[uint64]bool{}
 	for _, number := range changes.Numbers {
 		due[number], changed[keyOf(number)] = true, true
 		next.addNumbers(due, number)
@@ -152,7 +156,7 @@ func (r *Result) Update(f Facts) *Result {
 		next.addNumbers(due, dialplan.UserOf(identity))
 	}
 	for number, o := range r.numbers {
-		if changes.Outgoing && o.outgoing || slices.ContainsFunc(o.names, func(name string) bool { return changed[name] }) {
+		if changes.Outgoing && o.outgoing || slices.ContainsFunc(o.names, func(key uint64) bool { return changed[key] }) {
 			due[number] = true
 		}
 	}

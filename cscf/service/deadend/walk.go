@@ -155,7 +155,7 @@ func (w *walker) isPublic(number string, d dialplan.Decision) bool {
 
 // visit notes that the outcome depends on a user part.
 func (w *walker) visit(user string) {
-	if key := keyOf(user); key != "" && !slices.Contains(w.outcome.names, key) {
+	if key := keyOf(user); user != "" && !slices.Contains(w.outcome.names, key) {
 		w.outcome.names = append(w.outcome.names, key)
 	}
 }
