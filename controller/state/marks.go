@@ -1,13 +1,31 @@
 package state
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 )
 
 // A record that names targets keeps a mark for each one that is of the home domain: the name, and
-// for a user also the Holder. A reference is to that holder, and not to the number's next one.
+// its TargetHolder. A reference rings no other user than that holder.
+
+// Impersonal is the holder of every ring group, room and attendant. Such a number stands for a
+// function, so whatever names the number reaches it.
+const Impersonal Holder = math.MaxUint64
+
+// TargetHolder is HolderOf that also knows the Impersonal identities.
+func (s *State) TargetHolder(identity string) Holder {
+	if h := s.HolderOf(identity); h != 0 {
+		return h
+	}
+	user, isSIP := strings.CutPrefix(identity, sipScheme)
+	number, _, _ := strings.Cut(user, "@")
+	if e, _ := s.Extension(number); isSIP && e.Answers() || s.UserServices(identity).Attendant {
+		return Impersonal
+	}
+	return 0
+}
 
 const holderSeparator = " #"
 
@@ -39,10 +57,9 @@ func (n Names) bound(target string) (marks []string) {
 	return marks
 }
 
-// Lapsed reports whether a target was named for another holder than its current one. One without
-// a current holder has not lapsed: it does not exist, or has become a group or the like.
+// Lapsed reports whether a target is a user now, and was named for another holder.
 func (n Names) Lapsed(target string, current Holder) bool {
-	if current == 0 {
+	if current == 0 || current == Impersonal {
 		return false
 	}
 	marks := n.bound(target)
@@ -88,7 +105,7 @@ func (s *State) Bind(r Route) Route {
 	copy(holders, r.Holders)
 	for i, identity := range identities {
 		if holders[i] == 0 {
-			holders[i] = s.HolderOf(identity)
+			holders[i] = s.TargetHolder(identity)
 		}
 	}
 	if slices.ContainsFunc(holders, func(h Holder) bool { return h != 0 }) {

@@ -16,12 +16,12 @@ import (
 
 // Menus, the members of mailboxes and the operator are stored with the marks of state.Names.Mark.
 
-// HolderIn returns the holder of a SIP URI, who may have its number as a tel URI.
+// HolderIn returns the state.TargetHolder of a SIP URI, who may have its number as a tel URI.
 func HolderIn(st *state.State, domain, aor string) state.Holder {
-	if h := st.HolderOf(aor); h != 0 || aor != "sip:"+dialplan.UserOf(aor)+"@"+domain {
+	if h := st.TargetHolder(aor); h != 0 || aor != "sip:"+dialplan.UserOf(aor)+"@"+domain {
 		return h
 	}
-	return st.HolderOf(dialplan.Identity(st, domain, dialplan.UserOf(aor)))
+	return st.TargetHolder(dialplan.Identity(st, domain, dialplan.UserOf(aor)))
 }
 
 func (s *Server) holder(aor string) state.Holder {
@@ -117,9 +117,10 @@ func (a Admin) References(ctx context.Context, user string) ([]api.Reference, er
 		return nil, err
 	}
 	holder := a.holders(ctx)(aor)
+	isUser := holder != 0 && holder != state.Impersonal
 	is := func(target string) bool {
 		named, _ := a.Resolve(target) // what cannot be read names nobody
-		return named == aor || named != "" && holder != 0 && a.holders(ctx)(named) == holder
+		return named == aor || named != "" && isUser && a.holders(ctx)(named) == holder
 	}
 	all := []api.Reference{}
 	for q := (api.MediaListQuery{Limit: api.MaxPage}); ; {

@@ -63,6 +63,45 @@ func TestANewGroupHasNothingOfTheLastOnesMailbox(t *testing.T) {
 }
 
 //test:long
+func TestAUserWhoGetsAGroupsNumberGetsNoneOfItsCalls(t *testing.T) {
+	atEachSite(t, "", func(s numberStage) {
+		const number = "66"
+		s.warned(s.admin.SetRingGroup(s.Context, api.RingGroupChange{Number: number, Members: []string{"24"}}))
+		s.warned(s.admin.SetRingGroup(s.Context, api.RingGroupChange{Number: "67", Members: []string{number, "25"}}))
+		s.route(api.Route{Match: chain.Public(byRoute), Users: []string{number}})
+		menu := "menus: {main: {timeout: 1s, tries: 1, keys: {1: hangup}, on_timeout: transfer " + number + "}}"
+		_, err := s.admin.SetAttendant(s.Context, "68", api.AttendantChange{Menu: []byte(menu)})
+		s.must(err)
+		time.Sleep(time.Second)
+
+		s.warned(s.admin.RemoveExtension(s.Context, api.ExtensionRemoval{Number: number, Part: "group"}))
+		s.must(s.admin.AddSubscriber(s.Context, withPassword(number, chainPassword), false))
+		s.openParty(number, len(s.parties))
+		s.must(s.awaitRegistration(number))
+		time.Sleep(2 * time.Second)
+		rung := func(caller, target string) (rings bool) {
+			s.party(caller).Do(chain.Action{Verb: "dial", Target: target})
+			for range 20 { // until the menu has timed out
+				time.Sleep(time.Second)
+				rings = rings || s.rings(number)
+			}
+			s.party(caller).HangUp(true)
+			time.Sleep(time.Second)
+			return rings
+		}
+		for way, call := range map[string][2]string{"route": {"x1", byRoute}, "group": {"21", "67"}, "menu": {"21", "68"}} {
+			if rung(call[0], call[1]) {
+				s.t.Errorf("the %s rings the user who has got the group's number", way)
+			}
+		}
+		s.route(api.Route{Match: chain.Public(byRoute), Users: []string{number}})
+		if !rung("x1", byRoute) {
+			s.t.Error("the route that names the user does not ring")
+		}
+	})
+}
+
+//test:long
 func TestADeadOverflowLeavesTheUserTheMailbox(t *testing.T) {
 	for name, c := range map[string]struct {
 		overflow api.Route

@@ -48,7 +48,7 @@ func (dir *Directory) markMediaTargets(st *state.State) {
 	domain := dir.cfg.Home.Domain
 	admin := mediaserver.Admin{
 		Store: dir, Domain: domain,
-		Holder: func(_ context.Context, aor string) state.Holder { return st.HolderOf(aor) },
+		Holder: func(_ context.Context, aor string) state.Holder { return st.TargetHolder(aor) },
 		Exists: func(_ context.Context, aor string) bool { return dialplan.Exists(st, aor) },
 	}
 	for _, r := range dir.peers.Ring.Select(func(key, name string) bool {

@@ -67,11 +67,11 @@ func (c Call) identityOf(t Target) string {
 	return dialplan.Identity(c.State, c.Domain, user)
 }
 
-// HolderOf returns the user whom a target names now, if any. internal says that it is a number of
+// HolderOf returns the state.TargetHolder of what a target names now. internal says that it is a number of
 // the home domain, which could become an outside one.
 func (c Call) HolderOf(target string) (h state.Holder, internal bool) {
 	identity := c.identityOf(c.Resolve("", state.Target(target)))
-	return c.State.HolderOf(identity), identity != "" && dialplan.IsNumber(target)
+	return c.State.TargetHolder(identity), identity != "" && dialplan.IsNumber(target)
 }
 
 // HasLapsed reports whether a target with some marks was named for another than its current holder.

@@ -169,6 +169,40 @@ func TestAStoredTargetIsNotTheNumbersNextHolder(t *testing.T) {
 	}
 }
 
+func TestAUserGetsNoCallThatWasMeantForAGroupARoomOrAnAttendant(t *testing.T) {
+	for _, number := range []string{"4022", "sales"} {
+		identity, gone := uriOf(number, "x"), state.Extension{Number: number}.Put()
+		type life struct{ begin, end state.Command }
+		kinds := map[string]life{
+			"group":     {group(number, "3"), gone},
+			"room":      {state.Extension{Number: number, Room: &state.Room{}}.Put(), gone},
+			"attendant": {attendant(number, true), attendant(number, false)},
+			"user":      {subscriber("u", identity), state.Command{RemoveSubscriber: &state.RemoveSubscriber{IMPI: "u"}}},
+		}
+		route := state.Route{Incoming: true, Match: "+49305550122", Users: []string{identity}}
+		routed := func(st *state.State) bool {
+			trunk, _ := st.Trunk("acme")
+			return slices.ContainsFunc(dialplan.Incoming(st, "x", trunk, route.Match, "", "").Steps, func(s dialplan.Step) bool {
+				return slices.Contains(s.Users, identity)
+			})
+		}
+		for was, first := range kinds {
+			for now, next := range kinds {
+				for place, store := range places {
+					before := marked(t, berlin(t, first.begin, store(state.Target(number)), state.PutRoutes(route)))
+					after := marked(t, applied(t, before, first.end, next.begin))
+					if !rings(before, number) || !routed(before) {
+						t.Errorf("the %s %s is not reached as the target %q, or by its route", was, number, place)
+					}
+					if want := now != "user"; rings(after, number) != want || routed(after) != want {
+						t.Errorf("the %s %s has become a %s: the target %q rings: %t, the route: %t", was, number, now, place, rings(after, number), routed(after))
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestNamingTheNewHolderRevivesNoOtherForwarding(t *testing.T) {
 	user := subscriber("u", "sip:4022@x")
 	st := marked(t, berlin(t, user, places["always"]("4022")))

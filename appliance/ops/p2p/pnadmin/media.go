@@ -47,7 +47,10 @@ func newRingMedia(host MediaHost, domain string) ringMedia {
 	}}
 	r.Exists, r.NameOf = r.exists, directory.NameIn
 	r.Holder = func(ctx context.Context, aor string) state.Holder {
-		u, _ := host.LookupUser(ctx, aor) // a target that cannot be looked up is marked by the next audit
+		u, err := host.LookupUser(ctx, aor) // a target that cannot be looked up is marked by the next audit
+		if err == nil && !u.Subscriber && directory.Answers(ctx, host, aor) {
+			return state.Impersonal
+		}
 		return state.Holder(u.Holder)
 	}
 	return r
