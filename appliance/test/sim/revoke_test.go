@@ -24,6 +24,8 @@ import (
 const (
 	// revokeLimit is the virtual time within which a revocation ends everything.
 	revokeLimit = time.Second
+	// notifyRetry is the longest time until a notifier repeats a NOTIFY that has found no worker.
+	notifyRetry = 2 * time.Second
 
 	// The phones from the insideHosts-th on have addresses in insideNetwork.
 	insideHosts, insideNetwork = 92, "198.51.100.192/26"
@@ -256,7 +258,7 @@ var openedThings = []opened{
 	{name: "a callback that is to come", user: awaitsCallback, spared: true, lasts: expectsCallback, open: func(s *chainStage) {
 		s.connect(awaitsCallback, deskphone.EmergencyNumber, "x1")
 		s.party(awaitsCallback).HangUp(false)
-		time.Sleep(200 * ms)
+		s.await("the status has the callback", func() error { return wantTrue(expectsCallback(s)) })
 	}},
 	{name: "an emergency call", user: "28", spared: true, lasts: allInCall("28", "x1"), open: func(s *chainStage) { s.connect("28", deskphone.EmergencyNumber, "x1") }},
 }
@@ -273,6 +275,8 @@ type circumstance struct {
 	restore func(s *chainStage) (returns bool)
 	// losesRinging says that the fault itself leaves a ringing call to the phones' timers.
 	losesRinging bool
+	// losesNotify says that a phone may learn the end of its subscription only from a repeated NOTIFY.
+	losesNotify bool
 }
 
 func plainly(_ *chainStage, change func()) { change() }
@@ -288,7 +292,7 @@ var circumstances = []circumstance{
 		change()
 		time.Sleep(2 * time.Second)
 	}},
-	{name: "while all workers restart", systems: "cluster", around: func(s *chainStage, change func()) {
+	{name: "while all workers restart", systems: "cluster", losesNotify: true, around: func(s *chainStage, change func()) {
 		for _, n := range s.all {
 			n.holdSupervisor(time.Second)
 			n.kill(worker)
@@ -379,11 +383,18 @@ func playRevocation(t *testing.T, story *story, system string, w credentialWrite
 		s.measureRevocation(began, slices.DeleteFunc(slices.Clone(things), stays), w.sim)
 	}
 	time.Sleep(revokeLimit - time.Since(began))
-	for _, o := range things {
-		if got := o.lasts(s); got != stays(o) {
-			t.Errorf("%s: lasts is %v, want %v", o.name, got, stays(o))
+	check := func(subscriptions bool) {
+		for _, o := range things {
+			if got := o.lasts(s); o.subscribes == subscriptions && got != stays(o) {
+				t.Errorf("%s: lasts is %v, want %v", o.name, got, stays(o))
+			}
 		}
 	}
+	check(false)
+	if c.losesNotify {
+		time.Sleep(notifyRetry)
+	}
+	check(true)
 	s.checkCallback()
 	works := w.keeps || w.sim
 	if c.restore != nil {
