@@ -279,7 +279,8 @@ func TestARingsAudioMigratesWhenAllUpgradeTogether(t *testing.T) {
 	const messages = 60
 	released := build(t, chunkRelease)
 	ring := startRing(t, released, 3)
-	storeAll(t, 0, messages, ring[0], kvtest.Chunks{Records: ring[0]}.WriteBlob)
+	records := releasedPN{socket: ring[0].Socket()}
+	storeAll(t, 0, messages, records, kvtest.Chunks{Records: records}.WriteBlob)
 	plays := func(audio kv.Audio) {
 		t.Helper()
 		for m := range message(messages) {
