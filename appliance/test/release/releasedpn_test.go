@@ -6,11 +6,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
-	"io"
 	"net"
 	"net/http"
 
+	"bellwether/controller/api"
 	"bellwether/media/mediaserver/kv"
 )
 
@@ -25,21 +24,10 @@ func (p releasedPN) Put(ctx context.Context, key string, records ...kv.Record) e
 	if err != nil {
 		return err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://pn/", bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	client := api.Over(p.socket, func(ctx context.Context) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", p.socket)
-	}}
-	response, err := transport.RoundTrip(request)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode != http.StatusOK {
-		refusal, _ := io.ReadAll(response.Body) // the status says enough without it
-		return fmt.Errorf("put %s: %s: %s", key, response.Status, refusal)
-	}
-	return nil
+	})
+	defer client.Close()
+	_, err = api.Do[any](ctx, client, http.MethodPost, "/", nil, bytes.NewReader(body))
+	return err
 }
