@@ -183,13 +183,19 @@ func nodeSpec(i int) localcluster.NodeSpec {
 func (c *cluster) addMachine(f *localcluster.Node) *node {
 	cfg, err := config.Load(f.ConfigFile())
 	c.must(err)
+	return c.addHost(cfg)
+}
+
+// addHost returns a machine that is off.
+func (c *cluster) addHost(cfg *config.Config) *node {
+	at := cfg.Cluster.Address.Addr()
 	cfg.Node.SyncCalls, cfg.WebCall.BalancerPort = c.syncCalls, 0 // the balancer has only real sockets
 	if c.diameter.Host != "" {
 		cfg.Diameter = c.diameter
 	}
-	n := &node{c: c, name: f.Name, cfg: cfg, host: c.net.AddHost(f.Address), processes: map[string]*virtual.Process{}}
+	n := &node{c: c, name: cfg.Node.Name, cfg: cfg, host: c.net.AddHost(at), processes: map[string]*virtual.Process{}}
 	if c.twoNetworks {
-		n.host.AddInterface(address(int(f.Address.As4()[3])))
+		n.host.AddInterface(address(int(at.As4()[3])))
 	}
 	n.admin = api.Over(n.name, n.dialAdmin)
 	c.machines = append(c.machines, n)

@@ -3,14 +3,11 @@
 package sim
 
 import (
-	"errors"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"bellwether/controller/api"
@@ -57,14 +54,11 @@ func rollBackStore(n *node) func(image) {
 
 // rollBackNode includes the Raft log and the watermark, so the node itself cannot notice it.
 func rollBackNode(n *node) func(image) {
-	synctest.Wait()
-	older, log := n.host.Image(), filepath.Join(n.cfg.Node.DataDir, raftLog)
-	n.c.must(os.CopyFS(log+".older", os.DirFS(log)))
+	older := n.snapshot()
 	return func(files image) {
+		n.goBackTo(older)
 		clear(files)
-		maps.Copy(files, older)
-		synctest.Wait()
-		n.c.must(errors.Join(os.RemoveAll(log), os.Rename(log+".older", log)))
+		maps.Copy(files, n.host.Image())
 	}
 }
 
