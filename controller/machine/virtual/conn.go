@@ -96,7 +96,7 @@ func (c *conn) deliver(s segment) bool {
 	n, from, peer := c.p.net, c.p.host, c.peer
 	h := n.route(from, peer.local.Addr())
 	addressed := from.has(c.local.Addr()) || s.left && c.rto == 0
-	if h == nil || !addressed || c.p.filtered(h) || peer.p.filtered(from) {
+	if h == nil || !addressed || c.p.filtered(h) || peer.p.filtered(from) || h.blocks(h.filter.TCP, from, peer.local.Port()) {
 		return false
 	}
 	if h != peer.p.host || peer.broken != nil || peer.closed && len(peer.unsent) == 0 {

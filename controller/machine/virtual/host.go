@@ -23,6 +23,7 @@ type Host struct {
 	listeners  map[string]*listener
 	lastPort   uint16
 	disk       disk
+	filter     Filter
 
 	neverRefused map[netip.Addr][]uint16 // ports, see DropRefusals
 }

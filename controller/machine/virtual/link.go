@@ -12,6 +12,7 @@ type LinkFault struct {
 	NoCarrier bool
 	Silent    bool          // it has a carrier, and loses every packet
 	Delay     time.Duration // of each packet, in and out
+	Loss      float64       // of packets, in and out; 0 to 1
 }
 
 // nic is an interface of a host, in the /24 of its address.

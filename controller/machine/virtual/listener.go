@@ -115,10 +115,13 @@ func (p *Process) Dial(ctx context.Context, network string, local net.Addr, addr
 
 // connect is one handshake. It returns nil, nil if a packet of it is lost.
 func (p *Process) connect(from, to netip.AddrPort, address string) (*conn, error) {
+	if p.host.lacksRoute(to.Addr()) {
+		return nil, syscall.ENETUNREACH
+	}
 	from = p.host.bind(from, to)
 	source, _, passes := p.net.translate(from, to)
 	h := p.net.route(p.host, to.Addr())
-	if !passes || h == nil || p.net.route(h, from.Addr()) != p.host || p.filtered(h) {
+	if !passes || h == nil || p.net.route(h, from.Addr()) != p.host || p.filtered(h) || h.blocks(h.filter.TCP, p.host, to.Port()) {
 		return nil, nil
 	}
 	l := h.listeners[address]

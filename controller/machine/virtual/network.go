@@ -109,6 +109,9 @@ func (n *Network) route(from *Host, to netip.Addr) *Host {
 	if h == nil || !h.has(to) || !n.reaches(from, h, to) || n.chance(n.impairment.Loss) {
 		return nil
 	}
+	if from.drops(to) || n.chance(from.nicFor(to).Loss) || n.chance(h.nicFor(to).Loss) {
+		return nil
+	}
 	return h
 }
 

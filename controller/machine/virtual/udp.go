@@ -45,8 +45,14 @@ func (p *Process) BindUDP(at netip.AddrPort) (c machine.UDPConn, err error) {
 }
 
 func (p *Process) openUDP(local, remote netip.AddrPort) (c machine.UDPConn, err error) {
-	err = p.call(func() { c = p.addUDP(local, remote) })
-	return c, err
+	ended := p.call(func() {
+		if p.host.lacksRoute(remote.Addr()) {
+			err = syscall.ENETUNREACH
+		} else {
+			c = p.addUDP(local, remote)
+		}
+	})
+	return c, cmp.Or(ended, err)
 }
 
 func (p *Process) addUDP(local, remote netip.AddrPort) *udpSocket {
@@ -81,7 +87,7 @@ func (s *udpSocket) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
 		return 0, net.ErrClosed
 	case s.p.frozen():
 		return len(b), nil
-	case !from.has(s.local.Addr()):
+	case !from.has(s.local.Addr()), from.lacksRoute(to.Addr()):
 		return 0, syscall.ENETUNREACH
 	}
 	n.Tap(s.local, to, b)
@@ -90,7 +96,7 @@ func (s *udpSocket) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
 		return len(b), nil
 	}
 	h := n.route(from, to.Addr())
-	for again := h != nil; again; again = h != from && n.chance(n.impairment.Duplicate) {
+	for again := h != nil && !h.blocks(h.filter.UDP, from, to.Port()); again; again = h != from && n.chance(n.impairment.Duplicate) {
 		d := wire.Datagram{Bytes: bytes.Clone(b), Peer: source}
 		n.after(h.inOrder(from, n.delay(from, h, to.Addr())), func() { h.receive(d, to) })
 	}
