@@ -6,7 +6,7 @@ set -eu
 
 kamailio=/usr/lib/$(uname -m)-linux-gnu/kamailio/modules
 # command or file:Debian package
-wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip /usr/lib/baresip/modules/avcodec.so:baresip-ffmpeg linphonec:linphone-cli sox:sox ffmpeg:ffmpeg tcpdump:tcpdump tshark:tshark sngrep:sngrep ip:iproute2 nft:nftables ldns-read-zone:ldnsutils bird:bird2 ssh:openssh-client tmux:tmux pebble:pebble chromium:chromium firefox-esr:firefox-esr kamailio:kamailio $kamailio/presence.so:kamailio-presence-modules $kamailio/ims_auth.so:kamailio-ims-modules $kamailio/tls.so:kamailio-tls-modules freeDiameterd:freediameterd openssl:openssl nginx:nginx-light turnserver:coturn prometheus:prometheus promtool:prometheus qemu-system-x86_64:qemu-system-x86 xz:xz-utils}
+wanted=${*:-gcc:gcc sipp:sip-tester baresip:baresip /usr/lib/baresip/modules/avcodec.so:baresip-ffmpeg linphonec:linphone-cli sox:sox ffmpeg:ffmpeg tcpdump:tcpdump tshark:tshark sngrep:sngrep ip:iproute2 nft:nftables ldns-read-zone:ldnsutils bird:bird2 ssh:openssh-client tmux:tmux pebble:pebble chromium:chromium firefox-esr:firefox-esr kamailio:kamailio $kamailio/presence.so:kamailio-presence-modules $kamailio/ims_auth.so:kamailio-ims-modules $kamailio/tls.so:kamailio-tls-modules freeDiameterd:freediameterd openssl:openssl nginx:nginx-light turnserver:coturn prometheus:prometheus promtool:prometheus qemu-system-x86_64:qemu-system-x86 xz:xz-utils systemd-analyze:systemd}
 
 [ $# != 0 ] || "$(dirname "$0")/amr.sh" deps
 
