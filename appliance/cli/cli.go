@@ -75,6 +75,9 @@ type Hooks struct {
 	Bench   func(ctx context.Context, o BenchOptions) error
 	Scale   func(ctx context.Context, o ScaleOptions) error
 
+	// Supervise runs the command line in a process of its own; nil: a PN runs in this one.
+	Supervise func(ctx context.Context, c supervisor.Command) (code int, err error)
+
 	// ScaleRestart is what Scale starts in a process of its own.
 	ScaleRestart func(dir string, out io.Writer) error
 
@@ -129,6 +132,9 @@ func execute(ctx context.Context, args []string, stdio IO, h Hooks, client *api.
 	err = cmp.Or(err, a.giveBack(ran))
 	if flushed := out.Flush(); err == nil && flushed != nil {
 		err = fmt.Errorf("write the result: %w", flushed)
+	}
+	if code, reported := errors.AsType[childExit](err); reported {
+		return int(code)
 	}
 	// A flag that is wrong ends the reading of the flags, maybe before this one.
 	code := report(stdio.Err, err, a.json || slices.Contains(args, "--json"))

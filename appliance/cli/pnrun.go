@@ -17,6 +17,7 @@ import (
 
 	"bellwether/appliance/ops/p2p"
 	"bellwether/appliance/sys/procs"
+	"bellwether/appliance/sys/supervisor"
 	"bellwether/controller/api"
 	"bellwether/cscf/pn/directory"
 	"bellwether/ha/chord/overlay"
@@ -74,17 +75,23 @@ func pnFlags(c *cobra.Command, s *p2p.Settings, name *string) (complete func() e
 
 // runPN runs a PN in the foreground: a new one with settings, else that of the directory.
 func (a *app) runPN(ctx context.Context, dir string, s *p2p.Settings, name string) (err error) {
+	ctx, parent := supervisor.Attach(ctx)
 	ctx, out, log, end := a.attended(ctx)
 	defer end()
+	if a.hooks.Supervise != nil && !parent.Supervised() {
+		return a.supervisePN(ctx, dir, out, log)
+	}
 	go procs.Govern(ctx)
 	host, _ := os.Hostname() // without one the PN has no name
 	node := p2p.Node{Dir: dir, Name: name, DefaultName: p2p.NameOfHost(host), Version: a.hooks.Version, Log: slog.New(slog.NewTextHandler(log, nil)), Ready: func(s p2p.Settings) {
-		if a.json { // at once, not when the command ends
+		_ = parent.Ready() // the PN ends with its supervisor
+		if a.json {        // at once, not when the command ends
 			_ = json.NewEncoder(out).Encode(map[string]any{"domain": s.Ring.Domain, "address": s.Peer(), "sip": s.SIP(), "dir": dir})
 			return
 		}
 		_, _ = fmt.Fprint(out, nextAtPN(s, dir, p2p.CreatesTokens(dir, s)))
 	}}
+	node.Machine.Heart, node.LastExit = parent.Heart, parent.LastExit
 	if s == nil {
 		err = node.Run(ctx)
 	} else {

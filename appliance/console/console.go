@@ -30,6 +30,7 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 
 	"bellwether/appliance/trust/sshkey"
+	"bellwether/controller/machine"
 )
 
 // Limits.
@@ -51,7 +52,8 @@ type Config struct {
 	Socket  string        // of the node's admin API
 	Version string        // of this program
 	Log     *slog.Logger
-	Ready   func() // called when it listens
+	Ready   func()         // called when it listens
+	Heart   *machine.Heart // may be nil
 }
 
 // Run serves until ctx ends; then it ends the sessions and returns nil. It returns
@@ -79,6 +81,7 @@ func Run(ctx context.Context, cfg Config) error {
 		ChannelHandlers:      map[string]ssh.ChannelHandler{"session": s.session},
 	}
 	s.ssh.AddHostKey(host)
+	cfg.Heart.Watch(ctx, func(context.Context) { machine.PassLocks(&s.mu) }) // which each connection needs
 	cfg.Ready()
 	return s.serve(l)
 }

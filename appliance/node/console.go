@@ -10,6 +10,7 @@ import (
 	"bellwether/appliance/config"
 	"bellwether/appliance/console"
 	"bellwether/appliance/sys/supervisor"
+	"bellwether/controller/machine"
 )
 
 // consoleAgain is how long a console that ended waits before it begins again in
@@ -25,7 +26,7 @@ func (n *Node) Console(ctx context.Context) error {
 	}
 	n.yield()
 	defer n.reloads(ctx)()
-	return n.console(ctx, cfg, n.readier(parent))
+	return n.console(ctx, cfg, parent.Heart, n.readier(parent))
 }
 
 // yield lets calls come first: this process gets what they leave of the
@@ -40,11 +41,11 @@ func (n *Node) yield() {
 	}
 }
 
-func (n *Node) console(ctx context.Context, cfg *config.Config, ready func()) error {
+func (n *Node) console(ctx context.Context, cfg *config.Config, heart *machine.Heart, ready func()) error {
 	return console.Run(ctx, console.Config{
 		Listen: cfg.Console.Listen, Keys: cfg.Console.AuthorizedKeys, Idle: cfg.Console.Idle,
 		DataDir: cfg.Node.DataDir, Socket: cfg.AdminSocket(), Version: n.Version, Log: n.log,
-		Ready: ready,
+		Ready: ready, Heart: heart,
 	})
 }
 
@@ -52,7 +53,7 @@ func (n *Node) console(ctx context.Context, cfg *config.Config, ready func()) er
 // without it.
 func (n *Node) consoles(ctx context.Context, cfg *config.Config) {
 	for {
-		err := n.console(ctx, cfg, func() {})
+		err := n.console(ctx, cfg, nil, func() {}) // a console that hangs is no reason to restart the calls' process
 		if ctx.Err() != nil {
 			return
 		}

@@ -1,12 +1,12 @@
 // Package node runs a node from its configuration file: the supervisor with a
-// front and a worker process under it, or all in one process where the file
-// says isolation: none.
+// front and a worker process under it, or with one process for both where the
+// file says isolation: none.
 //
 // It holds no logic of its own beyond starting, reloading and stopping: see
 // packages supervisor, frontproc and workerproc.
 //
 // Failure modes: what cannot start says why in one line and ends the node; a
-// process that dies later is started again, and the front shows an alarm.
+// process that dies or hangs later is started again, and the front shows an alarm.
 package node
 
 import (
@@ -25,7 +25,6 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/coreos/go-systemd/v22/daemon"
 	"golang.org/x/sync/errgroup"
 
 	"bellwether/appliance/config"
@@ -38,6 +37,7 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/joining"
 	"bellwether/controller/link/rpc"
+	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
 )
 
@@ -98,7 +98,7 @@ func (n *Node) config(process string) (*config.Config, error) {
 
 // Run runs the whole node until ctx ends.
 func (n *Node) Run(ctx context.Context) (err error) {
-	cfg, id, err := n.load("")
+	cfg, _, err := n.load("")
 	if err != nil {
 		return err
 	}
@@ -123,9 +123,6 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = cmp.Or(err, finish()) }()
-	if cfg.Node.Isolation == config.None {
-		return n.alone(ctx, cfg, id)
-	}
 	held, err := remains(ctx, cfg, n.log)
 	if err != nil {
 		return err
@@ -134,17 +131,6 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	file := filepath.Join(cfg.Node.RunDir, "config.json")
 	if err := writeConfig(file, cfg); err != nil {
 		return err
-	}
-	env := []string{inUse + "=" + file}
-	var children []supervisor.Child
-	if isController(cfg) {
-		children = append(children, supervisor.Child{Name: "front", Args: []string{"front-process", "-c", n.File}, Env: env})
-	}
-	if len(cfg.Workers) > 0 {
-		children = append(children, supervisor.Child{Name: "worker", Args: []string{"worker-process", "-c", n.File}, Env: env})
-	}
-	if cfg.Console.Listen.IsValid() {
-		children = append(children, supervisor.Child{Name: "console", Args: []string{"console-process", "-c", n.File}, Env: env, Spare: true})
 	}
 	socket := filepath.Join(cfg.Node.RunDir, rpc.SocketName)
 	reports := newExits(socket, n.log)
@@ -156,7 +142,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	wg.Go(func() { reports.run(ctx) })
 	go procs.Trim(ctx)
 	return supervisor.Run(ctx, supervisor.Config{
-		Children: children, Log: n.log, Output: n.Log, Held: held,
+		Children: n.children(cfg, file), Log: n.log, Output: n.Log, Held: held,
 		Exited: reports.add, Leave: handOver,
 		Reload: func() error {
 			if _, _, err := n.reload(); err != nil {
@@ -168,6 +154,27 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	})
 }
 
+// children are the processes of a node, which read its configuration from file.
+func (n *Node) children(cfg *config.Config, file string) (all []supervisor.Child) {
+	add := func(name string, spare bool) {
+		all = append(all, supervisor.Child{Name: name, Args: []string{name + "-process", "-c", n.File}, Env: []string{inUse + "=" + file}, Spare: spare})
+	}
+	if cfg.Node.Isolation == config.None {
+		add("front", false)
+		return all
+	}
+	if isController(cfg) {
+		add("front", false)
+	}
+	if len(cfg.Workers) > 0 {
+		add("worker", false)
+	}
+	if cfg.Console.Listen.IsValid() {
+		add("console", true)
+	}
+	return all
+}
+
 // saveRefusal tells bellwether check of an exit with supervisor.UnfitCode.
 func (n *Node) saveRefusal(cfg *config.Config, exit error) {
 	if unfit, ok := errors.AsType[supervisor.Unfit](exit); ok {
@@ -177,7 +184,7 @@ func (n *Node) saveRefusal(cfg *config.Config, exit error) {
 	}
 }
 
-// Front runs the front process.
+// Front runs the front process, which with isolation: none also has the workers and the console.
 func (n *Node) Front(ctx context.Context) error {
 	reload := n.reload
 	if os.Getenv(inUse) != "" {
@@ -204,10 +211,16 @@ func (n *Node) Front(ctx context.Context) error {
 	defer n.reloads(ctx)()
 	go procs.Govern(ctx)
 	go procs.Trim(ctx)
-	return frontproc.Run(ctx, cfg, id, frontproc.Options{
-		Version: n.Version, Log: n.log, Ready: n.readier(parent), Reload: reload, OnReload: n.onReload,
-		Installation: n.installation(os.Getppid()), Kinds: kinds.All(n.current.Load),
-	})
+	front := func(ctx context.Context, ready func()) error {
+		return frontproc.Run(ctx, cfg, id, frontproc.Options{
+			Machine: machine.Machine{Heart: parent.Heart}, Version: n.Version, Log: n.log, Ready: ready, Reload: reload, OnReload: n.onReload,
+			Installation: n.installation(os.Getppid()), Kinds: kinds.All(n.current.Load),
+		})
+	}
+	if cfg.Node.Isolation == config.None {
+		return n.together(ctx, cfg, id, parent, front)
+	}
+	return front(ctx, n.readier(parent))
 }
 
 // Worker runs the worker process.
@@ -220,10 +233,10 @@ func (n *Node) Worker(ctx context.Context) error {
 	defer n.reloads(ctx)()
 	go procs.Govern(ctx)
 	go procs.Trim(ctx)
-	return n.worker(ctx, cfg, id, n.readier(parent))
+	return n.worker(ctx, cfg, id, parent.Heart, n.readier(parent))
 }
 
-func (n *Node) worker(ctx context.Context, cfg *config.Config, id *identity.Identity, ready func()) error {
+func (n *Node) worker(ctx context.Context, cfg *config.Config, id *identity.Identity, heart *machine.Heart, ready func()) error {
 	members, err := identity.Members(cfg)
 	if err != nil {
 		return err
@@ -235,65 +248,32 @@ func (n *Node) worker(ctx context.Context, cfg *config.Config, id *identity.Iden
 	defer m.Close()
 	return workerproc.Run(ctx, cfg, workerproc.Options{
 		Version: n.Version, ClusterID: id.ClusterID, Dialer: m, Membership: members, Current: n.current.Load, Log: n.log, Ready: ready,
-		Kinds: kinds.All(n.current.Load), Fenced: frontproc.Fenced(cfg),
+		Kinds: kinds.All(n.current.Load), Fenced: frontproc.Fenced(cfg), Machine: machine.Machine{Heart: heart},
 	})
 }
 
-// alone runs everything in this process.
-func (n *Node) alone(ctx context.Context, cfg *config.Config, id *identity.Identity) error {
-	stop := ctx
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	g, ctx := errgroup.WithContext(ctx)
-	defer n.reloads(ctx)()
-	go procs.Govern(ctx)
-	go procs.Trim(ctx)
-	parts := 0
-	up := make(chan struct{}, 2)
-	part := func(run func(ready func()) error) {
-		parts++
-		g.Go(func() error { return run(func() { up <- struct{}{} }) })
-	}
+// together runs the front, the workers and the console in this process.
+func (n *Node) together(ctx context.Context, cfg *config.Config, id *identity.Identity, parent *supervisor.Parent, front func(context.Context, func()) error) error {
+	var parts []func(context.Context, func()) error
 	if isController(cfg) {
-		part(func(ready func()) error {
-			return frontproc.Run(ctx, cfg, id, frontproc.Options{
-				Version: n.Version, Log: n.log, Ready: ready, Reload: n.reload, OnReload: n.onReload,
-				Installation: n.installation(os.Getpid()), Kinds: kinds.All(n.current.Load),
-			})
-		})
+		parts = append(parts, front)
 	}
 	if len(cfg.Workers) > 0 {
-		part(func(ready func()) error { return n.worker(ctx, cfg, id, ready) })
+		parts = append(parts, func(ctx context.Context, ready func()) error { return n.worker(ctx, cfg, id, parent.Heart, ready) })
+	}
+	var started atomic.Int64
+	ready := func() {
+		if started.Add(1) == int64(len(parts)) {
+			n.readier(parent)()
+		}
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	for _, run := range parts {
+		g.Go(func() error { return run(ctx, ready) })
 	}
 	if cfg.Console.Listen.IsValid() {
 		g.Go(func() error { n.consoles(ctx, cfg); return nil })
 	}
-	g.Go(func() error {
-		defer cancel()
-		for range parts {
-			select {
-			case <-up:
-			case <-ctx.Done():
-				return nil
-			case <-stop.Done():
-				return nil
-			}
-		}
-		supervisor.Notify(n.log, daemon.SdNotifyReady)
-		n.log.Info("node is up", "version", n.Version)
-		g.Go(func() error {
-			supervisor.Watchdog(ctx, n.log, func() bool { return true }) // returns at once without a watchdog
-			return nil
-		})
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-stop.Done():
-		}
-		supervisor.Notify(n.log, daemon.SdNotifyStopping)
-		n.beforeStop(cfg)
-		return nil
-	})
 	return g.Wait()
 }
 

@@ -323,7 +323,7 @@ func TestReload(t *testing.T) {
 				n.edit("level: warn", "level: loud")
 				eventually.True(n.t, within, "a second signal is heard", func() bool {
 					_ = syscall.Kill(os.Getpid(), syscall.SIGHUP)
-					return strings.Contains(n.log.String()[mark:], "nothing was changed")
+					return strings.Contains(n.log.String()[mark:], "was not reloaded")
 				})
 				return
 			}
@@ -387,8 +387,8 @@ func TestANodeInOneProcessThatCannotStart(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), within)
 			defer cancel()
 			err := n.node().Run(ctx)
-			if err == nil || ctx.Err() != nil || strings.Count(err.Error(), tt.says) != 1 {
-				t.Errorf("error %v, want one with %q", err, tt.says)
+			if !errors.Is(err, supervisor.ErrStart) || ctx.Err() != nil || strings.Count(n.log.String(), tt.says) != 1 {
+				t.Errorf("error %v, want a failed start, and %q once in the log", err, tt.says)
 			}
 			if strings.Contains(n.log.String(), "node is up") {
 				t.Error("it said that it is up")

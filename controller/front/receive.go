@@ -99,20 +99,27 @@ func (f *Front) read(s *socket) {
 			}
 			continue
 		}
-		r.refresh()
-		if cause, ok := f.takes(); !ok {
-			for range batch {
-				f.count.drop(cause)
-			}
-			continue
-		}
-		f.Begin()
-		for _, d := range batch {
-			r.datagram(d.Bytes, d.Peer)
-		}
-		f.End()
-		r.pause(len(batch))
+		s.reading.Begin()
+		r.datagrams(batch)
+		s.reading.End()
 	}
+}
+
+// datagrams handles what one read has brought.
+func (r *receiver) datagrams(batch []wire.Datagram) {
+	r.refresh()
+	if cause, ok := r.takes(); !ok {
+		for range batch {
+			r.count.drop(cause)
+		}
+		return
+	}
+	r.Begin()
+	for _, d := range batch {
+		r.datagram(d.Bytes, d.Peer)
+	}
+	r.End()
+	r.pause(len(batch))
 }
 
 // datagram handles one datagram. raw is reused afterwards.

@@ -26,6 +26,8 @@ type socket struct {
 	wake chan struct{} // holds one element when the goroutine is to write
 	done chan struct{}
 
+	reading machine.Turns // one for each batch
+
 	mu     sync.Mutex // guards the rest
 	queue  outgoing
 	busy   bool // somebody writes, or is about to

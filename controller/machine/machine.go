@@ -3,7 +3,7 @@
 // id and the end of the process. The zero Machine is the real operating system.
 //
 // It does not wrap timers or the time of day, which testing/synctest replaces.
-// [StepDetector] finds when the time of day was set.
+// [StepDetector] finds when the time of day was set, and [Heart] whether the process hangs.
 //
 // A real socket is returned as package net made it, so reading and writing cost nothing
 // more. Errors are those of package net, or of the simulation.
@@ -23,6 +23,7 @@ import (
 // Machine is the operating system as one process sees it.
 type Machine struct {
 	Virtual Virtual // nil: the real one
+	Heart   *Heart  // nil: no supervisor watches the process
 }
 
 // Virtual is a simulated operating system; Machine describes the methods. That of a

@@ -43,6 +43,6 @@
 //
 // Overload: Offer sheds, the least important class first, where there is no room
 // or where events have waited for too long for 100 ms. A handler that
-// never returns holds its shard and one executor. A handler that panics ends
-// the process, unless Config.OnPanic is set.
+// never returns holds its shard and one executor, which Progress shows. A handler
+// that panics ends the process, unless Config.OnPanic is set.
 package eventrouter

@@ -44,6 +44,7 @@ type shard[E any] struct {
 	box     mailbox[E]
 	classes [NumClasses]int32 // waiting events by class
 	running bool
+	event   uint64    // while running: its number among all that the router has begun
 	room    sync.Cond // one signal for each event taken out and each end of a run
 
 	// While not running and not empty it is in the ready list of a class.

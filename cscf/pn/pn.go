@@ -152,6 +152,7 @@ func Start(ctx context.Context, cfg Config) (*PN, error) {
 		p.Directory.Load(&p.wg)
 		p.startTrunks()
 		p.wg.Go(p.run)
+		cfg.Machine.Heart.Watch(p.ctx, p.probe)
 		p.wg.Go(p.watchAwaited)
 		p.Audio.Enter()
 		p.Calls.Start()

@@ -21,6 +21,7 @@ import (
 	"bellwether/appliance/lab/demo"
 	"bellwether/appliance/lab/drill"
 	"bellwether/appliance/node"
+	"bellwether/appliance/sys/supervisor"
 	"bellwether/controller/machine/size"
 	"bellwether/media/mediaserver/ivr/prompt"
 	"bellwether/media/relay/transcode"
@@ -45,6 +46,8 @@ func main() {
 		Drill:   runDrill,
 		Bench:   runBench,
 		Scale:   runScale,
+
+		Supervise: supervisor.RunCommand,
 
 		ScaleRestart: scale.Restart,
 

@@ -33,7 +33,7 @@ func look(c *localcluster.Cluster) usage {
 		}
 	}
 	for _, n := range c.Nodes {
-		add("node", n.PID()) // its supervisor, or all of it
+		add("node", n.PID()) // its supervisor
 		for _, kind := range []string{"front", "worker"} {
 			for _, pid := range n.Processes(kind) {
 				add(kind, pid)

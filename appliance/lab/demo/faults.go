@@ -176,7 +176,10 @@ func (b *breaker) freezeWorkers(n *localcluster.Node) fault {
 	return fault{
 		name: "worker process of " + n.Name + " frozen",
 		do:   func(context.Context) error { return tell(n, syscall.SIGSTOP) },
-		mend: func() error { return tell(n, syscall.SIGCONT) },
+		mend: func() error {
+			_ = tell(n, syscall.SIGCONT) // there is none while the supervisor replaces one that was frozen for long
+			return nil
+		},
 	}
 }
 

@@ -46,10 +46,18 @@ func (n *Node) Processes(kind string) (pids []int) {
 	if n.cmd == nil {
 		return nil
 	}
-	return slices.DeleteFunc(living(1, n.PID()), func(pid int) bool {
+	if kind != "" {
+		kind += "-process"
+	}
+	return Children(n.PID(), kind)
+}
+
+// Children are the process ids of a process's children that run a subcommand, or of all for "".
+func Children(parent int, command string) []int {
+	return slices.DeleteFunc(living(1, parent), func(pid int) bool {
 		args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		word := strings.Split(string(args), "\x00")
-		return kind != "" && (len(word) < 2 || word[1] != kind+"-process")
+		return command != "" && (len(word) < 2 || word[1] != command)
 	})
 }
 

@@ -17,7 +17,9 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
+	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/ops/p2p"
 )
 
@@ -106,11 +108,31 @@ func (p *PN) LogTail() string {
 // PID is that of the last run.
 func (p *PN) PID() int { return p.cmd.Process.Pid }
 
-// Signal does nothing to a PN that does not run.
-func (p *PN) Signal(s syscall.Signal) {
-	if p.cmd != nil {
-		_ = p.cmd.Process.Signal(s)
+// Processes are the supervisor, and then the process that serves. Up to 0.3.0 a PN has only one.
+func (p *PN) Processes() []int {
+	return append([]int{p.PID()}, localcluster.Children(p.PID(), "pn")...)
+}
+
+// ServingPID is the process that serves the phones.
+func (p *PN) ServingPID() int {
+	all := p.Processes()
+	return all[len(all)-1]
+}
+
+// Signal sends a signal to each process of the PN, and returns the children among them.
+// It does nothing to a PN that does not run.
+func (p *PN) Signal(s syscall.Signal) (children []int) {
+	if p.cmd == nil {
+		return nil
 	}
+	children = p.Processes()[1:]
+	if p.cmd.Process.Signal(s) != nil {
+		return nil // its process id may be another's by now
+	}
+	for _, pid := range children {
+		_ = syscall.Kill(pid, s) // it may have ended
+	}
+	return children
 }
 
 // Wait returns how the last run ended.
@@ -129,10 +151,23 @@ func (p *PN) Stop() error {
 
 // Kill ends PNs at once, by SIGKILL.
 func Kill(pns ...*PN) {
+	var children []int
 	for _, p := range pns {
-		p.Signal(syscall.SIGKILL)
+		children = append(children, p.Signal(syscall.SIGKILL)...)
+	}
+	for _, pid := range children {
+		for hasFiles(pid) {
+			time.Sleep(time.Millisecond)
+		}
 	}
 	for _, p := range pns {
 		_ = p.Wait() // names the signal
 	}
+}
+
+// hasFiles reports whether a killed process may still have its ports and locks.
+func hasFiles(pid int) bool {
+	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid)) // none when it is gone
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	return len(threads) > 1 || err == nil && !strings.Contains(string(stat), ") Z ")
 }

@@ -34,8 +34,12 @@ func (p *Process) serveMetrics(ctx context.Context, wg *sync.WaitGroup) error {
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(append(p.coordinator.Collectors(), p.monitor.Collector(), certificateCollector{p}, nodeCollector{p}, ipsecCollector{p}, p.hep)...)
 	metrics := promhttp.HandlerFor(reg, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
+	live := func() error {
+		p.probe(ctx) // in a process that hangs it does not return
+		return nil
+	}
 	wg.Go(func() {
-		if err := admin.ServeHealth(ctx, l, admin.Health(metrics, p.live, p.monitor.Ready), p.log); err != nil {
+		if err := admin.ServeHealth(ctx, l, admin.Health(metrics, live, p.monitor.Ready), p.log); err != nil {
 			p.log.Error("serve metrics", "err", err)
 		}
 	})

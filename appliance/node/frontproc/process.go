@@ -171,6 +171,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	}
 	defer p.front.Close()
 	p.startHEP(o)
+	p.os.Heart.Watch(ctx, p.probe)
 
 	// Everything that uses the above ends before it is closed.
 	var wg sync.WaitGroup
@@ -315,10 +316,11 @@ func (p *Process) introduce(ctx context.Context) error {
 	return nil
 }
 
-// live answers if the process works at all: a lock that is never released, or
-// a controller that hangs, keeps it from answering.
-func (p *Process) live() error {
+// probe is a machine.Probe. It passes what messages, leases and relayed packets need.
+func (p *Process) probe(ctx context.Context) {
+	p.front.Probe(ctx)
 	p.hub.Picture()
 	p.ctl.Status()
-	return nil
+	p.coordinator.Probe(ctx)
+	p.relay.Probe(ctx)
 }

@@ -171,6 +171,7 @@ type Process struct {
 
 	telling sync.Mutex // held while groups are told, so that the newest word is the last
 
+	reporting machine.Turns    // one for each report
 	setups    rpc.Recorder     // call setup times
 	responses [5]atomic.Uint64 // see rpc.LoadMsg.Responses
 
@@ -292,6 +293,7 @@ func (p *Process) serve(ctx context.Context, ready func()) error {
 	stopClock := p.steady.Start()
 	defer stopClock()
 	p.startResidents(ctx, &wg)
+	p.machine.Heart.Watch(ctx, p.probe)
 	wg.Go(func() { p.links.run(ctx) })
 	wg.Go(func() { p.partnerLinks.run(ctx) })
 	wg.Go(func() { p.introduce(ctx) })

@@ -35,6 +35,7 @@ func (p *Process) report(ctx context.Context) {
 			return
 		case <-cadence.After(reportEvery):
 		}
+		p.reporting.Begin()
 		p.steps.Check()
 		nextCPU, now := cpuTime(), time.Now()
 		m := rpc.LoadMsg{CPU: (nextCPU - cpu).Seconds() / now.Sub(at).Seconds()}
@@ -85,6 +86,7 @@ func (p *Process) report(ctx context.Context) {
 		for _, f := range p.links.fronts() {
 			_ = f.Notify(rpc.Load, b) // said again in a second
 		}
+		p.reporting.End()
 	}
 }
 

@@ -125,6 +125,8 @@ type Node struct {
 	Links func(*overlay.Config)
 	// Machine opens the sockets.
 	Machine machine.Machine
+	// LastExit says how the process ended that this one replaces; "" if it replaces none.
+	LastExit string
 
 	worker  *worker      // nil: the node is no worker of a cluster
 	process role.Process // of a worker
@@ -248,6 +250,7 @@ func (n Node) serve(ctx context.Context, s Settings, joined func() error) error 
 			return err
 		}
 		n.Name = "" // it may have been changed since
+		n.LastExit = ""
 		n.Log.Warn("restarting the PN", "cause", errDiskIsBack)
 	}
 }

@@ -57,7 +57,7 @@ func (n Node) serveAdmin(ctx context.Context, l net.Listener, p *pn.PN, s Settin
 	source := pnadmin.New(p, pnadmin.Config{
 		ExposedCA: p.Trust().(*trust).exposedCA,
 		Self:      string(s.Peer()), Domain: s.Ring.Domain, Dir: n.Dir, Version: n.Version, Log: n.Log, Metrics: s.Metrics, BackupHook: s.BackupHook,
-		Machine: n.Machine,
+		Machine: n.Machine, LastExit: n.LastExit,
 	})
 	wg.Go(func() { source.Run(ctx) })
 	var requests sync.RWMutex // held for reading while a request is answered

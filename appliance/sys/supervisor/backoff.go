@@ -15,9 +15,10 @@ type backoff struct {
 	most time.Duration
 }
 
-// pause returns the wait after a child that ran for the given time.
-func (b *backoff) pause(ran time.Duration) time.Duration {
-	if b.next == 0 || ran >= healthy {
+// pause returns the wait after a child that ran for the given time. One that hung has
+// waited for long enough.
+func (b *backoff) pause(ran time.Duration, hung bool) time.Duration {
+	if b.next == 0 || ran >= healthy || hung {
 		b.next = firstPause
 	}
 	p := b.next

@@ -1,11 +1,11 @@
 // Package supervisor starts the processes of a node, watches them and starts
-// them again when they end.
+// them again when they end or hang.
 //
 // A child is the same program with another subcommand. It inherits two pipes:
-// on one it writes the line "ready" when it serves, the other never carries
-// anything and ends when the supervisor is gone, however that came about. The
-// kernel also kills the child at that moment (PR_SET_PDEATHSIG), so no child
-// outlives its supervisor and holds the node's ports.
+// on one it writes its heartbeats, and the line "ready" when it serves. The other
+// never carries anything and ends when the supervisor is gone, however that came
+// about. The kernel also kills the child at that moment (PR_SET_PDEATHSIG), so no
+// child outlives its supervisor and holds the node's ports.
 //
 // An exit is reported the moment it happens, through a callback and the log,
 // with exit code or signal and the last lines that the child wrote. The child
@@ -18,6 +18,10 @@
 // want of memory for example, is tried again, and the others serve on. So is one
 // that the node does not need ([Child.Spare]), at any time.
 //
-// The package does not know what the children do, does not restart one that
-// hangs, and does nothing for a node that runs in one process.
+// A child sends a heartbeat only when it has passed its probes ([Parent.Heart]). One
+// that owes a heartbeat, and needs neither a processor nor a disk, hangs
+// ([AwaitHang]): it is ended, with its goroutine stacks in the log, and started again.
+//
+// The package does not know what the children do. Only systemd notices that the
+// supervisor itself hangs; the children serve on meanwhile.
 package supervisor

@@ -16,6 +16,7 @@ type Exit struct {
 	PID      int
 	Code     int            // exit code; -1 if a signal ended it
 	Signal   syscall.Signal // 0 if it exited by itself
+	Hung     bool           // the supervisor ended it for that reason
 	At       time.Time
 	Ran      time.Duration
 	Output   []string      // the last lines that it wrote, at most 20
@@ -31,8 +32,14 @@ func exitOf(name string, p *os.ProcessState) Exit {
 	return e
 }
 
+// HungCause is the Cause of a child that hung.
+const HungCause = "restarted because it hung"
+
 // Cause is how it ended, such as "exit code 1" or "signal SIGKILL".
 func (e Exit) Cause() string {
+	if e.Hung {
+		return HungCause
+	}
 	if e.Signal != 0 {
 		return "signal " + unix.SignalName(e.Signal)
 	}

@@ -7,10 +7,21 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	"bellwether/controller/machine"
 )
 
-// supervised is set in the environment of a child.
-const supervised = "BELLWETHER_SUPERVISED"
+// The environment of a child.
+const (
+	supervised = "BELLWETHER_SUPERVISED"
+	lastExit   = "BELLWETHER_LAST_EXIT" // see Parent.LastExit
+)
+
+// The lines that a child writes to its supervisor.
+const (
+	readyLine = "ready"
+	beatLine  = "beat"
+)
 
 // Descriptors that a child inherits.
 const (
@@ -20,12 +31,23 @@ const (
 )
 
 // Parent is what a child knows of its supervisor.
-type Parent struct{ ready *os.File }
+type Parent struct {
+	// Heart takes the probes that the child must pass for each heartbeat; nil without a supervisor.
+	Heart *machine.Heart
+	// LastExit is the Exit.Cause of a Command's previous run; "" in the first.
+	LastExit string
+
+	pipe *os.File
+}
+
+// Supervised reports whether a supervisor has started this process.
+func (p *Parent) Supervised() bool { return p.pipe != nil }
 
 // Attach connects a child with its supervisor. The context that it returns
 // ends, beside with ctx, when the supervisor is gone. In a process that was
 // started by hand there is no supervisor: the context is ctx, and Ready does
-// nothing. Attach must be called once, early, before anything opens files.
+// nothing. Attach must be called once, early, before anything opens files. It
+// starts the heartbeat, which lasts as long as the process.
 func Attach(ctx context.Context) (context.Context, *Parent) {
 	if os.Getenv(supervised) == "" {
 		return ctx, &Parent{}
@@ -40,16 +62,19 @@ func Attach(ctx context.Context) (context.Context, *Parent) {
 		io.Copy(io.Discard, life) // returns when the supervisor is gone
 		cancel()
 	}()
-	return ctx, &Parent{ready: os.NewFile(readyFD, "ready")}
+	p := &Parent{Heart: new(machine.Heart), LastExit: os.Getenv(lastExit), pipe: os.NewFile(readyFD, "ready")}
+	go Beat(context.WithoutCancel(ctx), p.Heart, func() { _ = p.say(beatLine) }) // a supervisor that is gone needs none
+	return ctx, p
 }
 
 // Ready tells the supervisor that the child serves. It may be called once.
-func (p *Parent) Ready() error {
-	if p.ready == nil {
+func (p *Parent) Ready() error { return p.say(readyLine) }
+
+func (p *Parent) say(line string) error {
+	if !p.Supervised() {
 		return nil
 	}
-	defer p.ready.Close()
-	if _, err := io.WriteString(p.ready, "ready\n"); err != nil {
+	if _, err := io.WriteString(p.pipe, line+"\n"); err != nil {
 		return fmt.Errorf("tell the supervisor: %w", err)
 	}
 	return nil
@@ -62,7 +87,7 @@ func environment(base, more []string) []string {
 	for _, kv := range base {
 		name, _, _ := strings.Cut(kv, "=")
 		switch name {
-		case "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", supervised:
+		case "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", supervised, lastExit:
 		default:
 			env = append(env, kv)
 		}

@@ -79,6 +79,8 @@ func child(r string) int {
 		}
 		fmt.Fprint(os.Stderr, "no end of line")
 		return 5
+	case "deadlocks":
+		parent.Heart.Watch(ctx, deadlock)
 	case "stubborn":
 		signal.Ignore(syscall.SIGTERM)
 		ctx = context.Background()

@@ -41,6 +41,8 @@ type Child struct {
 	// Spare is a child without which the node is ready, and goes on. It is tried
 	// again also if it never could start, with pauses of up to a minute.
 	Spare bool
+
+	stdout io.Writer // nil: Config.Output
 }
 
 // Config is what Run needs.
@@ -68,20 +70,13 @@ type Config struct {
 // Run keeps the children running until ctx ends. Then it stops them and
 // returns nil. Its only other end is ErrStart.
 func Run(ctx context.Context, cfg Config) error {
-	self, err := os.Executable()
+	s, err := newSupervisor(cfg)
 	if err != nil {
-		return fmt.Errorf("find the program: %w", err)
-	}
-	if cfg.Stop == 0 {
-		cfg.Stop = stopLimit
-	}
-	if cfg.Output == nil {
-		cfg.Output = os.Stderr
+		return err
 	}
 	stop := ctx
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
-	s := &supervisor{cfg: cfg, self: self, ready: map[string]bool{}, running: map[string]*os.Process{}}
 
 	hup := Reloads(ctx) // before anybody can know that we run and send one
 	var children, others sync.WaitGroup
@@ -92,14 +87,14 @@ func Run(ctx context.Context, cfg Config) error {
 			}
 		})
 	}
-	others.Go(func() { Watchdog(ctx, cfg.Log, func() bool { return true }) })
+	others.Go(func() { watchdog(ctx, cfg.Log, s.accounted) })
 	others.Go(func() { s.reloads(hup) })
 
 	select {
 	case <-ctx.Done():
 	case <-stop.Done():
 	}
-	Notify(cfg.Log, daemon.SdNotifyStopping)
+	notify(cfg.Log, daemon.SdNotifyStopping)
 	if cfg.Leave != nil && ctx.Err() == nil && s.isUp() {
 		cfg.Leave()
 	}
@@ -120,6 +115,21 @@ type supervisor struct {
 	ready   map[string]bool        // children that have been ready once, without spare ones
 	up      bool                   // all have been
 	running map[string]*os.Process // those that serve now
+	watches map[string]*watch      // of those that are started
+}
+
+func newSupervisor(cfg Config) (*supervisor, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find the program: %w", err)
+	}
+	if cfg.Stop == 0 {
+		cfg.Stop = stopLimit
+	}
+	if cfg.Output == nil {
+		cfg.Output = os.Stderr
+	}
+	return &supervisor{cfg: cfg, self: self, ready: map[string]bool{}, running: map[string]*os.Process{}, watches: map[string]*watch{}}, nil
 }
 
 // keep runs one child again and again.
@@ -134,8 +144,7 @@ func (s *supervisor) keep(ctx context.Context, c Child) error {
 	}
 	restarts := 0
 	for {
-		began := time.Now()
-		state, output, err := s.run(ctx, c)
+		e, err := s.run(ctx, c)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -145,25 +154,23 @@ func (s *supervisor) keep(ctx context.Context, c Child) error {
 		if err != nil {
 			// The machine may have no memory for it just now, or the program is being
 			// replaced. That must not end the processes that serve.
-			pause := b.pause(0)
+			pause := b.pause(0, false)
 			s.cfg.Log.Error("cannot start a node process; retrying", "child", c.Name, "pause", pause, "err", err)
 			wait(ctx, pause)
 			continue
 		}
 		restarts++
-		e := exitOf(c.Name, state)
-		e.At, e.Output, e.Restarts = time.Now(), output, restarts
-		e.Ran = e.At.Sub(began)
-		if state.ExitCode() == UnfitCode {
+		e.Restarts = restarts
+		if e.Code == UnfitCode {
 			if why, ok := e.lastError(); ok { // the log of the other processes has followed that line
 				return Unfit{childError(why)}
 			}
 			return Unfit{fmt.Errorf("%w: %s cannot run with this configuration; see the error above", ErrStart, c.Name)}
 		}
-		if e.Signal == 0 && !c.Spare && !s.isUp() {
+		if e.Signal == 0 && !e.Hung && !c.Spare && !s.isUp() {
 			return fmt.Errorf("%w: %s exited with %s before it was ready; see the error above", ErrStart, c.Name, e.Cause())
 		}
-		e.Pause = b.pause(e.Ran)
+		e.Pause = b.pause(e.Ran, e.Hung)
 		if s.cfg.Exited != nil {
 			s.cfg.Exited(e)
 		}
@@ -181,16 +188,17 @@ func wait(ctx context.Context, pause time.Duration) {
 }
 
 // run runs one child once, from start to end.
-func (s *supervisor) run(ctx context.Context, c Child) (*os.ProcessState, []string, error) {
+func (s *supervisor) run(ctx context.Context, c Child) (Exit, error) {
+	began := time.Now()
 	said, ready, err := os.Pipe()
 	if err != nil {
-		return nil, nil, err
+		return Exit{}, err
 	}
 	defer said.Close()
 	life, mine, err := os.Pipe()
 	if err != nil {
 		ready.Close()
-		return nil, nil, err
+		return Exit{}, err
 	}
 	defer mine.Close()
 
@@ -199,6 +207,9 @@ func (s *supervisor) run(ctx context.Context, c Child) (*os.ProcessState, []stri
 	cmd.Args[0] = s.self
 	cmd.Env = environment(os.Environ(), c.Env)
 	cmd.Stdout, cmd.Stderr = out, out
+	if c.stdout != nil {
+		cmd.Stdout = c.stdout
+	}
 	cmd.ExtraFiles = []*os.File{ready, life}
 	if s.cfg.Held != nil {
 		cmd.ExtraFiles = append(cmd.ExtraFiles, s.cfg.Held)
@@ -211,31 +222,47 @@ func (s *supervisor) run(ctx context.Context, c Child) (*os.ProcessState, []stri
 	ready.Close()
 	life.Close()
 	if err != nil {
-		return nil, nil, err
+		return Exit{}, err
 	}
 	s.cfg.Log.Info("node process started", "child", c.Name, "pid", cmd.Process.Pid)
 
-	heard := make(chan struct{})
-	go func() {
-		defer close(heard)
-		s.listen(c, cmd.Process, said)
-	}()
+	w := &watch{process: cmd.Process, out: out, beats: make(chan struct{}, 1)}
+	s.remember(c, w)
+	watching, stopWatching := context.WithCancel(ctx)
+	var watchers sync.WaitGroup
+	hung := false
+	watchers.Go(func() { s.listen(c, w, said) })
+	watchers.Go(func() { hung = s.endIfHung(watching, c, w) })
 	err = cmd.Wait()
-	s.forget(c)
+	stopWatching()
 	said.Close() // a descriptor that leaked to a grandchild must not hold us
-	<-heard
+	watchers.Wait()
+	s.forget(c)
+	output := out.end()
 	if cmd.ProcessState == nil {
-		return nil, out.end(), err
+		return Exit{}, err
 	}
-	return cmd.ProcessState, out.end(), nil
+	e := exitOf(c.Name, cmd.ProcessState)
+	e.Hung, e.At, e.Ran, e.Output = hung, time.Now(), time.Since(began), output
+	return e, nil
 }
 
-// listen waits for the child's word that it serves.
-func (s *supervisor) listen(c Child, p *os.Process, said *os.File) {
-	line, err := bufio.NewReader(io.LimitReader(said, 64)).ReadString('\n')
-	if err != nil || line != "ready\n" {
-		return // it ended first, which is reported as its exit
+// listen takes what a child says, until it ends.
+func (s *supervisor) listen(c Child, w *watch, said *os.File) {
+	var telling sync.WaitGroup // a log that takes nothing must not hold the heartbeats up
+	defer telling.Wait()
+	for lines := bufio.NewScanner(said); lines.Scan(); {
+		switch lines.Text() {
+		case beatLine:
+			w.beat()
+		case readyLine:
+			telling.Go(func() { s.serves(c, w.process) })
+		}
 	}
+}
+
+// serves takes the child's word that it is ready.
+func (s *supervisor) serves(c Child, p *os.Process) {
 	s.mu.Lock()
 	s.running[c.Name] = p
 	if !c.Spare {
@@ -246,7 +273,7 @@ func (s *supervisor) listen(c Child, p *os.Process, said *os.File) {
 	s.mu.Unlock()
 	s.cfg.Log.Info("node process ready", "child", c.Name, "pid", p.Pid)
 	if first {
-		Notify(s.cfg.Log, daemon.SdNotifyReady)
+		notify(s.cfg.Log, daemon.SdNotifyReady)
 		if s.cfg.Ready != nil {
 			s.cfg.Ready()
 		}
@@ -263,10 +290,18 @@ func (s *supervisor) needed() (n int) {
 	return n
 }
 
+func (s *supervisor) remember(c Child, w *watch) {
+	w.accounted.Store(true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.watches[c.Name] = w
+}
+
 func (s *supervisor) forget(c Child) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.running, c.Name)
+	delete(s.watches, c.Name)
 }
 
 func (s *supervisor) isUp() bool {
@@ -279,11 +314,11 @@ func (s *supervisor) isUp() bool {
 // not has no handler yet, would die of it, and reads the new file anyway.
 func (s *supervisor) reloads(hup <-chan os.Signal) {
 	for range hup {
-		Notify(s.cfg.Log, reloading())
+		notify(s.cfg.Log, reloading())
 		if err := s.reload(); err != nil {
 			s.cfg.Log.Error("the configuration was not reloaded", "error", err)
 		}
-		Notify(s.cfg.Log, daemon.SdNotifyReady)
+		notify(s.cfg.Log, daemon.SdNotifyReady)
 	}
 }
 

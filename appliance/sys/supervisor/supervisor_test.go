@@ -256,7 +256,7 @@ func TestTheWatchdogIsPingedWhileAlive(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		Watchdog(ctx, slog.New(slog.DiscardHandler), func() bool {
+		watchdog(ctx, slog.New(slog.DiscardHandler), func() bool {
 			if asked++; asked == 5 {
 				cancel()
 			}
@@ -429,7 +429,7 @@ func TestThePauseDoublesAndBeginsAnew(t *testing.T) {
 		{0, 100 * ms}, {0, 200 * ms}, {29 * time.Second, 400 * ms}, {0, 800 * ms}, {0, 1600 * ms}, {0, 3200 * ms},
 		{0, 5 * time.Second}, {0, 5 * time.Second}, {30 * time.Second, 100 * ms}, {0, 200 * ms},
 	} {
-		if got := b.pause(step.ran); got != step.want {
+		if got := b.pause(step.ran, false); got != step.want {
 			t.Errorf("pause %d after %v = %v, want %v", i, step.ran, got, step.want)
 		}
 	}

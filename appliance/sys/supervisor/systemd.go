@@ -12,16 +12,16 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// Notify tells systemd a state (sd_notify(3)); without systemd it does nothing.
-func Notify(log *slog.Logger, state string) {
+// notify tells systemd a state (sd_notify(3)); without systemd it does nothing.
+func notify(log *slog.Logger, state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
 		log.Warn("systemd was not notified", "error", err)
 	}
 }
 
-// Watchdog pings systemd at half of the interval that it asks for, as long as
+// watchdog pings systemd at a quarter of the interval that it asks for, as long as
 // alive holds, until ctx ends. Without a watchdog it returns at once.
-func Watchdog(ctx context.Context, log *slog.Logger, alive func() bool) {
+func watchdog(ctx context.Context, log *slog.Logger, alive func() bool) {
 	interval, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
 		log.Warn("cannot notify systemd's watchdog", "error", err)
@@ -30,11 +30,11 @@ func Watchdog(ctx context.Context, log *slog.Logger, alive func() bool) {
 	if interval <= 0 {
 		return
 	}
-	tick := time.NewTicker(interval / 2)
+	tick := time.NewTicker(interval / 4)
 	defer tick.Stop()
 	for {
 		if alive() {
-			Notify(log, daemon.SdNotifyWatchdog)
+			notify(log, daemon.SdNotifyWatchdog)
 		}
 		select {
 		case <-ctx.Done():

@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -18,6 +19,8 @@ type tail struct {
 	out  io.Writer
 	line []byte
 	last []string
+
+	writing atomic.Bool // to out, for which the child may have to wait
 }
 
 // Write takes any part of the child's output. It never fails: a child must
@@ -46,7 +49,9 @@ func (t *tail) flush() {
 	if len(t.line) == 0 {
 		return
 	}
+	t.writing.Store(true)
 	t.out.Write(t.line)
+	t.writing.Store(false)
 	if len(t.last) == tailLines {
 		t.last = t.last[1:]
 	}

@@ -11,7 +11,6 @@ import (
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/controller/api"
 	"bellwether/packaging/eventually"
-	"bellwether/packaging/soak"
 )
 
 // TestShapesOfClusters registers, calls and cuts the power in every shape that a
@@ -27,7 +26,7 @@ func TestShapesOfClusters(t *testing.T) {
 		children  []string // processes of each node below its first
 		alarms    []string // that the shape itself causes
 	}{
-		{"one node in one process", alone, "none", nil, nil},
+		{"one node in one process", alone, "none", []string{"front"}, nil},
 		{"one node, a front and a worker process", alone, "process", []string{"front", "worker"}, nil},
 		{"five controllers, roles apart", workersOf{"n1": {"p1"}, "n2": {"i1"}, "n3": {"s1"}, "n4": nil, "n5": {"p2", "s2"}}, "process", []string{"front"}, []string{"no_standby:i1"}},
 	} {
@@ -47,8 +46,8 @@ func TestShapesOfClusters(t *testing.T) {
 				if len(st.Nodes) != len(c.Nodes) || st.Users != len(users) || !st.Quorum {
 					t.Errorf("node %s: %+v", n.Name, st)
 				}
-				if len(tt.children) == 0 { // it tries the codec process once
-					eventually.True(t, soak.HangTimeout, "the node has no child process", func() bool { return len(n.Processes("")) == 0 })
+				if all := n.Processes(""); tt.isolation == "none" && len(all) != 1 {
+					t.Errorf("the supervisor of node %s has the children %v, want one", n.Name, all)
 				}
 				for _, name := range tt.children {
 					if len(n.Processes(name)) != 1 {

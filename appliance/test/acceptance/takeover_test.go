@@ -117,6 +117,7 @@ func TestAWorkerProcessStandsStill(t *testing.T) {
 	pid := c.Node("n1").Processes("worker")[0]
 	thaw := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
 	t.Cleanup(thaw)
+	holdSupervisor(t, c.Node("n1"))
 	frozen := time.Now()
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
@@ -137,6 +138,16 @@ func TestAWorkerProcessStandsStill(t *testing.T) {
 		t.Errorf("the process that stood still was replaced: %v", got)
 	}
 	reachAll(t, phones, users, 2500*time.Millisecond)
+}
+
+// holdSupervisor keeps a node's supervisor from restarting a frozen process, until the test ends.
+func holdSupervisor(t *testing.T, n *localcluster.Node) {
+	t.Helper()
+	pid := n.PID()
+	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = syscall.Kill(pid, syscall.SIGCONT) })
 }
 
 // TestWorkersGoOnWithoutAMajority freezes two of three front processes: no
@@ -169,6 +180,7 @@ func TestWorkersGoOnWithoutAMajority(t *testing.T) {
 	}
 	t.Cleanup(thaw)
 	for _, n := range []string{"n2", "n3"} {
+		holdSupervisor(t, c.Node(n))
 		frozen = append(frozen, end(t, c.Node(n), "front", syscall.SIGSTOP))
 	}
 	// The links to the frozen fronts end, and with them the last lease.

@@ -13,7 +13,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 )
 
-// freeze is how long a frozen process stands still.
+// freeze is how long a frozen process stands still. So does its supervisor, which would restart it.
 const freeze = 5 * time.Second
 
 // fault is something that happens to a cluster. Its parts run one after the
@@ -133,7 +133,9 @@ func (b *bed) freezeProcesses(i int, kind string) fault {
 		parts: []part{
 			{"frozen", func(context.Context) error {
 				pids, since = n.Processes(kind), time.Now()
-				return signal(pids, syscall.SIGSTOP)
+				err := errors.Join(syscall.Kill(n.PID(), syscall.SIGSTOP), signal(pids, syscall.SIGSTOP))
+				pids = append(pids, n.PID())
+				return err
 			}},
 			{"thawed", thaw},
 		},

@@ -132,6 +132,12 @@ var goals = []goal{
 			return func() {}
 		}
 	}},
+	{"hung front of a lone node", 10 * time.Second, siteOptions{nodes: 1}, true, func(m *meter) func(int) func() {
+		return func(int) func() {
+			m.must(signal(m.Nodes[0].Processes("front"), syscall.SIGSTOP))
+			return func() {} // the supervisor has replaced it
+		}
+	}},
 	{"crash after seven pauses", 1500 * time.Millisecond, siteOptions{nodes: 3}, false, func(m *meter) func(int) func() {
 		m.set(state.TakeoversSetting, "")
 		for range 7 { // they count for an hour, so every crash follows them

@@ -11,6 +11,7 @@ import (
 
 	"bellwether/appliance/lab/localcluster"
 	"bellwether/appliance/test/e2e/baresip"
+	"bellwether/appliance/test/e2e/netns"
 	"bellwether/appliance/test/e2e/process"
 	"bellwether/controller/state"
 	"bellwether/media/codec/tone"
@@ -45,19 +46,25 @@ type softphone struct {
 	hz   float64
 }
 
+func softphoneUser(i int) string { return fmt.Sprint("soft", i) }
+
 func (s *site) startSoftphone(i int, at *localcluster.Node) *softphone {
-	p := &softphone{t: s.t, user: fmt.Sprint("soft", i), hz: float64(450 + 300*i)}
-	s.addUsers(p.user)
-	host := s.phones.NewHost(s.t, 200+i)
-	host.Run(s.t, "ip route add default dev eth0") // by which baresip finds its address
-	o := process.Options{Name: "baresip " + p.user, Dir: s.t.TempDir(), Prefix: host.Prefix()}
-	p.Phone = baresip.Start(s.t, o, process.Files{
+	s.addUsers(softphoneUser(i))
+	return startSoftphone(s.t, s.phones, i, at.P().String())
+}
+
+func startSoftphone(t *testing.T, lan netns.LAN, i int, proxy string) *softphone {
+	p := &softphone{t: t, user: softphoneUser(i), hz: float64(450 + 300*i)}
+	host := lan.NewHost(t, 200+i)
+	host.Run(t, "ip route add default dev eth0") // by which baresip finds its address
+	o := process.Options{Name: "baresip " + p.user, Dir: t.TempDir(), Prefix: host.Prefix()}
+	p.Phone = baresip.Start(t, o, process.Files{
 		"config":         fmt.Sprintf(baresipConfig, o.Dir),
-		"accounts":       fmt.Sprintf("<sip:%s@%s>;auth_pass=%s;outbound=\"sip:%v\";answermode=auto\n", p.user, domain, password, at.P()),
+		"accounts":       fmt.Sprintf("<sip:%s@%s>;auth_pass=%s;outbound=\"sip:%v\";answermode=auto\n", p.user, domain, password, proxy),
 		"microphone.wav": string(wav.Encode(ivrtest.Tone(p.hz, 3*time.Minute))), // baresip hangs up at its end
 	}, "-s", "-4")
-	p.Await(s.t, 0, "[1 binding]")
-	host.Do(s.t, func() { p.Connect(s.t, callTimeout, "127.0.0.1:4444", func(baresip.Event) {}) })
+	p.Await(t, 0, "[1 binding]")
+	host.Do(t, func() { p.Connect(t, callTimeout, "127.0.0.1:4444", func(baresip.Event) {}) })
 	return p
 }
 

@@ -107,7 +107,7 @@ func servedSince(log []byte, address netip.Addr, after time.Time) time.Time {
 	return time.Time{}
 }
 
-// thawed freezes all of a node but its supervisor for as long as freeze, while
+// thawed freezes all of a node for as long as freeze, while
 // datagrams for it pile up, and lets it go on: it must not send anything from its
 // service address before that is given back to it.
 func (b *bed) thawed(i int) fault {

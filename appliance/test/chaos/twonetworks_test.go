@@ -47,6 +47,7 @@ type siteOptions struct {
 	witness   bool // the last node is one
 	slowSyncs bool
 	smallDisk bool // at n2
+	isolation string
 }
 
 // sites counts them. Each has subnets of its own, so that several can run at once.
@@ -62,6 +63,7 @@ func openSite(t *testing.T, o siteOptions) *site {
 		s.syncs = newSlowSyncs(t)
 	}
 	spec := clusterSpec(e2e.Dir(t), "")
+	spec.Isolation = o.isolation
 	for i := range o.nodes {
 		host, n := s.between.NewHost(t, i+1), nodeSpec(i)
 		n.Address, n.Service, n.Within = s.between.Addr(i+1), s.phones.Addr(serviceAt+i+1), host.Prefix()

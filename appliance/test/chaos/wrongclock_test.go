@@ -191,7 +191,7 @@ func TestAWrongClockDestroysNothingOnARing(t *testing.T) {
 	}
 	storeAndRead("at first")
 	for _, by := range []time.Duration{2 * time.Hour, fortyDays, -fortyDays} {
-		must(setClock(binary, []int{pns[1].PID()}, by))
+		must(setClock(binary, []int{pns[1].ServingPID()}, by))
 		storeAndRead(fmt.Sprint("after a step by ", by))
 		wrong := startsWrong(t, by)
 		restart(wrong, func(string) {})

@@ -62,7 +62,7 @@ func BenchmarkAudioMemory(b *testing.B) {
 	}
 	ring := func(b *testing.B) (*localring.PN, func(string)) {
 		pn := startRing(b, e2e.Binary(b), 1)[0]
-		return pn, meter(b, func() float64 { return resident(b, pn.PID()) })
+		return pn, meter(b, func() float64 { return resident(b, pn.ServingPID()) })
 	}
 	b.Run("cluster-migrated", func(b *testing.B) {
 		o, report := cluster(b)

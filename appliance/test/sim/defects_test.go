@@ -24,6 +24,7 @@ const (
 	killedFrontGoal = time.Second
 	silentLinkGoal  = 5 * time.Second
 	badDiskGoal     = 3 * time.Second
+	hangGoal        = 10 * time.Second // where no other node can take over
 )
 
 // slowness is what a slow part takes for anything: a packet, a sync or a turn on the processor.

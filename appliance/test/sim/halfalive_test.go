@@ -46,14 +46,14 @@ func simulateShape(t *testing.T, name, shape string, seed uint64, run func(*clus
 // TestEachDefect gives each part each defect, at one node and at all, in each shape of cluster.
 // Outside the soak it plays every SIM_STRIDE-th cell.
 //
-//test:long -run ^(three,link_without_carrier_at_one|lone,disk_slow_at_all|lone,worker_flapping_at_all),
+//test:long -run ^(three,link_without_carrier_at_one|lone,disk_slow_at_all|lone,worker_flapping_at_all|lone,front_hung_at_all),
 func TestEachDefect(t *testing.T) {
 	seed, stride := number(t, "SIM_SEED", 1), uint64(13)
 	if soak.Enabled {
 		stride = 1
 	}
 	stride = number(t, "SIM_STRIDE", stride)
-	always := []string{"three,link without carrier at one", "lone,disk slow at all", "lone,worker flapping at all"}
+	always := []string{"three,link without carrier at one", "lone,disk slow at all", "lone,worker flapping at all", "lone,front hung at all"}
 	cell := uint64(0)
 	for _, d := range defects {
 		for _, shape := range shapes {

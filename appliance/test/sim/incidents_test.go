@@ -58,7 +58,9 @@ func (c *cluster) wantRecorded() {
 	}
 }
 
+// pause freezes processes of every node, and the supervisors, which would restart them.
 func (c *cluster) pause(d time.Duration, processes ...string) {
+	processes = append(processes, supervisor)
 	for _, n := range c.all {
 		for _, p := range processes {
 			n.process(p).Freeze()

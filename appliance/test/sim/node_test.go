@@ -19,6 +19,7 @@ import (
 	"bellwether/appliance/kinds"
 	"bellwether/appliance/node/frontproc"
 	"bellwether/appliance/node/workerproc"
+	realsupervisor "bellwether/appliance/sys/supervisor"
 	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
@@ -57,6 +58,7 @@ type node struct {
 	host  *virtual.Host
 	admin *api.Client
 	busy  busy
+	hangs hangs
 
 	reloaded atomic.Pointer[config.Config] // nil: cfg applies
 
@@ -97,6 +99,11 @@ func (n *node) powerOff() {
 // kill is SIGKILL.
 func (n *node) kill(name string) {
 	synctest.Wait()
+	n.end(name)
+}
+
+// end is kill for an instant at which the process does nothing.
+func (n *node) end(name string) {
 	p := n.process(name)
 	if name == worker {
 		n.detach(filepath.Join(n.cfg.Node.RunDir, "*"))
@@ -123,14 +130,14 @@ func (n *node) holdSupervisor(d time.Duration) {
 }
 
 // supervise runs a process again and again, until the power goes.
-func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual.Process, *slog.Logger) error) {
+func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual.Process, *machine.Heart, *slog.Logger) error) {
 	ctx := parent.Context()
 	for pause, restarts := firstPause, 1; ctx.Err() == nil; pause, restarts = min(2*pause, lastPause), restarts+1 {
-		p, began := n.spawn(name), time.Now()
+		p, began, beats := n.spawn(name), time.Now(), make(chan struct{}, 1)
 		log := n.c.story.logger(p.Context()).With("node", n.name, "process", name)
 		n.c.running.Go(func() {
 			log.Info("process starts")
-			err := run(p, log)
+			err := n.runWatched(p, log, beats, run)
 			log.Warn("process exits", "err", err)
 			if (errors.Is(err, consensus.ErrRemoved) || errors.Is(err, consensus.ErrOtherHistory)) && ctx.Err() == nil {
 				parent.Exit(1)
@@ -138,14 +145,17 @@ func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual
 			}
 			p.Exit(1)
 		})
-		<-p.Context().Done()
+		reason := "killed"
+		if n.endIfHung(name, p, beats) {
+			reason, pause = realsupervisor.HungCause, firstPause
+		}
 		if time.Since(began) >= healthyRun {
 			pause = firstPause
 		}
 		n.mu.Lock()
 		held := time.Until(n.heldUntil)
 		n.mu.Unlock()
-		exit := rpc.ChildExitMsg{Child: name, Reason: "killed", Restarts: restarts, At: time.Now(), PID: p.PID()}
+		exit := rpc.ChildExitMsg{Child: name, Reason: reason, Restarts: restarts, At: time.Now(), PID: p.PID()}
 		sleep(ctx, held)
 		n.c.running.Go(func() {
 			for ctx.Err() == nil && n.askFront(ctx, rpc.ChildExit, rpc.Encode(exit)) != nil {
@@ -168,16 +178,16 @@ func (n *node) kinds() []role.Kind {
 	return all
 }
 
-func (n *node) runFront(p *virtual.Process, log *slog.Logger) error {
+func (n *node) runFront(p *virtual.Process, heart *machine.Heart, log *slog.Logger) error {
 	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
 	return frontproc.Run(p.Context(), n.cfg, n.id, frontproc.Options{
-		Machine: machine.Machine{Virtual: p}, Version: version, Log: log, Kinds: n.kinds(), Targets: n.c.pager.targets(),
+		Machine: machine.Machine{Virtual: p, Heart: heart}, Version: version, Log: log, Kinds: n.kinds(), Targets: n.c.pager.targets(),
 	})
 }
 
-func (n *node) runWorker(p *virtual.Process, log *slog.Logger) error {
+func (n *node) runWorker(p *virtual.Process, heart *machine.Heart, log *slog.Logger) error {
 	mc := n.id.Mesh(n.cfg.Cluster.Address.String(), log)
-	mc.Machine.Virtual = p
+	mc.Machine = machine.Machine{Virtual: p, Heart: heart}
 	members, err := identity.Members(n.cfg)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 // This file is the rule for a node that is half alive, written without the code that applies it:
 // such a node hands over if another is better off. If none is, nothing moves, and it goes on
 // with registered phones, running calls and emergency calls. One alarm names machine and part.
+// A process that hangs is restarted, which ends that defect.
 
 const (
 	// promptly is how long a call may take to be answered once the cluster has dealt with a defect.
@@ -35,7 +36,7 @@ type promise struct {
 }
 
 func (c *cluster) promise(all damages, workers []api.Worker) (p promise) {
-	voters, onlyDisks, alike := 0, true, true
+	voters, onlyDisks, onlyHangs, alike := 0, true, true, true
 	for _, n := range c.all {
 		disk := all.of(n, diskPart)
 		if all.of(n, front) == nil && (disk == nil || disk.name == "full") { // the Raft log has a reserve
@@ -47,10 +48,11 @@ func (c *cluster) promise(all damages, workers []api.Worker) (p promise) {
 	var goal, settles time.Duration
 	for i, b := range all {
 		onlyDisks = onlyDisks && b.part == diskPart
+		onlyHangs = onlyHangs && b.name == "hung"
 		// A process that runs now and then is better off than another that does not run just then.
 		returns := (b.part == front || b.part == worker) && (b.name == "slow" || b.name == "flapping")
 		// Exits are reported one by one, and no takeover waits to see whether more follow.
-		alike = alike && b.everywhere && !returns && (b.part != worker || b.name != "crashing")
+		alike = alike && b.everywhere && !returns && (b.part != worker || b.name != "crashing" && b.name != "hung")
 		if i == 0 || b.String() != all[i-1].String() || !b.everywhere {
 			goal += b.goal
 		}
@@ -75,6 +77,8 @@ func (c *cluster) promise(all damages, workers []api.Worker) (p promise) {
 	switch {
 	case onlyDisks, relief && p.quorum && !noCopy:
 		p.outage, p.steady = goal, max(goal, settles)
+	case onlyHangs:
+		p.outage, p.steady = hangGoal, hangGoal
 	case single && all[0].everywhere && all[0].gap > 0:
 		p.outage = all[0].gap + linkEnd // it serves whenever the part works
 	}

@@ -103,6 +103,12 @@ func (p *Process) Thaw() {
 	p.changed.Broadcast()
 }
 
+// Frozen reports whether the process is between Freeze and Thaw.
+func (p *Process) Frozen() bool { return p.frozen() }
+
+// AwaitThaw returns when the process runs, or has ended.
+func (p *Process) AwaitThaw() { _ = p.call(func() {}) }
+
 func (p *Process) frozen() bool { return p.frozenAt.Load() != 0 }
 
 // call runs a system call under the lock, once the process is not frozen.

@@ -68,8 +68,8 @@ var (
 	CertificateUnreadable = define(Definition{Code: "certificate_unreadable", About: "node", Severity: Critical,
 		Means: "a node cannot read its own certificate or key",
 		Do:    "restore the file from a backup; until then node NODE cannot connect to other nodes"})
-	ChildCrashed = define(Definition{Code: "child_crashed", About: "front, worker or console", Severity: Warning,
-		Means: "a process of a node exited unexpectedly and was restarted; the alarm clears 10 minutes after the last exit",
+	ChildCrashed = define(Definition{Code: "child_crashed", About: "front, worker, console or pn", Severity: Warning,
+		Means: "a process of a node or PN hung or exited unexpectedly, and was restarted; the alarm clears 10 minutes after the last exit",
 		Do:    "check the log of node NODE at that time; the process was restarted automatically, and the alarm clears after 10 minutes"})
 	ControllersDiffer = define(Definition{Code: "controllers_differs", Severity: Critical,
 		Means: "cluster.controllers differs between nodes, so the cluster cannot bootstrap",

@@ -53,7 +53,7 @@ func (r *ring) registers() string                { return digestRegister }
 
 func (r *ring) processes() (all []int) {
 	for _, p := range r.pns {
-		all = append(all, p.PID())
+		all = append(all, p.Processes()...)
 	}
 	return all
 }

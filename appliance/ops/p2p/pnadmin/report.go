@@ -88,7 +88,7 @@ func (s *Source) answerReport(context.Context, chord.Peer, []byte) ([]byte, erro
 }
 
 func (s *Source) ownAlarms(now time.Time) []api.Alarm {
-	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.nameAlarms(), s.certificateAlarms(now)), now)
+	return s.alarms.own.Update(slices.Concat(s.figures().Alarms(), s.backupAlarms(), s.conflictAlarms(), s.nameAlarms(), s.restartAlarms(now), s.certificateAlarms(now)), now)
 }
 
 // reports returns those of the PNs that answer, by address.

@@ -17,6 +17,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"bellwether/appliance/ops/backup"
 	"bellwether/controller/admin"
@@ -38,6 +39,8 @@ type Config struct {
 	Version string // of the program
 	Log     *slog.Logger
 	Machine machine.Machine
+	// LastExit says how the process ended that this one replaces; "" if it replaces none.
+	LastExit string
 	// ExposedCA, if not nil, returns the fingerprint of a trusted CA whose key a removed PN has held, or "".
 	ExposedCA func() string
 
@@ -49,6 +52,7 @@ type Config struct {
 type Source struct {
 	pn            *pn.PN
 	cfg           Config
+	began         time.Time
 	survey        survey
 	answers       answers
 	alarms        alarms
@@ -66,7 +70,7 @@ var _ admin.Source = (*Source)(nil)
 // New returns the Source of a running PN.
 func New(p *pn.PN, cfg Config) *Source {
 	s := &Source{
-		pn: p, cfg: cfg, survey: newSurvey(),
+		pn: p, cfg: cfg, began: time.Now(), survey: newSurvey(),
 		alarms: alarms{own: monitor.NewAlarmList(), ring: monitor.NewAlarmList(), acks: map[string]string{}},
 	}
 	s.backups, s.configuration = s.newKeeper(), s.newConfiguration()
