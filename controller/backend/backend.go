@@ -47,6 +47,8 @@ type Config struct {
 	Log         *slog.Logger
 	// CertificateEnd returns when the node's own certificate expires.
 	CertificateEnd func() time.Time
+	// HasCAKey asks a node whether it has the CA key.
+	HasCAKey func(ctx context.Context, node string) bool
 	// BackUp makes a backup, named after its occasion.
 	BackUp func(ctx context.Context, occasion string) error
 

@@ -63,6 +63,7 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 			return nil, err
 		}
 	}
+	s.confirmCopies(ctx, &v, r)
 	made, err := plan.Make(v, r)
 	if err == nil {
 		made.Effects.Reconnect = s.connectedPhones(ctx, made.Effects.Addresses)

@@ -1,6 +1,7 @@
 package frontproc
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"sync/atomic"
@@ -81,6 +82,7 @@ func (p *Process) assemble() (err error) {
 		Front: p.front, Guard: limits, Hub: p.hub, Coordinator: p.coordinator, Monitor: p.monitor, Log: p.log,
 		CertificateEnd: p.certificateEnd, BackUp: p.backups.Automatic, EmergencyNumbers: cfg.SIP.EmergencyNumbers, TLS: cfg.TLS.Certificate != "",
 		Offload: p.offloadStatus, SavedConfig: configfile.Saved{Dir: cfg.Node.DataDir}, AtPBX: p.atPBX,
+		HasCAKey: func(ctx context.Context, node string) bool { return p.caKey().IsAt(ctx, node) },
 	})
 	return nil
 }

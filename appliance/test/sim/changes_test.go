@@ -142,6 +142,12 @@ func (s *scene) moveUsersOff(n *node) {
 	})
 }
 
+// runs reports whether the node's supervisor does.
+func (n *node) runs() bool {
+	p := n.process(supervisor)
+	return p != nil && p.Context().Err() == nil
+}
+
 // removal returns the operator's command, which fails until n is no member.
 func (c *cluster) removal(n *node) func() error {
 	return func() error {
@@ -152,6 +158,8 @@ func (c *cluster) removal(n *node) func() error {
 			return err
 		case !p.Removal.Begun:
 			err = admin.carryOut(api.NodeRemove, n.name)
+		case !n.runs() && len(p.Effects.Data) > 0: // the holder of its call records has restarted since
+			err = admin.run(api.PlanRequest{Kind: api.NodeRemove, Target: n.name, Force: true})
 		}
 		return errors.Join(err, fmt.Errorf("%v is still a member: %v", n, p.Removal.Waiting))
 	}

@@ -90,6 +90,17 @@ func (k KeyCopy) fetch(ctx context.Context, m state.Membership) bool {
 	return false
 }
 
+// IsAt reports whether a member has the CA key. Only such a node serves the protocol.
+func (k KeyCopy) IsAt(ctx context.Context, node string) bool {
+	if node == k.Node {
+		return Founder(identity.CADir(k.DataDir))
+	}
+	asked := slices.DeleteFunc(Others(k.Cluster.Membership().Get(), k.Node), func(m Member) bool { return m.Name != node })
+	return slices.Contains(probeAll(ctx, asked, func(ctx context.Context, m Member) (net.Conn, error) {
+		return k.Dial(ctx, m.Addr, m.Name, Protocol)
+	}), nil)
+}
+
 // Delete removes the CA key from a node that was removed, unless that may be the last copy.
 func (k KeyCopy) Delete(ctx context.Context) error {
 	dir := identity.CADir(k.DataDir)

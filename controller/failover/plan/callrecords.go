@@ -19,11 +19,7 @@ func (m *maker) lose(format string, args ...any) {
 	m.p.Basis[lossOf+text] = "possible"
 }
 
-// callRecordsKept reports whether the nodes that stay have all call records of a node.
-func (m *maker) callRecordsKept(node string) bool {
-	status, published := m.v.State.CallRecordStatus(node)
-	return status.CopiedTo(m.v.State.CallRecordPeers(node)) || !published && len(m.on(node)) == 0
-}
+func callRecordsOf(node string) string { return "call records that only " + node + " has" }
 
 // copiesCallRecords reports whether a node is copying call records that no remaining node has.
 func (m *maker) copiesCallRecords(node string) bool {
@@ -33,11 +29,10 @@ func (m *maker) copiesCallRecords(node string) bool {
 
 // noteCallRecords says what becomes of the call records of a node that goes.
 func (m *maker) noteCallRecords(node string) {
-	status, _ := m.v.State.CallRecordStatus(node)
-	switch {
+	switch status := m.v.Copies.CallRecords; {
 	case m.copiesCallRecords(node):
 	case !m.callRecordsKept(node):
-		m.lose("call records that only %s has", node)
+		m.lose("%s", callRecordsOf(node))
 		m.warn("the call records of %s stay in the folders cdr, missed and cdr-copies of its node.data_dir; copy them from there", node)
 	case len(status.Holders) > 0:
 		m.warn("the call records of %s are kept: they are also on %s", node, strings.Join(status.Holders, ", "))
@@ -55,10 +50,9 @@ func (m *maker) waitForCallRecords(n state.Node, force, forced bool) {
 	case !published, len(peers) == 0, !m.v.Membership.Admits(n.Name): // it publishes nothing any more
 	case m.copiesCallRecords(n.Name):
 		m.wait("the call records of %s must be copied to another node", n.Name)
-	case !m.callRecordsKept(n.Name) && !force:
-		m.wait("only %s has some call records; start it, or discard them with --force", n.Name)
-	case !m.callRecordsKept(n.Name) && len(m.p.Removal.Waiting) > 0:
-		m.set(state.CallRecordsSetting+n.Name, "", "stop waiting for the call records of "+n.Name)
+	case !m.callRecordsKept(n.Name) && !force && !m.accepted(callRecordsOf(n.Name)):
+		m.needsForce = true
+		m.wait("no other node confirms all call records of %s; start it, or discard them with --force", n.Name)
 	case m.v.Workers[n.Name] && !forced:
 		up := slices.DeleteFunc(peers, func(node string) bool { return !m.v.Workers[node] })
 		if len(up) > 1 && slices.ContainsFunc(up, func(node string) bool {

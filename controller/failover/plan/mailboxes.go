@@ -69,7 +69,7 @@ func (m *maker) evacuateMailboxes(n state.Node, force, forced bool) error {
 		return nil
 	}
 	up, here := m.v.Workers[n.Name], b.active.Node == n.Name
-	if here && !up && !b.Synced {
+	if here && !up && !m.holds(b.standby, b.Group) {
 		return m.salvageMailboxes(b, n, force)
 	}
 	m.warn("the mailboxes and attendants are kept, on the other nodes")
@@ -95,7 +95,7 @@ func (m *maker) evacuateMailboxes(n state.Node, force, forced bool) error {
 		m.wait("some voicemail audio is only on a node that is down; start %s, or discard the audio with --force", n.Name)
 	case !up && m.v.AudioMissing:
 		m.lose("voicemail audio that only %s has", n.Name)
-	case up && !forced && len(have) > 1 && (b.standby.Node == n.Name || !b.Synced):
+	case up && !forced && len(have) > 1 && (b.standby.Node == n.Name || !m.holds(b.standby, b.Group)):
 		m.wait("the mailboxes must have a standby in sync on another node")
 	}
 	return nil
@@ -122,7 +122,7 @@ func (m *maker) abandonActive(b mailboxes) error {
 		m.lose("all mailboxes and attendants")
 		return nil
 	}
-	if !b.Synced {
+	if !m.holds(b.standby, b.Group) {
 		m.lose(lackedMessages, b.standby.ID)
 	}
 	if !m.v.Workers[b.standby.Node] {
@@ -165,14 +165,14 @@ func (m *maker) checkMailboxes(n state.Node, force bool) error {
 	b, ok := m.mailboxes()
 	switch up, here := m.v.Workers[n.Name], b.active.Node == n.Name; {
 	case !ok || !m.hasVoicemail(n.Name):
-	case up && here && (!b.Synced || !m.v.Workers[b.standby.Node]):
+	case up && here && !m.holds(b.standby, b.Group):
 		return m.refuseOnlyCopy(b)
 	case up && (m.v.AudioUncopied || m.v.AudioMissing):
 		return api.Errorf(api.Conflict, "node %s may have voicemail audio that no other node has yet", n.Name).
 			Advise("try again when it is copied and verified; if that lasts, see 'bellwether status', or stop the node to give it up")
 	case here && !m.v.Up[n.Name] && force:
 		return m.abandonActive(b)
-	case here && !b.Synced:
+	case here && !m.holds(b.standby, b.Group):
 		m.lose("the mailboxes and voice messages that only %s has", n.Name)
 	case !up && m.v.AudioMissing:
 		m.lose("voicemail audio that only %s has", n.Name)

@@ -38,7 +38,10 @@ func (c *members) voicemail(id, node string) {
 }
 
 func (c *members) callRecords(node string, holders ...string) {
-	c.commit(state.Command{Set: state.CallRecordStatus{KeepDays: 30, Copied: len(holders) > 0, Holders: holders}.Set(node)})
+	status := state.CallRecordStatus{KeepDays: 30, Copied: len(holders) > 0, Holders: holders}
+	if c.commit(state.Command{Set: status.Set(node)}); node == "n1" {
+		c.Copies.CallRecords = status
+	}
 }
 
 func (c *members) failOver(group state.GroupID, to string) {
@@ -75,6 +78,21 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 			c.commit(cmds[0])
 			c.AudioStored = true
 		},
+		"restarted": func(c *members) {
+			g, _ := c.State.Group(mailboxGroup)
+			c.commit(state.Command{SetSynced: &state.SetSynced{Group: g.ID, Epoch: g.Epoch, Standby: "v2", Synced: true, Process: 1}})
+			c.Processes = map[string]uint64{"n2": 2}
+		},
+		"inactive":    func(c *members) { c.Copies.Inactive = map[state.GroupID]bool{mailboxGroup: true} },
+		"unconfirmed": func(c *members) { c.Copies.CallRecords.Copied = false },
+		"nolog":       func(c *members) { c.Copies.NoLog = map[string]bool{"n3": true} },
+		"nokey":       func(c *members) { c.Copies.NoCAKey = true },
+		"forced": func(c *members) {
+			c.Calls = [][]state.GroupID{{1}}
+			c.forced()
+			c.Calls = nil
+			c.At += drainGrace.Milliseconds()
+		},
 		"holder": func(c *members) { c.callRecords("n3", "n1") },
 	}
 	for _, tt := range []struct {
@@ -95,6 +113,24 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 		{"paired moved down begun single", "node remove!", "remove node n1", "call records", "v2"},
 		{"paired moved down begun missing", "node remove", "discard the audio with --force", "", "v1"},
 		{"paired moved down begun missing", "node remove!", "remove node n1", "audio", "v2"},
+		{"paired begun moved repaired unconfirmed", "node remove!", "call records of n1 must be copied", "", "v1"},
+		{"paired moved down begun unconfirmed", "node remove", "discard them with --force", "call records", "v1"},
+		{"paired moved down unconfirmed begun", "node remove", "discard them with --force", "call records", "v1"},
+		{"paired moved down unconfirmed forced", "node remove", "remove node n1", "call records", "v2"},
+		{"paired moved down forced unconfirmed", "node remove", "discard them with --force", "call records", "v1"},
+		{"paired unconfirmed", "node replace!", "refused: node n1 has call records", "", "v1"},
+		{"paired restarted", "node replace!", "refused: only worker v1 has all", "", "v1"},
+		{"paired restarted down", "node remove", "refused: only node n1 has the current mailboxes", "", "v1"},
+		{"paired moved inactive", "node replace", "refused: worker v1 may have the last copy", "", "v1"},
+		{"paired moved inactive", "node replace!", "revoke", "all mailboxes", "v1"},
+		{"paired moved drained inactive", "worker remove", "refused: worker v1 may have the last copy", "", "v1"},
+		{"paired moved down begun inactive", "node remove", "v1 may have the last copy", "", "v1"},
+		{"paired nolog", "node replace!", "refused: without node n1 there is no quorum", "", "v1"},
+		{"paired nolog", "node remove!", "refused: without node n1 there is no quorum", "", "v1"},
+		{"paired nokey", "node replace!", "refused: only node n1 has the CA key", "", "v1"},
+		{"paired begun moved repaired nokey", "node remove!", "only node n1 has the CA key", "", "v1"},
+		{"paired moved down begun nokey", "node remove", "may now lose the CA key", "CA key", "v1"},
+		{"paired moved down nokey begun", "node remove", "remove node n1", "CA key", "v2"},
 		{"behind down", "node remove", "refused: only node n1 has the current mailboxes", "", "v1"},
 		{"behind down unserved", "node remove!", "from no worker to v2", "that v2 lacks", "v1"},
 		{"begun down", "node remove", "start it, or repeat the command with --force", "", "v1"},

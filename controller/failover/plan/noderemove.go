@@ -19,7 +19,7 @@ import (
 const drainGrace = 2 * time.Second
 
 // nodeSettings are the prefixes of the settings that end in a node's name.
-var nodeSettings = []string{failover.ManualSetting, "installed.", "pn.node.", state.WebCallNodeSetting, state.CallRecordsSetting, state.RemovalSetting}
+var nodeSettings = []string{failover.ManualSetting, "installed.", "pn.node.", state.WebCallNodeSetting, state.CallRecordsSetting, acceptedSetting, state.RemovalSetting}
 
 func (m *maker) removeMember(name string, force bool) error {
 	st := m.v.State
@@ -75,7 +75,13 @@ func (m *maker) removeRegistered(n state.Node, force bool) error {
 	m.waitForWebhook(n, force)
 	m.waitForPhones(n, forced)
 	m.waitForCallRecords(n, force, forced)
+	for _, err := range []error{m.checkStandbys(force, m.on(n.Name)...), m.checkCAKey(n)} {
+		if err != nil {
+			m.wait("%v", err)
+		}
+	}
 	m.waitForGuests(n, forced)
+	m.acceptLosses(n.Name, force)
 	if len(m.p.Removal.Waiting) == 0 {
 		m.p.Basis["node "+n.Name] = "empty"
 		return m.finishRemoval(n)
@@ -229,6 +235,9 @@ func (m *maker) nextHolder(owner state.Node, leaving string) (to string) {
 func (m *maker) cancelRemoval(n state.Node) {
 	if _, marked := m.v.State.Setting(state.RemovalSetting + n.Name); marked {
 		m.set(state.RemovalSetting+n.Name, "", "cancel the removal of "+n.Name)
+	}
+	if len(m.lossesAcceptedFor(n.Name)) > 0 {
+		m.set(acceptedSetting+n.Name, "", "forget what the removal of "+n.Name+" may lose")
 	}
 	if member, _ := m.v.Membership.Member(n.Name); member.Status == state.MemberLeaving {
 		m.step(Step{Change: membership.Activate(n.Name)}, "make %s an active member again", n.Name)

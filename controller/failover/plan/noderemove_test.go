@@ -169,6 +169,7 @@ func TestPlansThatChangeTheMembership(t *testing.T) {
 
 func TestARemovalIsFinishedOrCancelledAfterAnyStep(t *testing.T) {
 	c := newMembers(t)
+	c.Copies.CallRecords.Copied = true
 	c.commit(state.Command{Set: &state.Set{Name: "installed.n1", Value: "2"}})
 	c.commit(state.Command{MoveAddress: &state.MoveAddress{Node: "n3", From: "n3", To: "n1"}})
 	for range 2 {

@@ -13,14 +13,14 @@ import (
 // node is cut off at once, so it can neither run the plan nor report the result.
 func (m *maker) replaceNode(n state.Node, r api.PlanRequest) error {
 	revoke := membership.Replace(n.Name, time.UnixMilli(m.v.At))
-	if err := cmp.Or(m.checkReplace(n, revoke), m.checkRestore(n.Name, r.Force)); err != nil {
+	if err := cmp.Or(m.checkReplace(n, revoke), m.checkRestore(n.Name, r.Force), m.checkCAKey(n)); err != nil {
 		return err
 	}
 	if n.Witness() {
 		m.replaceWitness(n, revoke)
 		return nil
 	}
-	if err := cmp.Or(m.checkMailboxes(n, r.Force), m.checkCallRecords(n)); err != nil {
+	if err := cmp.Or(m.checkMailboxes(n, r.Force), m.checkCallRecords(n), m.checkStandbys(r.Force, m.on(n.Name)...)); err != nil {
 		return err
 	}
 	for _, g := range m.groupsAt(n) {

@@ -71,9 +71,11 @@ type View struct {
 	AudioSharded  bool // there are more voicemail workers than copies
 	AudioUncopied bool // it may not have reached all of its holders yet
 	AudioMissing  bool // some of it is only on a node that is down
+
+	Copies Copies
 }
 
-// Step is one action. At most one of its fields beside Text is set.
+// Step is one action. At most one of its fields beside Text and Holders is set.
 type Step struct {
 	Text     string
 	Switch   *Switch
@@ -82,7 +84,8 @@ type Step struct {
 	Alone    *Alone
 	Remove   *Remove
 	Change   membership.Change
-	HandOver string // the node that hands over its vote
+	HandOver string   // the node that hands over its vote
+	Holders  *Holders // who must confirm their copies first; may be nil
 
 	undo *state.Command // takes Command back; nil: nothing does
 	move *api.Move
@@ -135,6 +138,7 @@ type maker struct {
 	unsafe         []state.GroupID // groups whose users may have to register again
 	cutOff         int             // phones that lose their proxy
 	incomplete     bool            // a copy that may lack records is promoted
+	needsForce     bool            // a removal waits for the operator to accept a loss
 }
 
 // calls counts the calls that run through any of the groups.
@@ -201,6 +205,7 @@ func Make(v View, r api.PlanRequest) (*Plan, error) {
 	default:
 		err = api.Errorf(api.Invalid, "there is no plan %q", r.Kind).Advise("it is one of: " + strings.Join(api.PlanKinds, ", "))
 	}
+	m.guardDiscard()
 	p.Effects.Users, p.Effects.Exposed = countUsers(v.State, m.moved), countUsers(v.State, m.unsafe)+m.cutOff
 	p.Effects.Calls, p.Effects.Lost = m.calls(m.moved...), m.calls(m.exposed...)
 	if e := &p.Effects; e.Exposed+e.Lost+len(e.Data) == 0 && m.incomplete {
@@ -317,7 +322,7 @@ func (m *maker) quorum(without string) api.Quorum {
 			continue
 		}
 		q.Controllers++
-		if m.v.Up[c] && c != without {
+		if m.v.hasLog(c) && c != without {
 			q.Up++
 		}
 	}

@@ -368,6 +368,7 @@ func (e *scripted) Remove(context.Context, string) error { return e.act("remove"
 func (e *scripted) ChangeMembership(context.Context, membership.Change) error {
 	return e.act("change the membership")
 }
+func (e *scripted) Confirm(context.Context, *Holders) error        { return e.act("confirm") }
 func (e *scripted) HandOverVote(context.Context, string) error     { return e.act("hand over") }
 func (e *scripted) ServeAlone(context.Context, string, bool) error { return e.act("serve alone") }
 

@@ -132,13 +132,6 @@ func (m *maker) groupName(g state.Group) string {
 	return "the group of " + g.Home
 }
 
-// complete reports whether a worker has all records of a group. One that has restarted since it
-// was found in sync may not.
-func (m *maker) complete(g state.Group, w state.Worker) bool {
-	process, known := m.v.Processes[w.Node]
-	return g.Standby() == w.ID && g.Synced && (!known || g.InSync(process))
-}
-
 // expose counts what a group may lose at a worker whose copy is not complete.
 func (m *maker) expose(g state.Group, standby string) {
 	m.unsafe, m.exposed = append(m.unsafe, g.ID), append(m.exposed, g.ID)

@@ -29,6 +29,8 @@ type Executor interface {
 	ChangeMembership(ctx context.Context, change membership.Change) error
 	// HandOverVote has another node vote in the place of this one.
 	HandOverVote(ctx context.Context, node string) error
+	// Confirm asks the nodes again for the copies on which a plan counts.
+	Confirm(ctx context.Context, holders *Holders) error
 	// ServeAlone lets a worker of this node serve alone, or ends that.
 	ServeAlone(ctx context.Context, worker string, on bool) error
 }
@@ -95,6 +97,11 @@ func undo(ctx context.Context, done []Step, results []api.StepResult, e Executor
 }
 
 func (s Step) run(ctx context.Context, e Executor, now func(api.Outcome)) (Switched, error) {
+	if s.Holders != nil {
+		if err := e.Confirm(ctx, s.Holders); err != nil {
+			return Switched{}, err
+		}
+	}
 	switch {
 	case s.Switch != nil:
 		return e.Switch(ctx, *s.Switch, now)

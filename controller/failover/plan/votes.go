@@ -78,9 +78,9 @@ func (v View) reconciled(next state.Membership) View {
 func (v View) leaderView() membership.View {
 	out := membership.View{Leader: v.Leader, Voters: v.Membership.Voters, Revision: v.Membership.Revision}
 	for _, member := range v.Membership.Members {
-		s := membership.Server{Member: member, Draining: v.State.Leaving(member.Name), CaughtUp: v.Up[member.Name]}
+		s := membership.Server{Member: member, Draining: v.State.Leaving(member.Name), CaughtUp: v.hasLog(member.Name)}
 		s.Voter, s.Listed = v.Controllers[s.Name]
-		if !v.Up[s.Name] {
+		if !v.hasLog(s.Name) {
 			s.Silent = membership.LostAfter / 2 // down, and may come back
 		}
 		out.Servers = append(out.Servers, s)

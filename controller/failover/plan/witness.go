@@ -13,6 +13,10 @@ func onlyVotes(witness state.Node) error {
 // removeWitness has nothing to wait for but the votes.
 func (m *maker) removeWitness(n state.Node) error {
 	m.warnOfSecrets(n)
+	if err := m.checkCAKey(n); err != nil {
+		m.wait("%v", err)
+	}
+	m.acceptLosses(n.Name, m.p.Request.Force)
 	if len(m.p.Removal.Waiting) > 0 {
 		return nil
 	}

@@ -271,7 +271,7 @@ func (m *maker) remove(w state.Worker, force bool) error {
 			return err
 		}
 	}
-	if err := m.empty(w, force); err != nil {
+	if err := cmp.Or(m.empty(w, force), m.checkStandbys(force, w)); err != nil {
 		return err
 	}
 	// First, since a node whose configuration lists it would add it again at once.

@@ -26,9 +26,13 @@ func (s *Store) Verified(ctx context.Context) bool {
 	last := s.verified
 	valid := slices.Equal(last.nodes, view.Nodes) && time.Since(last.ended) < verifiedFor
 	s.verified.running = last.running || !valid
+	synced := s.last
 	s.mu.Unlock()
-	if valid || last.running {
-		return valid
+	if valid { // unless a holder has lost files since, as with its disk
+		return !s.outdated(ctx, synced, true) && (synced.uncopied == 0 || refused(synced.err))
+	}
+	if last.running {
+		return false
 	}
 	done := make(chan bool, 1)
 	go func() {

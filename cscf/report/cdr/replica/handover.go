@@ -1,26 +1,34 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
+
+	"bellwether/controller/state"
 )
 
 // HandOver returns nil when each file of this node is also on a node that is up, which copies it
 // on once this one has gone. It needs Run.
 func (r *Replicator) HandOver(ctx context.Context) error {
-	covered := make(chan bool, 1)
+	if !r.handOver(ctx).Copied {
+		return cmp.Or(ctx.Err(), errors.New("no other node has taken all call records"))
+	}
+	return nil
+}
+
+// handOver returns the node's status when no more can be copied to nodes that are up, or when ctx ends.
+func (r *Replicator) handOver(ctx context.Context) state.CallRecordStatus {
+	covered := make(chan state.CallRecordStatus, 1)
 	r.post(func() {
 		r.surveySoon()
 		r.handingOver = append(r.handingOver, covered)
 	})
 	select {
-	case ok := <-covered:
-		if !ok {
-			return errors.New("no other node has taken all call records")
-		}
-		return nil
+	case status := <-covered:
+		return status
 	case <-ctx.Done():
-		return ctx.Err()
+		return state.CallRecordStatus{}
 	}
 }
 

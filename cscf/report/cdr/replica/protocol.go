@@ -30,6 +30,7 @@ const (
 	opSetAside                      // the copy with the name of File
 	opRead                          // at most a chunk of File, from Offset; the reply has Data
 	opList                          // Query on the own files and Copies; the reply has Records and More
+	opHandOver                      // all files to nodes that are up; the reply has Copied and Holders
 )
 
 // Request is an operation on a node's files. It may be repeated.
@@ -44,6 +45,7 @@ type Request struct {
 	Copies []string        `cbor:"8,keyasint,omitempty"`
 	Missed bool            `cbor:"9,keyasint,omitempty"`  // opFiles: only those of missed web calls
 	End    int64           `cbor:"10,keyasint,omitempty"` // opRead: an offset; 0: the size of File
+	Of     string          `cbor:"11,keyasint,omitempty"` // opFiles: the node of Reply.Uncompared
 }
 
 // Reply answers a Request.
@@ -53,6 +55,11 @@ type Reply struct {
 	Data    []byte          `cbor:"3,keyasint,omitempty"`
 	Records []cdr.Record    `cbor:"4,keyasint,omitempty"`
 	More    bool            `cbor:"5,keyasint,omitempty"`
+
+	Copied  bool     `cbor:"6,keyasint,omitempty"` // as in state.CallRecordStatus
+	Holders []string `cbor:"7,keyasint,omitempty"`
+	// Uncompared says that the node has not exchanged its list of files with Request.Of since its start.
+	Uncompared bool `cbor:"8,keyasint,omitempty"`
 }
 
 // Respond answers a request of another node, or of a front.
@@ -60,9 +67,12 @@ func (r *Replicator) Respond(q Request) (reply Reply, err error) {
 	switch q.Op {
 	case opFiles:
 		if q.From != "" {
-			r.post(func() { r.peer(q.From).listed(q.Files) })
+			r.post(func() { r.listed(q.From, q.Files) })
 		}
 		reply.Files, err = r.Store.scan(q.Missed)
+		reply.Uncompared = q.Of != "" && !r.hasCompared(q.Of)
+	case opHandOver:
+		reply = r.confirm()
 	case opAppend:
 		if r.DiskLow() {
 			return reply, errors.New("its disk is nearly full")

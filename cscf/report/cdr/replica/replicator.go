@@ -59,6 +59,7 @@ type Replicator struct {
 	proposals sync.WaitGroup
 	proposing atomic.Bool
 	oneCopy   atomic.Bool
+	compared  sync.Map // the names of the nodes that have listed their files since the start
 
 	// Only Run uses the rest.
 	placement
@@ -70,7 +71,7 @@ type Replicator struct {
 	emptied    bool      // the node started without its copies, and statuses may still name it
 	logged     map[string]bool
 
-	handingOver []chan<- bool // are told whether all is copied, when no more can be
+	handingOver []chan<- state.CallRecordStatus // are told whether all is copied, when no more can be
 }
 
 // New returns a Replicator that answers requests. Run makes it copy.
@@ -166,7 +167,7 @@ func (r *Replicator) step(ctx context.Context, st Nodes) (more bool) {
 	}
 	if r.handingOver != nil && !more {
 		for _, covered := range r.handingOver {
-			covered <- copied
+			covered <- state.CallRecordStatus{Copied: copied, Holders: holders}
 		}
 		r.handingOver = nil
 	}
@@ -235,7 +236,7 @@ func (r *Replicator) survey(ctx context.Context, st Nodes) {
 	for _, node := range due {
 		p := r.peer(node)
 		if reply, ok := replies[node]; ok {
-			p.listed(reply.Files)
+			r.listed(node, reply.Files)
 			continue
 		}
 		p.usable, p.retry = false, time.Now().Add(retryEvery)
