@@ -65,6 +65,7 @@ type cluster struct {
 	pager    pager
 	killing  chan struct{} // is held around a kill on another goroutine: only one may be in synctest.Wait
 	outages  []suffered
+	restarts chan *node // that an upgrade asks for; nil: nodes take no part in upgrades
 
 	twoNetworks bool
 	private     bool            // the nodes have lanAddress

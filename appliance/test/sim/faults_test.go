@@ -246,9 +246,9 @@ func (s *scene) killInSwitch() {
 	})
 }
 
-func (s *scene) cut(x, y *virtual.Host) {
-	s.net.Cut(x, y)
-	s.net.Cut(y, x)
+func (c *cluster) cut(x, y *virtual.Host) {
+	c.net.Cut(x, y)
+	c.net.Cut(y, x)
 }
 
 func (s *scene) filter(from, to *node) { s.net.CutConnections(from.host, worker, to.host) }

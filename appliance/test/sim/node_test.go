@@ -62,6 +62,8 @@ type node struct {
 
 	reloaded atomic.Pointer[config.Config] // nil: cfg applies
 
+	installed, started atomic.Pointer[string] // versions; nil: the first one
+
 	mu        sync.Mutex
 	processes map[string]*virtual.Process // the newest of each name
 	heldUntil time.Time                   // the supervisor does nothing before
@@ -181,7 +183,8 @@ func (n *node) kinds() []role.Kind {
 func (n *node) runFront(p *virtual.Process, heart *machine.Heart, log *slog.Logger) error {
 	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
 	return frontproc.Run(p.Context(), n.cfg, n.id, frontproc.Options{
-		Machine: machine.Machine{Virtual: p, Heart: heart}, Version: version, Log: log, Kinds: n.kinds(), Targets: n.c.pager.targets(),
+		Machine: machine.Machine{Virtual: p, Heart: heart}, Version: n.release(), Log: log, Kinds: n.kinds(), Targets: n.c.pager.targets(),
+		Installation: n.installation(),
 	})
 }
 
@@ -197,7 +200,7 @@ func (n *node) runWorker(p *virtual.Process, heart *machine.Heart, log *slog.Log
 		return err
 	}
 	return errors.Join(workerproc.Run(p.Context(), n.cfg, workerproc.Options{
-		Machine: mc.Machine, Version: version, ClusterID: n.id.ClusterID, Dialer: m, Membership: members, Log: log, Kinds: n.busy.watch(n.kinds()),
+		Machine: mc.Machine, Version: n.release(), ClusterID: n.id.ClusterID, Dialer: m, Membership: members, Log: log, Kinds: n.busy.watch(n.kinds()),
 		Fenced: frontproc.Fenced(n.cfg),
 	}), m.Close())
 }

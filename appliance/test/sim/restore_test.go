@@ -33,10 +33,10 @@ func (n *node) dropRecords() (dropped map[string][]byte) {
 // restore works on real files, which it takes from the simulated disk and puts back.
 func (n *node) restore(made api.Backup) { n.restoreWith(made, false) }
 
-func (n *node) restoreWith(made api.Backup, oldCredentials bool) {
+func (n *node) restoreWith(made api.Backup, oldCredentials bool) backup.Kept {
 	c, store := n.c, filepath.Join(n.cfg.Node.DataDir, "store")
 	for name, data := range n.dropRecords() {
-		c.must(errors.Join(os.MkdirAll(store, 0o700), os.WriteFile(name, data, 0o600)))
+		c.must(errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, data, 0o600)))
 	}
 	key, err := backup.ReadKey(made.Key)
 	c.must(err)
@@ -44,20 +44,27 @@ func (n *node) restoreWith(made api.Backup, oldCredentials bool) {
 	c.must(err)
 	defer b.Close()
 	b.OldCredentials = oldCredentials
-	to := backup.Target{DataDir: n.cfg.Node.DataDir, Node: n.name, ClusterID: n.id.ClusterID, Members: n.cfg.InitialMembership()}
-	for _, member := range c.all {
-		to.Controllers = append(to.Controllers, member.name)
+	move, err := backup.MoveTo(n.cfg, b.State)
+	c.must(err)
+	b.State = move.State
+	to := backup.Target{DataDir: n.cfg.Node.DataDir, Node: n.name, ClusterID: n.id.ClusterID, Members: move.Members}
+	for _, member := range move.Members.Members {
+		to.Controllers = append(to.Controllers, member.Name)
 	}
 	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
+	kept := b.Kept(to)
 	_, err = b.Restore(c.t.Context(), to)
-	c.must(err)
+	if c.must(err); b.Manifest.Node == n.name {
+		c.must(b.Settle(n.cfg))
+	}
 	image := n.host.Image()
 	names, _ := filepath.Glob(store + "/*")
 	for _, name := range names {
 		image[name], err = os.ReadFile(name)
-		c.must(err)
+		c.must(errors.Join(err, os.Remove(name)))
 	}
 	n.host.SetImage(image)
+	return kept
 }
 
 //test:long -run ^1_node

@@ -53,12 +53,12 @@ func (n *node) goBackTo(s snapshot) {
 	}
 }
 
-// wipe cuts the power of a node, and empties its disk but for the folder pki, which an operator
-// has saved. The node stays off.
+// wipe cuts the power of a node, and empties its disk but for its certificates and its list of
+// members, which 'backup restore --node-only' returns. The node stays off.
 func (n *node) wipe() {
 	kept := snapshot{real: image{}}
 	for name, data := range n.snapshot().real {
-		if strings.HasPrefix(name, identity.Dir("/")+"/") {
+		if strings.HasPrefix(name, identity.Dir("/")+"/") || name == "/members.json" {
 			kept.real[name] = data
 		}
 	}
