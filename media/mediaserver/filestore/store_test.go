@@ -154,6 +154,24 @@ func TestFilesThatARestoreHasLeftDoNotFillTheStore(t *testing.T) {
 	})
 }
 
+func TestAVerificationEndsWithAHoldersDisk(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.leave(1000, month)
+		if time.Sleep(time.Minute); !w.active().Verified(w.Context()) {
+			w.Fatal("not verified")
+		}
+		w.powerOff("b")
+		w.disks["b"].with(func() { clear(w.disks["b"].files) })
+		if w.start("b"); w.active().Verified(w.Context()) {
+			w.Error("verified with an empty disk")
+		}
+		if time.Sleep(2 * pollEvery); !w.active().Verified(w.Context()) {
+			w.Error("not verified again")
+		}
+		w.haveAll("a", "b")
+	})
+}
+
 func TestVerifiedCopiesAreIntact(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.damage("a", w.leave(1000, month))
