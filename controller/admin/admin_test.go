@@ -524,16 +524,22 @@ func TestTheSocketIsPrivateAndReplacedOnlyWhenDead(t *testing.T) {
 
 func TestHealthTellsWhy(t *testing.T) {
 	metrics := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "bw_calls 1\n") })
-	h := admin.Health(metrics, func() error { return nil }, func() error { return errors.New("no quorum") })
+	alone, down := errors.New("no quorum"), errors.New("trunk acme is down")
 	for _, tt := range []struct {
-		path, body string
-		status     int
+		ready, well error
+		path, body  string
+		status      int
 	}{
-		{"/metrics", "bw_calls 1\n", 200},
-		{"/livez", "ok\n", 200},
-		{"/readyz", "no quorum\n", 503},
-		{"/", "404 page not found\n", 404},
+		{alone, down, "/metrics", "bw_calls 1\n", 200},
+		{alone, down, "/livez", "ok\n", 200},
+		{alone, down, "/readyz", "no quorum\n", 503},
+		{alone, nil, "/readyz/node", "no quorum\n", 503},
+		{nil, down, "/readyz", "trunk acme is down\n", 503},
+		{nil, down, "/readyz/node", "ok\n", 200},
+		{nil, nil, "/readyz", "ok\n", 200},
+		{nil, nil, "/", "404 page not found\n", 404},
 	} {
+		h := admin.Health(metrics, func() error { return nil }, func() error { return tt.ready }, func() error { return tt.well })
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, httptest.NewRequest("GET", tt.path, nil))
 		if w.Code != tt.status || w.Body.String() != tt.body {

@@ -1,19 +1,22 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 )
 
 // Health serves /metrics, /livez and /readyz, for ServeHealth.
-// live and ready return nil, or why not; they are to judge from the data path
+// live, ready and well return nil, or why not; they are to judge from the data path
 // and to answer at once. A node that is not live should be restarted, one
-// that is not ready should get no new traffic.
-func Health(metrics http.Handler, live, ready func() error) http.Handler {
+// that is not ready should get no new traffic. well is about what all nodes share, so
+// /readyz/node leaves it out.
+func Health(metrics http.Handler, live, ready, well func() error) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", metrics)
 	mux.HandleFunc("GET /livez", verdict(live))
-	mux.HandleFunc("GET /readyz", verdict(ready))
+	mux.HandleFunc("GET /readyz", verdict(func() error { return cmp.Or(ready(), well()) }))
+	mux.HandleFunc("GET /readyz/node", verdict(ready))
 	return mux
 }
 

@@ -55,7 +55,7 @@ func startHealth(t *testing.T) *pipeListener {
 	ok := func() error { return nil }
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error)
-	go func() { done <- ServeHealth(ctx, l, Health(metrics, ok, ok), slog.New(slog.DiscardHandler)) }()
+	go func() { done <- ServeHealth(ctx, l, Health(metrics, ok, ok, ok), slog.New(slog.DiscardHandler)) }()
 	t.Cleanup(func() {
 		stop()
 		if err := <-done; err != nil {

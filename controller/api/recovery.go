@@ -3,7 +3,7 @@ package api
 // Recovery is the way back into service that fits the state of a node and its cluster.
 type Recovery struct {
 	// Action is takeover, forced-failover, serve-alone, recover-log or rejoin, which the plan's
-	// steps carry out; or none, wait, start, restore or join, which leave it to Next.
+	// steps carry out; or none, wait, start, repair, restore or join, which leave it to Next.
 	Action string `json:"action"`
 	// Reason is what was found.
 	Reason string `json:"reason"`
@@ -20,9 +20,10 @@ const (
 	RecoverAlone      = "serve-alone"     // as WorkerServeAlone
 	RecoverFromLog    = "recover-log"     // a stopped node continues as the only voter
 	RecoverByRejoin   = "rejoin"          // a stopped node sets its data aside, and copies the cluster's
-	RecoverNothing    = "none"            // every group has service
+	RecoverNothing    = "none"            // every group has service, and the probes agree
 	RecoverByWaiting  = "wait"
 	RecoverByStart    = "start"   // a node
+	RecoverByRepair   = "repair"  // the network or a trunk
 	RecoverByRestore  = "restore" // a backup
 	RecoverByJoin     = "join"    // with a new token
 )

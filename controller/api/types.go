@@ -34,6 +34,8 @@ type Status struct {
 	Users       int     `json:"users"` // registered private identities (IMPI)
 	Calls       int     `json:"calls"` // in progress
 	Alarms      []Alarm `json:"alarms"`
+	// Doubts are the service addresses and trunks that their probes do not show to work.
+	Doubts []Doubt `json:"doubts,omitempty"`
 	// What the answering node did not let in since its start, by reason, and
 	// how many sources it bans by itself now.
 	Refused  map[string]uint64 `json:"refused"`

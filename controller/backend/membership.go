@@ -41,8 +41,14 @@ func (s *Backend) members(st *state.State) state.Membership {
 
 func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (*plan.Plan, error) {
 	var answers map[string]membership.Answer
+	var doubts []api.Doubt
 	if r.Kind == api.Recover { // first, since it may take a second
 		answers = s.cfg.Controller.Poll()
+		if _, led := s.cfg.Controller.Leader(); led {
+			doubts = s.cfg.Monitor.FreshDoubts(ctx)
+		} else { // for a leader that comes meanwhile
+			doubts = s.cfg.Monitor.Doubts(time.Now())
+		}
 	}
 	v := s.view(ctx, who)
 	s.noteWebhooks(ctx, &v, r)
@@ -54,7 +60,7 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 		s.countRemaining(ctx, &v, r.Target)
 	}
 	if r.Kind == api.Recover {
-		v.Answers, v.NoLog = answers, !s.cfg.Controller.HasLog()
+		v.Answers, v.NoLog, v.Doubts = answers, !s.cfg.Controller.HasLog(), doubts
 	}
 	_, two := membership.Peer(v.Membership, v.Self)
 	if (r.Kind == api.ClusterTakeover || r.Kind == api.Recover && two) && v.Leader == "" {

@@ -61,7 +61,7 @@ func (s *Backend) Status(ctx context.Context) (api.Status, error) {
 	out.Incident, out.Incidents = incident.Recent(st, now)
 	out.Callbacks = trunking.Callbacks(s.cfg.Monitor.LastTrunkReport(now))
 	s.cfg.Monitor.Evaluate(now)
-	out.Alarms = s.cfg.Monitor.Alarms(now)
+	out.Alarms, out.Doubts = s.cfg.Monitor.Alarms(now), s.cfg.Monitor.Doubts(now)
 	for i := range out.Alarms {
 		al := &out.Alarms[i]
 		al.Key = alarm.Key(*al)

@@ -9,7 +9,7 @@ import (
 )
 
 // addresses moves the service addresses of nodes whose front is gone or whose link has
-// failed, and those of nodes that are back.
+// failed, that of the trunks from a node that cannot reach them, and those of nodes that are back.
 func (s *step) addresses() {
 	for n := range s.State.Nodes() {
 		if !n.Fronts() {
@@ -36,13 +36,22 @@ func (s *step) moveAddress(node, from, to string) {
 // relief is the node that is to hold the addresses of n because their holder is up but unfit, or "".
 func (s *step) relief(n state.Node, holder string) string {
 	from := s.node(holder)
-	if !from.FrontAlive() || from.Fitness.Level(fitness.Link, fitness.Front) == fitness.OK {
+	if !from.FrontAlive() || from.Fitness.Level(fitness.Link, fitness.Front, fitness.Trunk) == fitness.OK {
 		return ""
 	}
-	if to := s.shelter(n, holder); to != "" && from.Fitness.ShedsAddresses(s.node(to).Fitness) {
+	to := s.shelter(n, holder)
+	if there := s.node(to).Fitness; from.Fitness.ShedsAddresses(there) || n.Name == s.State.TrunkNode() && from.Fitness.ShedsTrunks(there) {
 		return to
 	}
 	return ""
+}
+
+// awayFromTrunks is how badly a node would serve the trunks, if the addresses of n are theirs.
+func (s *step) awayFromTrunks(n state.Node, node string) fitness.Level {
+	if n.Name != s.State.TrunkNode() {
+		return fitness.OK
+	}
+	return s.node(node).Fitness.Suspected(fitness.Trunk)
 }
 
 // frontGone reports whether a node holds its addresses no longer: its front is
@@ -91,7 +100,7 @@ func (s *step) heard(name string) bool {
 }
 
 // shelter is the node that is to hold the addresses of a node: of those whose link and front work,
-// the one that serves most of its groups, else the one that holds the fewest addresses, and a
+// and that reach its trunks, the one that serves most of its groups, else the one that holds the fewest addresses, and a
 // drained one only if there is no other; "" if there is none, or they stay where
 // they are.
 func (s *step) shelter(n state.Node, not string) string {
@@ -99,10 +108,10 @@ func (s *step) shelter(n state.Node, not string) string {
 		return ""
 	}
 	type candidate struct {
-		name         string
-		unfit        fitness.Level
-		drained      int
-		serves, held int
+		name          string
+		unfit, astray fitness.Level
+		drained       int
+		serves, held  int
 	}
 	var all []candidate
 	for other := range s.State.Nodes() {
@@ -111,6 +120,7 @@ func (s *step) shelter(n state.Node, not string) string {
 		}
 		c := candidate{name: other.Name}
 		c.unfit = s.node(other.Name).Fitness.Suspected(fitness.Link, fitness.Front)
+		c.astray = s.awayFromTrunks(n, other.Name)
 		if s.drained(other.Name) {
 			c.drained = 1
 		}
@@ -130,7 +140,7 @@ func (s *step) shelter(n state.Node, not string) string {
 		return ""
 	}
 	return slices.MinFunc(all, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.unfit, b.unfit), cmp.Compare(a.drained, b.drained), cmp.Compare(b.serves, a.serves), cmp.Compare(a.held, b.held), cmp.Compare(a.name, b.name))
+		return cmp.Or(cmp.Compare(a.unfit, b.unfit), cmp.Compare(a.astray, b.astray), cmp.Compare(a.drained, b.drained), cmp.Compare(b.serves, a.serves), cmp.Compare(a.held, b.held), cmp.Compare(a.name, b.name))
 	}).name
 }
 
@@ -163,7 +173,8 @@ func (s *step) serving(g state.Group) string {
 func (s *step) returned(n state.Node) bool {
 	home := s.node(n.Name)
 	if !home.FrontAlive() || !home.stays() || Manual(s.State, n.Name) || !s.recovered(n.Name) ||
-		home.Fitness.Suspected(fitness.Link) >= fitness.Degraded || home.Fitness.Level(fitness.Front) > fitness.OK {
+		home.Fitness.Suspected(fitness.Link) >= fitness.Degraded || home.Fitness.Level(fitness.Front) > fitness.OK ||
+		s.awayFromTrunks(n, n.Name) > s.awayFromTrunks(n, s.State.Holder(n.Name)) {
 		delete(s.settle, n.Name)
 		return false
 	}

@@ -183,7 +183,7 @@ func (s *step) observe() {
 		if _, ok := s.fronts[n.Name]; !ok || node.FrontAlive() {
 			s.fronts[n.Name] = s.Now
 		}
-		if node.Fitness.Level() >= fitness.Degraded {
+		if node.Fitness.Level() >= fitness.Degraded || node.Fitness.Level(fitness.Trunk) > fitness.OK {
 			s.unfit[n.Name] = s.Now
 		}
 	}

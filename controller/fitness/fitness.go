@@ -1,5 +1,5 @@
 // Package fitness says how well a node can serve: from what its processes measure of its
-// links, its disk, its clock and each other. Failover, readiness, alarms, metrics and the
+// links, its disk, its clock and each other, and from whether SIP gets through. Failover, readiness, alarms, metrics and the
 // terminal UI all read the same [Report].
 //
 // It measures nothing and moves nothing, and has no sockets, disks or clocks.
@@ -25,10 +25,11 @@ const (
 	Clock  Part = "clock"
 	Front  Part = "front"
 	Worker Part = "worker"
+	Trunk  Part = "trunk" // its way to the trunks' servers
 )
 
 // Parts lists them in the order in which they are shown.
-var Parts = []Part{Link, Disk, Clock, Front, Worker}
+var Parts = []Part{Link, Disk, Clock, Front, Worker, Trunk}
 
 // Level is what a fault costs. The numbers are sent between nodes, and are a metric.
 type Level uint8

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-const linkSilent = "link_silent"
+const linkDown, linkSilent, sipUnreachable, addressFailed = "link_down", "link_silent", "sip_unreachable", "address_failed"
 
 const (
 	carrierAfter = 300 * time.Millisecond // longer than the change of a bond to its other port
@@ -21,12 +21,16 @@ type LinkReading struct {
 	NoCarrier string     // the name of an interface without one
 	Silent    netip.Addr // in whose network nobody answers
 	Unbound   string     // why an address that the node holds cannot be brought up
+
+	// Reach is the worst verdict on the node's address families, and Port where probes are lost.
+	Reach Reach
+	Port  netip.AddrPort
 	// Restarted says that the front has just replaced one that has exited. What that one had seen
 	// is lost, and this one may exit as soon, so it does not wait for a silence to last.
 	Restarted bool
 }
 
-func (r LinkReading) judge(node string) (Part, []fault) {
+func (r LinkReading) judge(node string) (_ Part, faults []fault) {
 	found := func(level Level, code string, after, hold time.Duration, format string, args ...any) []fault {
 		return []fault{{Finding{Level: level, Code: code, Text: fmt.Sprintf(format, args...)}, after, hold}}
 	}
@@ -40,18 +44,39 @@ func (r LinkReading) judge(node string) (Part, []fault) {
 			after = 0
 		}
 		return Link, found(Failed, linkSilent, after, linkHold, "nothing answers node %s in the network of its service address %s", node, r.Silent)
-	case r.Unbound != "": // the address stays, since it can be tried only where it is
-		return Link, found(Warning, "address_failed", unboundAfter, linkHold, unbound, node, r.Unbound)
 	}
-	return Link, nil
+	if r.Unbound != "" {
+		faults = found(Warning, addressFailed, unboundAfter, linkHold, unbound, node, r.Unbound)
+	}
+	switch {
+	case r.Reach == Reached:
+		return Link, faults
+	case r.Reach == Suspected:
+		return Link, append(faults, suspicion(Failed))
+	case r.Unbound != "":
+		faults = found(Failed, addressFailed, 0, 0, unbound, node, r.Unbound)
+	default:
+		faults = found(Failed, sipUnreachable, 0, 0, "SIP from the network gets no answer from node %s at %s, while another node answers", node, r.Port)
+	}
+	faults[0].Ending = r.Reach == Unproven
+	return Link, faults
 }
 
 // NoCarrier is the finding about such an interface.
 func NoCarrier(node, name string) Finding {
-	return Finding{Part: Link, Level: Failed, Code: "link_down", Text: fmt.Sprintf("interface %s of node %s has no carrier", name, node)}
+	return Finding{Part: Link, Level: Failed, Code: linkDown, Text: fmt.Sprintf("interface %s of node %s has no carrier", name, node)}
 }
 
 // Explains reports whether the node itself knows why it does not answer at a service address.
-func (r Report) Explains() bool {
-	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Part == Link && !f.Ending && f.Code != linkSilent })
+func (r Report) Explains() bool { return r.has(linkDown, addressFailed, sipUnreachable) }
+
+// Unplugged reports whether an interface of the node's service addresses has no carrier.
+func (r Report) Unplugged() bool { return r.has(linkDown) }
+
+// Deaf reports whether nobody answers the node in the network of a service address.
+func (r Report) Deaf() bool { return r.has(linkSilent) }
+
+// has includes the findings that are pending.
+func (r Report) has(codes ...string) bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return !f.Ending && slices.Contains(codes, f.Code) })
 }

@@ -1,6 +1,7 @@
 package fitness
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -29,8 +30,14 @@ type fault struct {
 	hold  time.Duration // and then until it has not been seen for so long
 }
 
+// suspicion is a fault that never counts. It only keeps work from being moved to the node.
+func suspicion(level Level) fault {
+	return fault{Finding: Finding{Level: level}, after: math.MaxInt64}
+}
+
 type tracked struct {
 	fault
+	absent   bool // at the last reading
 	seenFor  time.Duration
 	lastSeen time.Duration
 	lastRead time.Duration
@@ -56,8 +63,8 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 	defer t.mu.Unlock()
 	for _, f := range present {
 		if !slices.ContainsFunc(t.faults, func(k *tracked) bool { return k.Part == part && k.Code == f.Code && k.Level == f.Level }) {
-			f.Part, f.Pending, f.Ending = part, true, true
-			t.faults = append(t.faults, &tracked{fault: f, lastRead: now})
+			f.Part, f.Pending = part, true
+			t.faults = append(t.faults, &tracked{fault: f, absent: true, lastRead: now})
 		}
 	}
 	for _, k := range t.faults {
@@ -69,7 +76,7 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 	next := t.report
 	next.Findings = nil
 	for _, k := range t.faults {
-		if !k.Ending || !k.Pending {
+		if !k.absent || !k.Pending {
 			next.Findings = append(next.Findings, k.Finding)
 		}
 	}
@@ -89,11 +96,12 @@ func (k *tracked) read(now time.Duration, present []fault) {
 	switch {
 	case i < 0:
 		k.seenFor -= step / forgiveness
-	case !k.Ending:
+	case !k.absent:
 		k.seenFor += step
 	}
-	k.lastRead, k.Ending = now, i < 0
-	if !k.Ending {
+	k.lastRead, k.absent = now, i < 0
+	k.Ending = k.absent || present[i].Ending
+	if !k.absent {
 		k.lastSeen, k.Text, k.hold = now, present[i].Text, present[i].hold
 		k.Pending = k.Pending && k.seenFor < k.after
 	}
@@ -101,9 +109,9 @@ func (k *tracked) read(now time.Duration, present []fault) {
 
 func (k *tracked) over() bool {
 	if k.Pending {
-		return k.Ending && k.seenFor <= 0
+		return k.absent && k.seenFor <= 0
 	}
-	return k.Ending && k.lastRead-k.lastSeen >= k.hold
+	return k.absent && k.lastRead-k.lastSeen >= k.hold
 }
 
 // Report returns what the readings so far amount to. That of a nil Tracker is fit.

@@ -52,7 +52,7 @@ func (a *addressAlarms) list(now time.Time) (out []api.Alarm) {
 // ownAddressAlarms returns the alarms of this node's probes, hook and backups.
 func (mon *Monitor) ownAddressAlarms() (out []rpc.KnownAlarm) {
 	self := mon.cfg.Node
-	alarms := mon.unreachable()
+	alarms := mon.unreachable(time.Now())
 	if cause := mon.cfg.HookFailure(); cause != "" {
 		alarms = append(alarms, alarm.AddressHookFailed.Alarm(self, self, "node "+self+": "+cause))
 	}

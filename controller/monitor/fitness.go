@@ -45,13 +45,16 @@ func (f *frontReports) recent(now time.Time) map[string]frontReport {
 // ownFitness is what this front tells the others.
 func (mon *Monitor) ownFitness() *rpc.FitnessMsg {
 	clock := mon.readClocks(time.Now())
-	m := &rpc.FitnessMsg{Report: mon.cfg.Fitness.Report(), Clock: clock}
+	m := &rpc.FitnessMsg{Report: mon.cfg.Fitness.Report(), Clock: clock, Probes: mon.reachability.probes(), Tries: mon.trunkReach.tries()}
 	if b := DescribeBacklog(mon.cfg.Front.Backlog()); b != nil {
 		m.Waiting, m.WaitedMS = b.Waiting, b.LongestMS
 	}
 	for _, l := range mon.links {
 		if said := l.said.Load(); said != nil {
 			m.Links = append(m.Links, *said)
+		}
+		if spare := l.spare.Load(); spare != nil {
+			m.Spares = append(m.Spares, spare.at)
 		}
 	}
 	return m

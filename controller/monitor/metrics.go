@@ -182,8 +182,8 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descApplied, float64(cs.AppliedIndex))
 	gauge(descSubs, float64(st.SubscriberCount()))
 	gauge(descSMS, float64(st.SMSCount()))
-	gauge(descUnreachable, float64(len(c.mon.reachability.alarms(c.mon.cfg.Node))))
-	gauge(descReady, number(c.mon.ready.ready() == nil))
+	gauge(descUnreachable, float64(len(c.mon.reachability.alarms(c.mon.cfg.Controller.State(), c.mon.cfg.Node, time.Now()))))
+	gauge(descReady, number(c.mon.answersItself() == nil))
 }
 
 func number(b bool) float64 {

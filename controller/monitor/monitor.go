@@ -1,6 +1,6 @@
 // Package monitor watches a node and its cluster: it derives alarms from the
 // cluster state and the reports of processes, exports metrics, and probes the
-// node's own SIP port for readiness and those of other nodes for reachability.
+// service addresses and the way to the trunks.
 //
 // It repairs nothing, and changes the cluster state only to record incidents and to end the
 // acknowledgement of an alarm that is over.
@@ -83,7 +83,6 @@ type Monitor struct {
 	links     []*serviceLink
 	soon      chan struct{} // holds one: publish now
 	elections elections
-	ready     *prober
 	timeline  timeline
 	history   *history
 	samples   chan api.Sample // holds one
@@ -92,6 +91,7 @@ type Monitor struct {
 	reachability  reachability
 	addressAlarms addressAlarms
 	trunks        trunkReport
+	trunkReach    trunkReach
 	access        accessCache
 	webProxies    webProxies
 }
@@ -99,13 +99,13 @@ type Monitor struct {
 // New returns a Monitor that learns through cfg.Hub what supervisors and the
 // other fronts report.
 func New(cfg Config) *Monitor {
-	mon := &Monitor{cfg: cfg, alarms: newAlarms(), ready: &prober{machine: cfg.Machine, entries: cfg.Probes}}
-	mon.ready.idle = func() bool { return withoutSIPEntries(cfg.Controller.State()) }
+	mon := &Monitor{cfg: cfg, alarms: newAlarms()}
+	mon.trunkReach.wake = make(chan struct{}, 1)
 	mon.history = &history{files: cfg.Files, log: cfg.Log, wake: make(chan struct{}, 1), archives: new(archive.Set)}
 	mon.samples, mon.soon = make(chan api.Sample, 1), make(chan struct{}, 1)
 	for _, entry := range cfg.Probes {
 		if !entry.Addr().IsLoopback() {
-			mon.links = append(mon.links, &serviceLink{addr: entry.Addr()})
+			mon.links = append(mon.links, &serviceLink{addr: entry.Addr(), port: entry.Port()})
 		}
 	}
 	cfg.Hub.OnSample(func(s api.Sample) {
@@ -126,6 +126,9 @@ func New(cfg Config) *Monitor {
 		if m.Fitness != nil {
 			mon.fronts.set(from.Node, *m.Fitness, time.Now())
 		}
+		if m.Fitness != nil && len(m.Fitness.Tries) > 0 {
+			mon.trunkReach.look()
+		}
 		mon.alarms.learn(m.Alarms)
 		mon.addressAlarms.set(from.Node, m.Addresses, time.Now())
 	})
@@ -140,14 +143,10 @@ func (mon *Monitor) Run(ctx context.Context) {
 	wg.Go(func() { mon.cfg.Notify.Run(ctx) })
 	wg.Go(func() { mon.endAcks(ctx) })
 	wg.Go(func() { mon.record(ctx) })
-	wg.Go(func() { mon.probePeers(ctx) })
+	wg.Go(func() { mon.watchTrunks(ctx) })
 	wg.Go(func() { mon.watchLinks(ctx) })
 	wg.Go(func() { mon.pollTrunks(ctx) })
 	wg.Go(func() { mon.pollWebProxies(ctx) })
-	wg.Go(func() {
-		mon.cfg.Addresses.Settled(ctx)
-		mon.ready.run(ctx)
-	})
 	for {
 		select {
 		case <-ctx.Done():

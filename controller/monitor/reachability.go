@@ -1,13 +1,15 @@
 package monitor
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"net"
 	"net/netip"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,25 +22,55 @@ import (
 	"bellwether/controller/state"
 )
 
+// Each second a node sends a SIP OPTIONS to the service addresses that it holds, and to those of two
+// other nodes. While answers are missing it sends one at each reading of the links.
+
 const (
-	peerProbeInterval = 3 * time.Second
-	probedPeers       = 2 // by each node, whatever the size of the cluster
-	failureThreshold  = 4 // unanswered probes in a row that make an address unreachable
+	probeEvery = time.Second
+	// probeOffset puts a probe at an instant at which the processes are awake for their
+	// heartbeats, but not at that of the load reports, which count the probe.
+	probeOffset = 3 * carrierEvery
+	probedPeers = 2 // by each node, whatever the size of the cluster
+	maxAwaited  = int(probeWithin/carrierEvery) + 1
+	// unreachableAfter leaves the time to move an address, and to find what else is wrong.
+	unreachableAfter = 8 * time.Second
 )
 
 var descUnreachable = prometheus.NewDesc("bellwether_addresses_unreachable",
 	"Service addresses at other nodes that do not answer this node's SIP probes.", nil, nil)
 
-// probeTarget is the P-CSCF port of a service address. An address that moves becomes a new
-// target, so the probes lost in a failover do not count against its next holder.
+// errNoPath is the result of a probe that could not leave, which says nothing about the phones' path.
+var errNoPath = errors.New("no route")
+
+// probeTarget is a SIP port and the node that should answer there. An address that moves becomes
+// a new target, so the probes lost in a failover do not count against its next holder.
 type probeTarget struct {
 	entry  netip.AddrPort
 	holder string
 }
 
-// probeTargets returns the addresses held by the probedPeers running nodes that follow
-// self by name. Other alarms cover the nodes that are down.
-func probeTargets(st *state.State, seen hub.Picture, self string) (targets []probeTarget) {
+// entriesAt returns the P-CSCF ports of the service addresses that a node holds.
+func entriesAt(st *state.State, holder string) (entries []netip.AddrPort) {
+	for n := range st.HeldBy(holder) {
+		for _, a := range []netip.Addr{n.Service, n.Service6} {
+			if a.IsValid() && n.Fronts() {
+				entries = append(entries, netip.AddrPortFrom(a, n.P))
+			}
+		}
+	}
+	return entries
+}
+
+// following returns the probedPeers nodes that follow one by name.
+func following(nodes []string, node string) []string {
+	nodes = slices.DeleteFunc(slices.Sorted(slices.Values(nodes)), func(n string) bool { return n == node })
+	next, _ := slices.BinarySearch(nodes, node)
+	return slices.Concat(nodes[next:], nodes[:next])[:min(probedPeers, len(nodes))]
+}
+
+// peerTargets returns the ports of the nodes that self probes, of those that should answer.
+// Other alarms cover the nodes that are down, or know why they do not answer.
+func peerTargets(st *state.State, seen hub.Picture, fronts map[string]frontReport, self string) (targets []probeTarget) {
 	if own, _ := st.Node(self); own.Witness() {
 		return nil // it needs no route to the service addresses
 	}
@@ -51,59 +83,125 @@ func probeTargets(st *state.State, seen hub.Picture, self string) (targets []pro
 		return nil // only a P-CSCF answers a probe
 	}
 	var peers []string
-	for n := range st.Nodes() {
-		if _, started := seen.Reports[n.Name]; started && !n.Witness() && seen.Nodes[n.Name] && n.Name != self {
-			peers = append(peers, n.Name)
+	for node, r := range fronts {
+		if n, _ := st.Node(node); n.Fronts() && seen.Nodes[node] && !r.Report.Unplugged() {
+			peers = append(peers, node)
 		}
 	}
-	slices.Sort(peers)
-	next, _ := slices.BinarySearch(peers, self)
-	for i := range min(probedPeers, len(peers)) {
-		holder := peers[(next+i)%len(peers)]
-		for n := range st.HeldBy(holder) {
-			for _, a := range []netip.Addr{n.Service, n.Service6} {
-				if a.IsGlobalUnicast() { // no network leads to a loopback address
-					targets = append(targets, probeTarget{netip.AddrPortFrom(a, n.P), holder})
-				}
+	for _, holder := range following(peers, self) {
+		for _, entry := range append(entriesAt(st, holder), fronts[holder].Spares...) {
+			if entry.Addr().IsGlobalUnicast() { // no network leads to a loopback address
+				targets = append(targets, probeTarget{entry, holder})
 			}
 		}
 	}
 	return targets
 }
 
-// reachability counts the consecutive unanswered probes of each target.
-type reachability struct {
-	mu       sync.Mutex
-	failures map[probeTarget]int
+// probedPath is the way to a target.
+type probedPath struct {
+	loss     fitness.Loss
+	answered bool // ever
+	awaited  int
+	why      error     // of the last loss
+	doubted  time.Time // since when; zero while it is not
 }
 
-// probe probes all targets at once, and forgets the former targets.
-func (r *reachability) probe(targets []probeTarget, send func(netip.AddrPort) error) {
-	errs := make([]error, len(targets))
-	var wg sync.WaitGroup
-	for i, target := range targets {
-		wg.Go(func() { errs[i] = send(target.entry) })
-	}
-	wg.Wait()
+// reachability keeps the results of this node's probes.
+type reachability struct {
+	mu    sync.Mutex
+	paths map[probeTarget]*probedPath
+
+	// Of the goroutine that probes.
+	round time.Time
+	index uint64 // of the state that named the targets
+}
+
+// aim forgets the former targets.
+func (r *reachability) aim(targets []probeTarget) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	failures := map[probeTarget]int{}
-	for i, target := range targets {
-		// A node without a route or a source address learns nothing about the phones' path.
-		if err := errs[i]; err != nil && !errors.Is(err, syscall.ENETUNREACH) &&
-			!errors.Is(err, syscall.EADDRNOTAVAIL) && !errors.Is(err, syscall.EAFNOSUPPORT) {
-			failures[target] = r.failures[target] + 1
+	paths := make(map[probeTarget]*probedPath, len(targets))
+	for _, t := range targets {
+		if paths[t] = r.paths[t]; paths[t] == nil {
+			paths[t], changed = &probedPath{loss: fitness.Unprobed}, true
 		}
 	}
-	r.failures = failures
+	changed = changed || len(paths) != len(r.paths)
+	r.paths = paths
+	return changed
 }
 
-// alarms returns one alarm for each address that self cannot reach.
-func (r *reachability) alarms(self string) (out []api.Alarm) {
+// due returns the paths to probe now: all in a round, and between rounds those whose result is open.
+func (r *reachability) due(round bool, self string) map[probeTarget]*probedPath {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for t, n := range r.failures {
-		if n >= failureThreshold {
+	due := map[probeTarget]*probedPath{}
+	for t, p := range r.paths {
+		dead := p.loss == fitness.TotalLoss && t.holder != self || errors.Is(p.why, errNoPath)
+		if open := (p.loss > 0 || p.awaited > 0) && !dead; (round || open) && p.awaited < maxAwaited {
+			p.awaited++
+			due[t] = p
+		}
+	}
+	return due
+}
+
+// note takes the result of a probe, and reports whether it may change a verdict.
+func (r *reachability) note(p *probedPath, err error, now time.Time) (changed bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := p.loss
+	p.awaited--
+	switch {
+	case errors.Is(err, errNoPath):
+		p.loss, p.why = fitness.Unprobed, err
+	case err != nil:
+		p.loss, p.why = p.loss.After(false), err
+	case p.answered && !errors.Is(p.why, errNoPath):
+		p.loss = p.loss.After(true)
+	default: // what was lost while the address came up is of no account
+		p.loss, p.why, p.answered = 0, nil, true
+	}
+	if !p.loss.Doubtful() {
+		p.doubted = time.Time{}
+	} else if p.doubted.IsZero() {
+		p.doubted = now
+	}
+	return !p.loss.Alike(before)
+}
+
+// probes returns the results for the other nodes.
+func (r *reachability) probes() (all []fitness.Probe) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for t, p := range r.paths {
+		if !errors.Is(p.why, errNoPath) {
+			all = append(all, fitness.Probe{Node: t.holder, Port: t.entry, Loss: p.loss})
+		}
+	}
+	return all
+}
+
+// failure returns nil while a target answers.
+func (r *reachability) failure(t probeTarget) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch p := r.paths[t]; {
+	case p != nil && p.answered && !p.loss.Doubtful():
+		return nil
+	case p != nil && p.why != nil:
+		return p.why
+	}
+	return errors.New("not probed yet")
+}
+
+// alarms returns one alarm for each service address at another node that has long lost self's probes.
+func (r *reachability) alarms(st *state.State, self string, now time.Time) (out []api.Alarm) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for t, p := range r.paths {
+		if t.holder != self && !p.doubted.IsZero() && now.Sub(p.doubted) >= unreachableAfter && slices.Contains(entriesAt(st, t.holder), t.entry) {
 			text := fmt.Sprintf("service address %s at node %s does not answer SIP OPTIONS from node %s", t.entry, t.holder, self)
 			out = append(out, alarm.AddressUnreachable.Alarm(t.entry.Addr().String(), t.holder, text))
 		}
@@ -112,29 +210,67 @@ func (r *reachability) alarms(self string) (out []api.Alarm) {
 }
 
 // unreachable leaves out what the fault of a link explains: the own one's, or the holder's.
-func (mon *Monitor) unreachable() []api.Alarm {
-	own, others := mon.cfg.Fitness.Report(), mon.fronts.recent(time.Now())
-	return slices.DeleteFunc(mon.reachability.alarms(mon.cfg.Node), func(a api.Alarm) bool {
+func (mon *Monitor) unreachable(now time.Time) []api.Alarm {
+	own, others := mon.cfg.Fitness.Report(), mon.fronts.recent(now)
+	return slices.DeleteFunc(mon.reachability.alarms(mon.cfg.Controller.State(), mon.cfg.Node, now), func(a api.Alarm) bool {
 		return max(own.Level(fitness.Link), others[a.Node].Report.Level(fitness.Link)) == fitness.Failed
 	})
 }
 
-// probePeers probes the service addresses of other nodes until ctx ends.
-func (mon *Monitor) probePeers(ctx context.Context) {
-	for round := 1; ; round++ {
-		from := time.Now().Add(-probeOffset)
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(cadence.Next(from, peerProbeInterval).Sub(from)):
+// probeAddresses starts the probes that are due.
+func (mon *Monitor) probeAddresses(ctx context.Context, wg *sync.WaitGroup) {
+	r, st, now := &mon.reachability, mon.cfg.Controller.State(), time.Now()
+	round := !now.Before(r.round)
+	if round {
+		r.round = cadence.Next(now.Add(-probeOffset), probeEvery).Add(probeOffset)
+	}
+	if round || st.Index() != r.index {
+		r.index = st.Index()
+		if r.aim(mon.targets(st, now)) {
+			mon.publishSoon()
 		}
-		var targets []probeTarget
-		if _, ok := mon.cfg.Controller.Leader(); ok { // else the holders may be outdated
-			targets = probeTargets(mon.cfg.Controller.State(), mon.cfg.Hub.Picture(), mon.cfg.Node)
-		}
-		mon.reachability.probe(targets, func(entry netip.AddrPort) error {
-			_, err := sendOptions(ctx, mon.cfg.Machine, nil, entry, round) // even a 503 proves the path
-			return err
+	}
+	for t, p := range r.due(round, mon.cfg.Node) {
+		wg.Go(func() {
+			if r.note(p, mon.probe(ctx, t), time.Now()) {
+				mon.publishSoon()
+			}
 		})
 	}
+}
+
+func (mon *Monitor) targets(st *state.State, now time.Time) (targets []probeTarget) {
+	if withoutSIPEntries(st) {
+		return nil
+	}
+	self := mon.cfg.Node
+	own := entriesAt(st, self)
+	if st.Holder(self) == self {
+		own = append(own, mon.cfg.Probes...) // the state may not know this node yet
+	}
+	for _, entry := range own {
+		targets = append(targets, probeTarget{entry, self})
+	}
+	if _, led := mon.cfg.Controller.Leader(); !led { // the holders may be outdated
+		return targets
+	}
+	fronts := mon.fronts.recent(now)
+	maps.DeleteFunc(fronts, func(_ string, r frontReport) bool { return now.Sub(r.received) > reportFresh })
+	return append(targets, peerTargets(st, mon.cfg.Hub.Picture(), fronts, self)...)
+}
+
+// probe asks another node for any answer, which proves the path, and this one for a 200.
+func (mon *Monitor) probe(ctx context.Context, t probeTarget) error {
+	if t.holder != mon.cfg.Node {
+		_, err := sendOptions(ctx, mon.cfg.Machine, nil, t.entry, probeWithin)
+		return err
+	}
+	line, err := sendOptions(ctx, mon.cfg.Machine, &net.UDPAddr{IP: t.entry.Addr().AsSlice()}, t.entry, probeWithin)
+	switch {
+	case errors.Is(err, errNoPath):
+		return fmt.Errorf("the service address %s is not up on this node", t.entry.Addr())
+	case err == nil && !bytes.HasPrefix(line, []byte("SIP/2.0 200 ")):
+		return fmt.Errorf("OPTIONS on the P-CSCF port %s was answered %q", t.entry, line)
+	}
+	return err
 }

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
+	"time"
 
 	"bellwether/controller/hub"
 	"bellwether/controller/link/rpc"
@@ -14,12 +14,12 @@ import (
 )
 
 func TestANodeProbesTheNextTwoRunningNodes(t *testing.T) {
-	seen := hub.Picture{Nodes: map[string]bool{}, Reports: map[string]rpc.LoadMsg{}}
+	seen, fronts := hub.Picture{Nodes: map[string]bool{}}, map[string]frontReport{}
 	commands := []state.Command{{Init: &state.Init{ClusterID: "c", Name: "c", Secret: make([]byte, 32)}}}
 	for i := byte(1); i <= 32; i++ {
 		name := fmt.Sprintf("n%02d", i)
 		commands = append(commands, state.Command{PutNode: &state.Node{Name: name, Service: netip.AddrFrom4([4]byte{192, 0, 2, i}), P: 5060, Controller: true}})
-		seen.Nodes[name], seen.Reports[name] = true, rpc.LoadMsg{}
+		seen.Nodes[name], fronts[name] = true, frontReport{}
 	}
 	st, results := state.New().Apply(1, append(commands,
 		state.Command{PutWorker: &state.Worker{ID: "p1", Kind: state.PCSCF, Node: "n01"}},
@@ -29,18 +29,18 @@ func TestANodeProbesTheNextTwoRunningNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := probeTargets(st, seen, "n01"); len(got) > 0 {
+	if got := peerTargets(st, seen, fronts, "n01"); len(got) > 0 {
 		t.Errorf("probes before a P-CSCF serves: %v", got)
 	}
 	p1, _ := st.Worker("p1")
 	seen.Loads = map[uint32]rpc.GroupLoad{p1.Group: {}}
-	delete(seen.Nodes, "n11")   // down
-	delete(seen.Reports, "n21") // starting
+	delete(seen.Nodes, "n11") // down
+	delete(fronts, "n21")     // starting
 	for self, want := range map[string]string{
 		"n01": "2@n02 3@n03", "n31": "32@n32 1@n01", "n10": "11@n12 12@n12 13@n13", "n20": "22@n22 23@n23",
 	} {
 		var got []string
-		for _, target := range probeTargets(st, seen, self) {
+		for _, target := range peerTargets(st, seen, fronts, self) {
 			got = append(got, fmt.Sprintf("%d@%s", target.entry.Addr().As4()[3], target.holder))
 		}
 		if strings.Join(got, " ") != want {
@@ -49,26 +49,38 @@ func TestANodeProbesTheNextTwoRunningNodes(t *testing.T) {
 	}
 }
 
-func TestFourLostProbesAtOneHolderRaiseAnAlarm(t *testing.T) {
+func TestProbesThatAreLostAtOneHolderRaiseAnAlarm(t *testing.T) {
+	entry := netip.MustParseAddrPort("192.0.2.2:5060")
+	st, _ := state.New().Apply(1, []state.Command{
+		{Init: &state.Init{ClusterID: "c", Name: "c", Secret: make([]byte, 32)}},
+		{PutNode: &state.Node{Name: "n2", Service: entry.Addr(), P: entry.Port(), Controller: true}},
+	})
 	var r reachability
-	lost := os.ErrDeadlineExceeded
+	lost, now := os.ErrDeadlineExceeded, time.Now()
 	for _, step := range []struct {
 		name, holder string
-		rounds       int
+		probes       int
 		err          error
+		fails        bool
 		want         string
 	}{
-		{"three losses are tolerated", "n2", 3, lost, ""},
-		{"a failover restarts the count", "n3", 3, lost, ""},
-		{"the fourth loss raises the alarm", "n3", 1, lost, "address_unreachable:192.0.2.2"},
-		{"one response clears the alarm", "n3", 1, nil, ""},
-		{"a node without a route does not judge", "n3", 9, syscall.ENETUNREACH, ""},
+		{"an address is not trusted before its first answer", "n3", 0, nil, true, ""},
+		{"one answer will do", "n3", 1, nil, false, ""},
+		{"two losses are tolerated", "n3", 2, lost, false, ""},
+		{"the third is not", "n3", 1, lost, true, ""},
+		{"a failover restarts the count", "n2", 9, lost, true, ""},
+		{"losses that last raise the alarm", "n2", 1, lost, true, "address_unreachable:192.0.2.2"},
+		{"answers clear it", "n2", 3, nil, false, ""},
+		{"a node without a route does not judge", "n2", 20, errNoPath, false, ""},
 	} {
-		for range step.rounds {
-			r.probe([]probeTarget{{netip.MustParseAddrPort("192.0.2.2:5060"), step.holder}}, func(netip.AddrPort) error { return step.err })
+		target := probeTarget{entry, step.holder}
+		r.aim([]probeTarget{target})
+		for range step.probes {
+			now = now.Add(time.Second)
+			r.note(r.due(true, "n1")[target], step.err, now)
 		}
-		if got := codes(r.alarms("n1")); got != step.want {
-			t.Errorf("%s: got %q, want %q", step.name, got, step.want)
+		if got := codes(r.alarms(st, "n1", now)); got != step.want || (r.failure(target) != nil) != step.fails {
+			t.Errorf("%s: alarms %q, want %q; failure: %v", step.name, got, step.want, r.failure(target))
 		}
 	}
 }

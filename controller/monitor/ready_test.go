@@ -1,17 +1,13 @@
 package monitor
 
 import (
-	"context"
 	"net"
 	"net/netip"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"bellwether/cscf/sipmsg"
-	"bellwether/packaging/eventually"
-	"bellwether/packaging/soak"
 	"bellwether/packaging/testport"
 )
 
@@ -66,37 +62,9 @@ func TestProbe(t *testing.T) {
 		{"", "no answer"},
 	} {
 		say(tt.answer)
-		switch err := new(prober).probe(t.Context(), entry, 1); {
+		switch err := new(Monitor).probe(t.Context(), probeTarget{entry: entry}); {
 		case tt.says == "" && err != nil, tt.says != "" && (err == nil || !strings.Contains(err.Error(), tt.says)):
 			t.Errorf("%q: %v", tt.answer, err)
 		}
-	}
-}
-
-func TestReadinessGoesWithTheAnswers(t *testing.T) {
-	t.Parallel()
-	entry, say := responder(t)
-	p := &prober{entries: []netip.AddrPort{entry}}
-	if err := p.ready(); err == nil {
-		t.Error("ready before the first probe")
-	}
-	say("SIP/2.0 503 Not Yet")
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan struct{})
-	go func() { defer close(done); p.run(ctx) }()
-	eventually.True(t, soak.HangTimeout, "not ready for a reason", func() bool { err := p.ready(); return err != nil && strings.Contains(err.Error(), "Not Yet") }, func() any { return p.ready() })
-	say("SIP/2.0 200 OK")
-	eventually.True(t, soak.HangTimeout, "ready", func() bool { return p.ready() == nil }, func() any { return p.ready() })
-	say("")
-	p.mu.Lock()
-	p.last = p.last.Add(-probeFresh)
-	p.mu.Unlock()
-	eventually.True(t, soak.HangTimeout, "not ready any more", func() bool { return p.ready() != nil }, func() any { return p.ready() })
-	// In the middle of a probe that nobody answers.
-	began := time.Now()
-	cancel()
-	<-done
-	if took := time.Since(began); soak.Exceeds(took, probeWithin/2) {
-		t.Errorf("it took %v to stop", took)
 	}
 }

@@ -85,6 +85,7 @@ func (mon *Monitor) pollTrunks(ctx context.Context) {
 		case <-cadence.After(trunkInterval):
 		}
 		_, _ = mon.queryTrunks(ctx, role.AskOnce, trunkstatus.Query{}) // the last report stays for trunkMaxAge
+		mon.lookUpRoutes(ctx)
 	}
 }
 

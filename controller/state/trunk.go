@@ -181,6 +181,16 @@ func (s *State) Trunk(name string) (*Trunk, bool) {
 // Trunks returns the state's own list, by name.
 func (s *State) Trunks() []*Trunk { return s.dial.trunks }
 
+// TrunkNode returns the node whose service addresses the trunks use; "" without trunks.
+func (s *State) TrunkNode() string {
+	g, ok := s.TrunkGroup()
+	if !ok || len(s.Trunks()) == 0 {
+		return ""
+	}
+	home, _ := s.Worker(g.Home)
+	return home.Node
+}
+
 // TrunkGroup returns the group that runs the trunks: the oldest P-CSCF group.
 func (s *State) TrunkGroup() (Group, bool) {
 	for g := range s.Groups() {

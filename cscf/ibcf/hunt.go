@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"bellwether/cscf/alg"
+	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/service"
 	"bellwether/cscf/service/dialplan"
 	"bellwether/cscf/sipmsg"
@@ -181,6 +182,14 @@ func (h *hunt) startTimers() {
 	if !h.outgoing() {
 		return
 	}
+	a := c.Attempts[c.Attempt]
+	h.after(trunkstatus.SilentAfter, func() {
+		if h.r.Proceeding() {
+			h.heard(a.Trunk, "INVITE")
+		} else {
+			h.unheard(a.Trunk, a.Flow.Remote, "INVITE")
+		}
+	})
 	timeout := responseTimeout
 	if h.last() {
 		timeout *= 2
@@ -223,6 +232,9 @@ func (h *hunt) response(r *transaction.Request, t *transaction.Target, m *sipmsg
 	if m.Status() >= 300 {
 		h.failed(m)
 		return transaction.Drop
+	}
+	if h.outgoing() && m.Status() >= 200 {
+		h.heard(h.c.Channel.Trunk, "INVITE")
 	}
 	h.keepRinging(m, t.To)
 	if _, resp := h.inviteResponse(h.l, m, t.To); resp != nil {

@@ -32,6 +32,7 @@ type monitor struct {
 	checked     time.Time
 	renew       bool               // the next check registers, due or not
 	interrupt   context.CancelFunc // of the check in progress
+	silence
 
 	registration registration
 	dns          resolution
@@ -59,6 +60,9 @@ func (m *monitor) run(ctx context.Context) {
 		m.mu.Lock()
 		t, renew, s := m.trunk, m.renew, m.current
 		name, m.renew, m.interrupt = t.Name, false, cancel
+		if m.silent && t.ProbeSeconds == 0 {
+			m.probeAside() // or only a call would end the silence
+		}
 		m.mu.Unlock()
 		m.registration.prepare(m.IBCF, t, renew)
 		if err := m.check(check, t, &s); check.Err() == nil {

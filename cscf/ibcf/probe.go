@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"bellwether/controller/state"
+	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/sipmsg"
 	"bellwether/cscf/transaction"
 	"bellwether/cscf/ua/dialog"
@@ -41,7 +42,7 @@ func (a answer) String() string {
 }
 
 // exchange sends a request in the shard of key, and waits for its final response.
-func (b *IBCF) exchange(ctx context.Context, key string, m *sipmsg.Message, flow sipmsg.Flow) (answer, error) {
+func (b *IBCF) exchange(ctx context.Context, trunk, key string, m *sipmsg.Message, flow sipmsg.Flow) (answer, error) {
 	method, sent, answers := m.Method(), make(chan error, 1), make(chan answer, 1)
 	m.Add(sipmsg.UserAgent, "Bellwether")
 	m.SetBody("", nil)
@@ -58,7 +59,7 @@ func (b *IBCF) exchange(ctx context.Context, key string, m *sipmsg.Message, flow
 			answers <- a
 		})
 	}
-	var retry, timeout <-chan time.Time
+	var retry, silence, timeout <-chan time.Time
 	for b.env.Do(key, send); ; {
 		select {
 		case <-ctx.Done():
@@ -69,11 +70,18 @@ func (b *IBCF) exchange(ctx context.Context, key string, m *sipmsg.Message, flow
 			if err != nil {
 				retry = time.After(servingPoll)
 			} else {
-				timeout = time.After(responseTimeout)
+				silence, timeout = time.After(trunkstatus.SilentAfter), time.After(responseTimeout)
 			}
+		case <-silence:
+			b.unheard(trunk, flow.Remote, method)
 		case <-timeout:
 			return answer{}, unavailable{fmt.Errorf("%s does not answer %s over %s within %v", flow.Remote, method, flow.Transport, responseTimeout)}
 		case a := <-answers:
+			if a.Message == nil {
+				b.unheard(trunk, flow.Remote, method)
+			} else {
+				b.heard(trunk, method)
+			}
 			switch {
 			case a.Message == nil && flow.Transport == sipmsg.TLS:
 				return a, unavailable{fmt.Errorf("no TLS connection to %s; check the port, --ca and --client-cert, or see the log of node %s", flow.Remote, flow.Node)}
@@ -102,5 +110,5 @@ func (b *IBCF) probe(ctx context.Context, t *state.Trunk, flow sipmsg.Flow) (ans
 	g.To = nameAddr("", "sip:"+domainOf(t))
 	m := g.NewRequest("OPTIONS", 1, g.Contact)
 	m.Add(sipmsg.Contact, g.Contact)
-	return b.exchange(ctx, m.CallID(), m, flow)
+	return b.exchange(ctx, t.Name, m.CallID(), m, flow)
 }

@@ -83,7 +83,7 @@ func (r *registration) send(ctx context.Context, b *IBCF, flow sipmsg.Flow, expi
 		m := g.NewRequest("REGISTER", r.cseq, g.Contact)
 		m.Add(sipmsg.Expires, strconv.Itoa(int(expires/time.Second)))
 		auth.authorize(t, m)
-		a, err := b.exchange(ctx, aor.AOR(), m, flow)
+		a, err := b.exchange(ctx, t.Name, aor.AOR(), m, flow)
 		switch {
 		case err != nil:
 			return a, 0, err

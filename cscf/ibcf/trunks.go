@@ -69,7 +69,10 @@ func initialStatus(t *state.Trunk) status {
 
 func (b *IBCF) status(t *state.Trunk) status {
 	s := initialStatus(t)
-	b.withMonitor(t.Name, func(m *monitor) { s = status{m.current.Trunk, m.destination} })
+	b.withMonitor(t.Name, func(m *monitor) {
+		s = status{m.current.Trunk, m.destination}
+		s.Silent, s.Awaited = m.silent, m.awaited
+	})
 	if s.uri != nextHopOf(t) { // the trunk is new, or has another server
 		s.destination = presumed(t, b.env.State().TrunkAddresses(t.Name), locate.Result{})
 	}
@@ -110,6 +113,7 @@ func (b *IBCF) Queries() role.Handlers {
 func (b *IBCF) Report(q trunkstatus.Query) trunkstatus.Report {
 	b.reconcile(nil)
 	b.withMonitor(q.Test, func(m *monitor) { m.checkNow(true) })
+	b.probeNow(b.env.State().Trunks(), q.Probe)
 	b.endCallbacks(q.EndCallbacks)
 	report := trunkstatus.Report{International: b.international.sum(time.Now()), Callbacks: b.callbacks.open(time.Now())}
 	for _, t := range b.env.State().Trunks() {

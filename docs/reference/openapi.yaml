@@ -5134,6 +5134,18 @@ components:
       required:
         - text
       type: object
+    Doubt:
+      properties:
+        open:
+          type: boolean
+        text:
+          type: string
+        what_to_do:
+          type: string
+      required:
+        - text
+        - what_to_do
+      type: object
     Effects:
       properties:
         addresses_moved:
@@ -8055,6 +8067,10 @@ components:
           type: integer
         domain:
           type: string
+        doubts:
+          items:
+            $ref: '#/components/schemas/Doubt'
+          type: array
         incident:
           $ref: '#/components/schemas/Incident'
         incidents:

@@ -91,7 +91,7 @@ func health(s api.Status) draw.Cell {
 		return draw.Cell{Text: "✗ NO LEADER", Style: draw.Bad}
 	case slices.ContainsFunc(s.Workers, noService):
 		return draw.Cell{Text: "✗ CRITICAL", Style: draw.Bad}
-	case slices.ContainsFunc(s.Workers, impaired),
+	case len(s.Doubts) > 0, slices.ContainsFunc(s.Workers, impaired),
 		slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Down() || n.Holder != "" }),
 		slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool { return a.Severity == "critical" }):
 		return draw.Cell{Text: "▲ DEGRADED", Style: draw.Warn}

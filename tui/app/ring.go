@@ -59,7 +59,7 @@ func ringHealth(s api.Status) draw.Cell {
 	switch {
 	case slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool { return a.Code == "cut_off" }):
 		return draw.Cell{Text: "✗ CUT OFF", Style: draw.Bad}
-	case slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool { return a.Severity == "critical" }):
+	case len(s.Doubts) > 0, slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool { return a.Severity == "critical" }):
 		return draw.Cell{Text: "▲ DEGRADED", Style: draw.Warn}
 	}
 	return draw.Cell{Text: "● HEALTHY", Style: draw.Good}

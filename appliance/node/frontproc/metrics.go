@@ -39,7 +39,7 @@ func (p *Process) serveMetrics(ctx context.Context, wg *sync.WaitGroup) error {
 		return nil
 	}
 	wg.Go(func() {
-		if err := admin.ServeHealth(ctx, l, admin.Health(metrics, live, p.monitor.Ready), p.log); err != nil {
+		if err := admin.ServeHealth(ctx, l, admin.Health(metrics, live, p.monitor.Ready, p.monitor.Well), p.log); err != nil {
 			p.log.Error("serve metrics", "err", err)
 		}
 	})

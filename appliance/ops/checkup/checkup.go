@@ -93,6 +93,7 @@ func All(file string) (all []Finding) {
 	}
 	status, inCluster := standing(cfg)
 	all = append(all, inCluster...)
+	all = append(all, service(cfg, status)...)
 	all = append(all, mailboxes(status)...)
 	if err := identity.CheckSchema(cfg.Node.DataDir); err != nil {
 		all = append(all, failure("data", err, ""))

@@ -45,7 +45,7 @@ func PN(ctx context.Context, dir string) []Finding {
 		f.Result = Warning
 		return append(all, f)
 	}
-	return slices.Concat(all, ring(status), mailboxes(status))
+	return slices.Concat(all, ring(status), pnService(status), mailboxes(status))
 }
 
 func pnAddresses(s p2p.Settings) Finding {

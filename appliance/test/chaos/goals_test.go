@@ -110,6 +110,18 @@ var goals = []goal{
 			return func() { m.phones.Plug(m.t, 1+n%nodes) }
 		}
 	}},
+	{"blocked port", 5 * time.Second, siteOptions{nodes: 3}, true, func(m *meter) func(int) func() {
+		return func(n int) func() {
+			m.must(wait(m.Context(), 6*time.Second)) // in which the last node that was repaired is seen to answer
+			return m.blockPort(n % nodes)
+		}
+	}},
+	{"lost route", 10 * time.Second, siteOptions{nodes: 3}, true, func(m *meter) func(int) func() {
+		return func(int) func() { return m.loseRoute(m.trunkNode()) }
+	}},
+	{"dead router", 10 * time.Second, siteOptions{nodes: 3}, true, func(m *meter) func(int) func() {
+		return func(int) func() { return m.loseProvider(m.trunkNode()) }
+	}},
 	{"slow disks", 3 * time.Second, siteOptions{nodes: 3, slowSyncs: true}, true, func(m *meter) func(int) func() {
 		var newcomers []*phone.Phone
 		for n := range *repeats {

@@ -6,6 +6,7 @@ import (
 	bin "encoding/binary"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -131,6 +132,8 @@ func TestBaresipOutlastsAHalfAliveNode(t *testing.T) {
 			s.phones.Silence(s.t, 1)
 			return func() { s.phones.Plug(s.t, 1) }
 		}, []string{"link_silent:n1"}},
+		{"a firewall blocks the SIP port", siteOptions{nodes: 3}, func(s *site) func() { return s.blockPort(s.trunkNode()) }, []string{"sip_unreachable:TRUNK"}},
+		{"the route to the provider is lost", siteOptions{nodes: 3}, func(s *site) func() { return s.loseRoute(s.trunkNode()) }, []string{"trunk_unreachable:TRUNK"}},
 		{"every disk is slow", siteOptions{nodes: 3, slowSyncs: true}, slowDisks, []string{"disk_slow:n1", "disk_slow:n2", "disk_slow:n3"}},
 		{"the disk of a lone node is slow", siteOptions{nodes: 1, slowSyncs: true}, slowDisks, []string{"disk_slow:n1"}},
 	} {
@@ -153,6 +156,7 @@ func TestBaresipOutlastsAHalfAliveNode(t *testing.T) {
 				}
 			}
 			dial112()
+			c.alarms[0] = strings.Replace(c.alarms[0], "TRUNK", s.Nodes[s.trunkNode()].Name, 1)
 			s.wantRootAlarms(c.alarms...)
 			for _, p := range callers {
 				p.Send(t, "hangup", "")

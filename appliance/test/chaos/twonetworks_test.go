@@ -186,7 +186,8 @@ func (s *site) restore() {
 		for _, n := range s.Nodes {
 			st, err := s.status(n)
 			unfit := func(o api.Node) bool {
-				return !o.Connected || o.Fitness != nil && o.Fitness.Level != "ok" && o.Fitness.Level != "warning"
+				astray := o.Fitness != nil && slices.ContainsFunc(o.Fitness.Faults, func(f api.Fault) bool { return f.Part == "trunk" })
+				return astray || !o.Connected || o.Fitness != nil && o.Fitness.Level != "ok" && o.Fitness.Level != "warning"
 			}
 			if i := slices.IndexFunc(st.Nodes, unfit); i >= 0 {
 				err = fmt.Errorf("%s is not fit: %+v", st.Nodes[i].Name, st.Nodes[i].Fitness)

@@ -21,6 +21,9 @@ import (
 
 const emergencyURI = "sip:112@" + domain
 
+// deskProvider is the address of the desks' trunk.
+var deskProvider = address(150)
+
 // desks are a registered phone at each server, in that server's groups, and a trunk for 112.
 type desks struct {
 	*cluster
@@ -50,7 +53,7 @@ func (c *cluster) openDesks() *desks {
 	c.set(state.PlacementSetting, state.PlaceByArrival)
 	c.set(state.CountrySetting, "DE")
 	c.set(state.MediaRelaySetting, state.RelayNever)
-	provider := open(emergencyURI, servers[0], c.net.AddHost(address(150)), address(150))
+	provider := open(emergencyURI, servers[0], c.net.AddHost(deskProvider), deskProvider)
 	_, err := admin.PutTrunk(ctx, api.TrunkChange{Settings: api.TrunkSettings{Name: "acme", Server: provider.Addr().String(), Relay: "never"}})
 	c.must(err)
 	_, err = admin.PutRoutes(ctx, api.RouteChange{Routes: []api.Route{{Match: "emergency", Trunk: "acme"}}})

@@ -37,11 +37,12 @@ func (m *maker) checkServer(g state.Group, to state.Worker, force bool) error {
 
 // sheds reports whether a node would give service addresses back to the one that they come from.
 func (m *maker) sheds(to, from string) bool {
-	return m.v.Up[from] && m.v.Fitness[to].ShedsAddresses(m.v.Fitness[from])
+	report, other := m.v.Fitness[to], m.v.Fitness[from]
+	return m.v.Up[from] && (report.ShedsAddresses(other) || report.ShedsTrunks(other))
 }
 
 func (m *maker) unfitHolder(node string) *api.Error {
-	return unfit(node, m.v.Fitness[node].Worst(fitness.Link, fitness.Front))
+	return unfit(node, m.v.Fitness[node].Worst(fitness.Link, fitness.Front, fitness.Trunk))
 }
 
 // checkHolder is checkServer for service addresses.

@@ -39,6 +39,7 @@ type View struct {
 
 	// Only for a recovery.
 	Answers map[string]membership.Answer // of the other members that answer a poll
+	Doubts  []api.Doubt                  // by fresh probes
 	NoLog   bool                         // this node lacks the cluster state
 
 	State       *state.State

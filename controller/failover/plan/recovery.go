@@ -43,7 +43,7 @@ func (m *maker) recovery() error {
 
 func (m *maker) situation() Situation {
 	v := m.v
-	s := Situation{Self: v.Self, Answers: map[string]membership.Answer{}, Leader: v.Leader, NeverLed: v.NeverLed}
+	s := Situation{Self: v.Self, Answers: map[string]membership.Answer{}, Leader: v.Leader, NeverLed: v.NeverLed, Doubts: v.Doubts}
 	for _, o := range v.Membership.Members {
 		if o.Name == v.Self {
 			continue

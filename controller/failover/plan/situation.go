@@ -25,11 +25,12 @@ type Situation struct {
 	// Of a running node.
 	Leader   string
 	Voters   []string
-	NeverLed bool     // it has had no leader since its start
-	Active   bool     // it has active workers
-	Alone    bool     // all of them serve alone
-	Outages  []Outage // with a leader
-	Outdated []string // with a leader: the nodes without which the cluster has gone on, so they would not start
+	NeverLed bool        // it has had no leader since its start
+	Active   bool        // it has active workers
+	Alone    bool        // all of them serve alone
+	Outages  []Outage    // with a leader
+	Doubts   []api.Doubt // with a leader
+	Outdated []string    // with a leader: the nodes without which the cluster has gone on, so they would not start
 }
 
 // Process is the state of a node's processes.
@@ -150,6 +151,8 @@ func (s Situation) withLeader() api.Recovery {
 		r = advise(api.RecoverByStart, withoutService(stranded)+", and no standby that is up")
 	case len(resuming)+len(lost) > 0:
 		r = advise(api.RecoverByWaiting, withoutService(slices.Concat(resuming, lost)))
+	case len(s.Doubts) > 0:
+		r = doubted(s.Doubts)
 	default:
 		r = advise(api.RecoverNothing, "the cluster has a leader, and all users have service")
 	}
@@ -164,6 +167,27 @@ func (s Situation) withLeader() api.Recovery {
 	}
 	if down := s.down(); len(down) > 0 && (len(s.Outages) == 0 || len(s.Outdated) > 0) {
 		r.Next = append(r.Next, fmt.Sprintf("%s down: run 'sudo bellwether recover' there, or 'bellwether node replace NAME' for a lost machine", are(down, "is", "are")))
+	}
+	return r
+}
+
+// doubted is the advice where each group is served, but calls may not arrive.
+func doubted(doubts []api.Doubt) api.Recovery {
+	const named = 3
+	r := advise(api.RecoverByWaiting, "")
+	var found []string
+	for _, d := range doubts[:min(len(doubts), named)] {
+		if !d.Open {
+			r.Action = api.RecoverByRepair
+		}
+		found, r.Next = append(found, d.Text), append(r.Next, d.WhatToDo)
+	}
+	if more := len(doubts) - named; more > 0 {
+		found = append(found, fmt.Sprintf("%d more like that", more))
+	}
+	r.Reason = strings.Join(found, ", and ")
+	if r.Action == api.RecoverByWaiting {
+		r.Next = []string{"wait a moment, and " + again}
 	}
 	return r
 }

@@ -471,6 +471,10 @@ type FitnessMsg struct {
 	Clock  fitness.WallClock `cbor:"4,keyasint,omitzero"`
 	Links  []LinkReport      `cbor:"8,keyasint,omitempty"`
 
+	Probes []fitness.Probe    `cbor:"9,keyasint,omitempty"`  // of its own service addresses, and of other nodes'
+	Spares []netip.AddrPort   `cbor:"10,keyasint,omitempty"` // at which it is to be probed, having no service address
+	Tries  []fitness.TrunkTry `cbor:"11,keyasint,omitempty"`
+
 	// Of its backlog of registrations; see api.Backlog.
 	Waiting  int   `cbor:"12,keyasint,omitempty"`
 	WaitedMS int64 `cbor:"13,keyasint,omitempty"`

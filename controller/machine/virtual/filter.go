@@ -7,8 +7,9 @@ import (
 
 // Filter is what a host's firewall and routes do to packets; the zero value lets all pass.
 type Filter struct {
-	UDP, TCP []uint16 // ports at which packets from other hosts are dropped
-	Loopback bool     // so are the host's own packets to those ports
+	UDP, TCP []uint16   // ports at which packets from other hosts are dropped
+	Loopback bool       // so are the host's own packets to those ports
+	From     netip.Addr // if set, only those of the host with this address
 
 	NoRoute []netip.Addr // to which the kernel refuses to send
 	Dropped []netip.Addr // to which packets vanish, as behind a dead router
@@ -23,6 +24,9 @@ func (h *Host) SetFilter(f Filter) {
 
 // blocks reports whether the host drops a packet to one of the ports.
 func (h *Host) blocks(ports []uint16, from *Host, port uint16) bool {
+	if only := h.filter.From; only.IsValid() && !from.has(only) {
+		return false
+	}
 	return (from != h || h.filter.Loopback) && slices.Contains(ports, port)
 }
 

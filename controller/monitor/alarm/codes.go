@@ -19,7 +19,7 @@ var (
 		Means: "a node cannot probe lost connections, or cannot keep its kernel from refusing new ones; after a failover, phones on TCP, TLS and WebSocket may be unreachable until their next refresh",
 		Do:    "on node NODE, restart bellwether-addresses; it needs CAP_NET_ADMIN, CAP_NET_RAW and a kernel with nf_tables"})
 	AddressUnreachable = define(Definition{Code: "address_unreachable", About: "address", Severity: Critical,
-		Means: "a node is up and holds a service address, but 4 SIP probes in a row from another node got no response there, so phones probably get none",
+		Means: "a node is up and holds a service address, but for 8 s another node has lost its SIP probes there, all or many, and no move helps; phones probably get no response",
 		Do:    "check that the network routes SUBJECT to node NODE, and that no firewall or ban blocks SIP over UDP from phones or nodes"})
 	ApplicationServerDown = define(Definition{Code: "application_server_down", About: "server", Severity: Warning,
 		Means: "an application server failed 3 requests of an S-CSCF in a row; the alarm clears when a request succeeds, or 10 minutes after the last failure",

@@ -18,9 +18,15 @@ type Query struct {
 	// Test, if set, names a trunk that is to be resolved, probed and registered now. The reply
 	// does not wait for that: ask again, without Test, until Trunk.Testing is false (at most 30 s).
 	Test string `json:"test,omitempty"`
+	// Probe names a trunk, or All, that is to get an OPTIONS unless it has just answered. The reply
+	// does not wait for that either: ask again until no trunk is Awaited.
+	Probe string `json:"probe,omitempty"`
 	// EndCallbacks are numbers whose callbacks end now.
 	EndCallbacks []string `json:"end_callbacks,omitempty"`
 }
+
+// All stands for every trunk in Query.Probe.
+const All = "*"
 
 // Report is the state of all trunks.
 type Report struct {
@@ -34,6 +40,9 @@ type Report struct {
 
 // BurstWindow is the period of Report.International.
 const BurstWindow = 10 * time.Minute
+
+// SilentAfter is how long a request waits for a response before its trunk is Silent.
+const SilentAfter = time.Second
 
 // The states of a trunk.
 const (
@@ -51,6 +60,9 @@ type Trunk struct {
 	Since   time.Time `json:"since"`
 	Testing bool      `json:"testing,omitempty"`
 	Checks  []Check   `json:"checks"` // the latest of each kind
+	// Silent says that a request to the server in use has had no response, nor has any since.
+	Silent  bool `json:"silent,omitempty"`
+	Awaited bool `json:"awaited,omitempty"` // see Query.Probe
 
 	Local           netip.AddrPort `json:"local"`  // the cluster's address towards the trunk
 	Remote          netip.AddrPort `json:"remote"` // the server in use

@@ -2,6 +2,7 @@ package pnadmin
 
 import (
 	"context"
+	"errors"
 	"net"
 	"time"
 
@@ -9,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"bellwether/controller/admin"
+	"bellwether/controller/monitor"
+	"bellwether/cscf/ibcf/trunkstatus"
 )
 
 const (
@@ -26,12 +29,20 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	c.figures().Collect(ch, st)
 }
 
+// well returns nil while the PN's own trunks answer.
+func (s *Source) well() error {
+	if doubts := monitor.TrunkDoubts(s.pn.Trunks.Report(trunkstatus.Query{}).Trunks...); len(doubts) > 0 {
+		return errors.New(doubts[0].Text)
+	}
+	return nil
+}
+
 // serveMetrics serves /metrics, /livez and /readyz until ctx ends. Phones are served also while the port is taken.
 func (s *Source) serveMetrics(ctx context.Context) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{s})
 	serving := func() error { return ctx.Err() }
-	routes := admin.Health(promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}), serving, serving)
+	routes := admin.Health(promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}), serving, serving, s.well)
 	network := "tcp"
 	if s.cfg.Metrics.Addr().Is4() {
 		network = "tcp4" // or 0.0.0.0 would include every IPv6 address

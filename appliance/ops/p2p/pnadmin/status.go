@@ -8,6 +8,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/backend/trunking"
+	"bellwether/controller/monitor"
 	"bellwether/cscf/ibcf/trunkstatus"
 )
 
@@ -116,7 +117,8 @@ func (s *Source) statusOf(ring api.Ring) api.Status {
 func (s *Source) Status(ctx context.Context) (api.Status, error) {
 	if st := s.survey.status(ctx); st.Ring != nil {
 		st.Alarms = s.alarms.acknowledged(st.Alarms)
-		st.Callbacks = trunking.Callbacks(s.pn.Trunks.Report(trunkstatus.Query{}))
+		trunks := s.pn.Trunks.Report(trunkstatus.Query{})
+		st.Callbacks, st.Doubts = trunking.Callbacks(trunks), monitor.TrunkDoubts(trunks.Trunks...)
 		return st, nil
 	}
 	return s.statusOf(api.Ring{Domain: s.cfg.Domain, Self: s.cfg.Self, PNs: []api.PN{}}), nil
