@@ -35,7 +35,6 @@ import (
 	"bellwether/appliance/sys/procs"
 	"bellwether/appliance/sys/supervisor"
 	"bellwether/appliance/trust/identity"
-	"bellwether/appliance/trust/joining"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/machine"
 	"bellwether/controller/mesh"
@@ -70,9 +69,6 @@ func (n *Node) load(process string) (*config.Config, *identity.Identity, error) 
 		return nil, nil, err
 	}
 	cfg.FindOwnAddress(hostaddr.Own())
-	if process == "" {
-		joining.RenewHere(identity.Dir(cfg.Node.DataDir), identity.CADir(cfg.Node.DataDir), cfg.Node.Name, cfg.SIP.Domain, cfg.Cluster.Address.Addr())
-	}
 	id, err := identity.Load(cfg.Node.DataDir, cfg.Node.Name)
 	if err != nil {
 		return nil, nil, identityError(cfg, err)

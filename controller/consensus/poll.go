@@ -24,6 +24,16 @@ func (c *Controller) Poll() map[string]membership.Answer {
 	for _, a := range c.round(c.says()) {
 		answers[a.Node] = membership.Answer{Leader: a.Leader, HasLog: a.Begun}
 	}
+	return withRejections(answers, c.cfg.Mesh, c.members())
+}
+
+// withRejections adds the members that have answered with a handshake that failed.
+func withRejections(answers map[string]membership.Answer, m *mesh.Mesh, members []Member) map[string]membership.Answer {
+	for _, other := range members {
+		if _, answered := answers[other.Name]; !answered && m.Rejection(other.Name) != "" {
+			answers[other.Name] = membership.Answer{Rejection: m.Rejection(other.Name)}
+		}
+	}
 	return answers
 }
 
@@ -60,7 +70,7 @@ func Poll(ctx context.Context, m *mesh.Mesh, dir, node string, members state.Mem
 		})
 	}
 	wg.Wait()
-	return answers
+	return withRejections(answers, m, question.Members)
 }
 
 func query(ctx context.Context, m *mesh.Mesh, to Member, question foundingMsg) (a foundingMsg, err error) {

@@ -82,7 +82,11 @@ func (c *tracked) retire(conn *tls.Conn, own usedCert, part float64) {
 		if cert == nil {
 			continue
 		}
-		if left := cert.NotAfter.Sub(now); !known || left < life {
+		left := cert.NotAfter.Sub(now)
+		if left < 0 { // by a clock that is in doubt: see doubtsEnd
+			left = Backdate(cert.NotAfter.Sub(cert.NotBefore))
+		}
+		if !known || left < life {
 			life, known = left, true
 		}
 	}

@@ -75,6 +75,7 @@ func (m *Mesh) dialVia(ctx context.Context, via, node, alpn string) (net.Conn, e
 func (m *Mesh) dialDirect(ctx context.Context, addr, node, alpn string) (net.Conn, error) {
 	raw, err := m.cfg.Machine.Dial(ctx, m.dialer, "tcp", addr)
 	if err != nil {
+		m.noteDial(node, err)
 		return nil, err
 	}
 	tc, err := m.track(raw, node, "")
@@ -85,7 +86,8 @@ func (m *Mesh) dialDirect(ctx context.Context, addr, node, alpn string) (net.Con
 }
 
 // shake makes a connection of bytes one of the mesh.
-func (m *Mesh) shake(ctx context.Context, tc *tracked, node, alpn string) (net.Conn, error) {
+func (m *Mesh) shake(ctx context.Context, tc *tracked, node, alpn string) (_ net.Conn, err error) {
+	defer func() { m.noteDial(node, err) }()
 	var own usedCert
 	conn := tls.Client(tc, m.clientConfig(node, alpn, &own))
 	if err := conn.HandshakeContext(ctx); err != nil {

@@ -46,7 +46,7 @@ func identify(cert *x509.Certificate) (identity, error) {
 
 func (m *Mesh) verifyPeer(chain []*x509.Certificate, role, name string, usage x509.ExtKeyUsage) error {
 	if err := m.verify(chain, role, name, usage); err != nil {
-		return fmt.Errorf("%w: %w", ErrRefused, err)
+		return fmt.Errorf("%w: %w", ErrRefused, certificateError{err})
 	}
 	return nil
 }

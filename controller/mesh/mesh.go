@@ -110,6 +110,8 @@ type Mesh struct {
 	began  time.Time     // of the clock of slow and calm
 	calm   atomic.Int64  // from when on nobody counts as Reconnecting, in ns
 
+	rejections rejections
+
 	slowMu sync.Mutex // held for looks only
 	slow   slowness
 

@@ -29,10 +29,30 @@ func VerifyTime(cert *x509.Certificate) time.Time {
 // verifyTime is VerifyTime, except where a date in the future could evade a revocation. The CA
 // dates a successor's certificate no later than the second after the revocation, or its own clock.
 func (m *Mesh) verifyTime(cert *x509.Certificate, id identity) time.Time {
+	if id.role == nodeRole && m.doubtsEnd(cert) {
+		return cert.NotAfter
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if until, listed := m.revoked[id.name]; id.role != nodeRole || listed && IssuedAt(cert).Unix() > until+1 {
 		return time.Now()
 	}
 	return VerifyTime(cert)
+}
+
+// doubtsEnd reports whether a node's certificate has ended only by a clock that is not to be
+// believed, since this node's own certificate has ended by it too. If that clock is right, the
+// other side refuses this node. A certificate that ended before the own one was issued has
+// ended for certain.
+func (m *Mesh) doubtsEnd(cert *x509.Certificate) bool {
+	now := time.Now()
+	if !now.After(cert.NotAfter) || m.cfg.Certificate == nil { // an operator or a joining machine has none
+		return false
+	}
+	own, err := m.certificate()
+	if err != nil || len(own.Certificate) == 0 {
+		return false
+	}
+	leaf, err := x509.ParseCertificate(own.Certificate[0])
+	return err == nil && now.After(leaf.NotAfter) && !cert.NotAfter.Before(IssuedAt(leaf))
 }

@@ -184,7 +184,11 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	}
 	down := map[string]bool{}
 	for _, n := range mon.members() {
-		switch {
+		switch rejection := mon.cfg.Mesh.Rejection(n); {
+		case !up[n] && rejection != "":
+			down[n] = true
+			say(alarm.NodeDown, n, n, "%s", rejection)
+			out[len(out)-1].WhatToDo = alarm.HandshakeAdvice
 		case !up[n]:
 			down[n] = true
 			say(alarm.NodeDown, n, n, "%s", cmp.Or(mon.cfg.Mesh.Refused()[n], "node "+n+" is down"))

@@ -28,3 +28,23 @@ func (mon *Monitor) readClocks(now time.Time) fitness.WallClock {
 	mon.cfg.Fitness.Observe(mon.cfg.Machine.Now(), r)
 	return r.Own
 }
+
+// ClockAhead returns how far this node's clock is ahead of the nearest that contradicts it, to
+// within a message's delay. It is about 0 if another agrees, or if only this one is synchronised.
+// known is false if no other node is heard.
+func (mon *Monitor) ClockAhead() (ahead time.Duration, known bool) {
+	rivalled := !machine.Synchronized()
+	for _, said := range mon.fronts.recent(time.Now()) {
+		if said.Clock.Now == 0 {
+			continue
+		}
+		if by := said.received.Sub(time.UnixMilli(said.Clock.Now)); !known || by.Abs() < ahead.Abs() {
+			ahead = by
+		}
+		known, rivalled = true, rivalled || said.Clock.Synchronized
+	}
+	if !rivalled {
+		return 0, known
+	}
+	return ahead, known
+}

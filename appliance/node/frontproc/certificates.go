@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -28,8 +29,17 @@ func (p *Process) certificates(dir string, m *mesh.Mesh) {
 	caDir := identity.CADir(p.cfg.Node.DataDir)
 	p.renewer = &joining.Renewer{
 		Dir: dir, CADir: caDir, Node: p.cfg.Node.Name, Addresses: []netip.Addr{p.cfg.Cluster.Address.Addr()},
-		Domain: p.cfg.SIP.Domain, Members: p.ctl.Membership().Get, Dial: m.Dial, Log: p.log,
+		Domain: p.cfg.SIP.Domain, Members: p.ctl.Membership().Get, Dial: m.Dial, Log: p.log, Witnesses: p.witnesses,
 	}
+}
+
+// witnesses returns what the other nodes say about this one's clock and certificate.
+func (p *Process) witnesses() joining.Witnesses {
+	others := joining.Others(p.ctl.Membership().Get(), p.cfg.Node.Name)
+	w := joining.Witnesses{None: len(others) == 0}
+	w.Refused = slices.ContainsFunc(others, func(m joining.Member) bool { return p.mesh.Rejection(m.Name) != "" })
+	w.Ahead, w.Heard = p.monitor.ClockAhead()
+	return w
 }
 
 func (p *Process) caKey() joining.KeyCopy {
@@ -67,8 +77,18 @@ func (p *Process) markBegun(ctx context.Context) {
 	}
 }
 
+// agreedTime converts a time of this node to that of the others, if its clock is far off.
+// The dates of certificates are judged by it.
+func (p *Process) agreedTime(own time.Time) time.Time {
+	if ahead, _ := p.monitor.ClockAhead(); ahead.Abs() > joining.HarmlessSkew {
+		return own.Add(-ahead)
+	}
+	return own
+}
+
 // certificateAlarms tell of a certificate that was not renewed in time.
 func (p *Process) certificateAlarms(now time.Time) []api.Alarm {
+	now = p.agreedTime(now)
 	out := append(p.ownCertificate(now), p.tlsAlarms(now)...)
 	out = append(out, sipcert.Alarms(p.cfg.Node.Name, now, sipcert.OfFiles(p.cfg)...)...)
 	for _, t := range p.ctl.State().Trunks() {

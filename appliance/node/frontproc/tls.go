@@ -27,6 +27,8 @@ func (p *Process) secure() *tls.Config {
 	}
 	p.acme = sipcert.NewACME(p.cfg, p.ctl)
 	p.sipcert = sipcert.New(p.cfg, p.acme)
+	agreed := func() time.Time { return p.agreedTime(time.Now()) }
+	p.acme.Clock, p.sipcert.Clock = agreed, agreed
 	return p.sipcert.Config()
 }
 

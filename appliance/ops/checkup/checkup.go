@@ -267,7 +267,7 @@ func buffers() Finding {
 func certificate(cfg *config.Config) Finding {
 	_, loaded := identity.Load(cfg.Node.DataDir, cfg.Node.Name)
 	c, err := pki.ReadNode(identity.Dir(cfg.Node.DataDir))
-	if err = cmp.Or(loaded, err); err != nil {
+	if err = cmp.Or(loaded, err, identity.CheckExpiry(c)); err != nil {
 		return failure("certificate", err, "run this as root")
 	}
 	f := Finding{What: "certificate", Result: OK, Text: "valid until " + c.NotAfter.Format(time.DateOnly)}

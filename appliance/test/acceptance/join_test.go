@@ -390,7 +390,9 @@ func TestCertificatesRotateUnderTraffic(t *testing.T) {
 	}
 	alarmed(t, n3, "certificate_expired:n3")
 	n3.Kill()
-	refuses(t, n3.ConfigFile(), "the certificate of node n3 expired on")
+	if r := bellwether(t, "", "check", "-c", n3.ConfigFile()); r.code == 0 || !strings.Contains(r.out, "the certificate of node n3 expired on") {
+		t.Errorf("check gives %+v, want that the certificate has expired", r)
+	}
 	for _, pid := range append(n1.Processes("front"), n1.PID()) {
 		if err := syscall.Kill(pid, syscall.SIGCONT); err != nil {
 			t.Fatal(err)

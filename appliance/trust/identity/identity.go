@@ -66,15 +66,21 @@ func Load(dataDir, node string) (*Identity, error) {
 	if !pki.IsRole(cert.Role) {
 		return nil, fmt.Errorf("the certificate in %s has the unknown role %q; get one with 'bellwether cluster token %s' on a voter", dir, cert.Role, node)
 	}
-	if now := time.Now(); cert.Expired(now) {
-		return nil, fmt.Errorf("the certificate of node %s expired on %s; run 'bellwether cluster token %s' on a voter and here 'bellwether cluster join' with what it prints (is the clock right? it is %s)",
-			node, cert.NotAfter.UTC().Format(time.DateTime), node, now.UTC().Format(time.DateTime))
-	}
 	root, err := pki.LoadCACert(dir)
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster's certificate: %w", err)
 	}
 	return &Identity{ClusterID: c.ID, ClusterName: c.Name, Node: node, dir: dir, ca: mesh.TrustAnchor(root), caCert: root.Raw}, nil
+}
+
+// CheckExpiry returns an error if a node's certificate has ended by this machine's clock. Load
+// leaves that to the other nodes, since this clock may be the wrong one.
+func CheckExpiry(cert pki.Certificate) error {
+	if now := time.Now(); cert.Expired(now) {
+		return fmt.Errorf("the certificate of node %s expired on %s; run 'bellwether cluster token %s' on a voter and here 'bellwether cluster join' with what it prints (is the clock right? it is %s)",
+			cert.Node, cert.NotAfter.UTC().Format(time.DateTime), cert.Node, now.UTC().Format(time.DateTime))
+	}
+	return nil
 }
 
 // Dir is where the certificate is read from.

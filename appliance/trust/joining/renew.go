@@ -43,6 +43,8 @@ type Renewer struct {
 	Members   func() state.Membership // nil: a single node
 	Dial      func(ctx context.Context, addr, node, alpn string) (net.Conn, error)
 	Log       *slog.Logger
+	// Witnesses returns what the other nodes say to this one; nil: Run believes this node's clock.
+	Witnesses func() Witnesses
 
 	mu   sync.Mutex
 	last error // of the last attempt
@@ -162,13 +164,17 @@ func due(c pki.Certificate, dir string) bool {
 // Run renews the certificate each time that two thirds of its lifetime are
 // over, until ctx ends.
 func (r *Renewer) Run(ctx context.Context) {
-	said := ""
+	said, began := "", time.Now()
 	for ctx.Err() == nil {
 		c, err := pki.ReadNode(r.Dir)
 		pause := renewAtLeast
 		if err == nil {
 			pause = min(max(time.Until(c.RenewAt()), lookAtLeast), lookAtMost)
-			if due(c, r.Dir) {
+			switch {
+			case !due(c, r.Dir):
+			case r.Witnesses != nil && !r.Witnesses().allowRenewal(c, time.Now(), time.Since(began)):
+				pause = renewAtLeast
+			default:
 				next, renewErr := r.Renew(ctx)
 				if err = renewErr; err == nil {
 					r.Log.Info("the certificate is renewed", "until", next.NotAfter.UTC())
@@ -205,16 +211,3 @@ func (r *Renewer) Status() (c pki.Certificate, last, err error) {
 
 // statusCachedFor is how long Status may miss a change to the files of a good certificate.
 const statusCachedFor = 10 * time.Second
-
-// RenewHere renews, where the CA is, a certificate that has run out while the
-// node was off, or was made while its clock was ahead. What cannot be renewed is left as it is: loading it says more.
-func RenewHere(dir, caDir, node, domain string, addr netip.Addr) {
-	c, err := pki.ReadNode(dir)
-	// A certificate that lasts through the start is left to Run, which learns of a revocation first.
-	unusable := due(c, dir) && (c.Early(time.Now()) || c.Expired(time.Now().Add(time.Minute)))
-	if err != nil || c.Node != node || !unusable || !Founder(caDir) {
-		return
-	}
-	r := &Renewer{Dir: dir, CADir: caDir, Node: node, Domain: domain, Addresses: []netip.Addr{addr}}
-	_, _ = r.Renew(context.Background())
-}

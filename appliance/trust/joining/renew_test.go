@@ -166,13 +166,13 @@ func TestACertificateFromTheFutureIsRenewed(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-time.After(3 * 365 * 24 * time.Hour)
-		RenewHere(dir, caDir, "n1", "example.test", netip.MustParseAddr("127.0.0.1"))
+		renewAlone(t, data)
 		if _, err := identity.Load(data, "n1"); err != nil {
 			t.Fatal(err)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) { // begins with the same time again
-		RenewHere(dir, caDir, "n1", "example.test", netip.MustParseAddr("127.0.0.1"))
+		renewAlone(t, data)
 		if c, err := pki.ReadNode(dir); err != nil || c.Early(time.Now()) {
 			t.Errorf("the certificate is %+v, %v", c, err)
 		}

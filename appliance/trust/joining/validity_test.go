@@ -1,12 +1,14 @@
 package joining
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"net/netip"
+	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -60,6 +62,29 @@ func TestTheDatesOfTheCALockNobodyOut(t *testing.T) {
 	}
 }
 
+func TestAJoiningMachineRefusesAnExpiredVoter(t *testing.T) {
+	data := t.TempDir()
+	datedCA(t, identity.CADir(data), time.Now())
+	must(t, os.WriteFile(filepath.Join(identity.CADir(data), pki.LifetimeFile), []byte("1ns"), 0o600))
+	ca, err := pki.LoadCA(identity.CADir(data))
+	must(t, err)
+	n1 := (&founder{ca: ca}).node(t, data, "n1")
+	n1.HandleOpen(Protocol)
+	if _, err := mesh.Stranger(t.Context(), machine.Machine{}, n1.Addr().String(), "c1", ca.Fingerprint(), Protocol); !errors.Is(err, mesh.ErrRefused) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
+// renewAlone runs the Renewer of a lone node n1 for its first moment.
+func renewAlone(t *testing.T, data string) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	defer cancel()
+	(&Renewer{
+		Dir: identity.Dir(data), CADir: identity.CADir(data), Node: "n1", Log: slog.New(slog.DiscardHandler),
+		Witnesses: func() Witnesses { return Witnesses{None: true} },
+	}).Run(ctx)
+}
+
 func TestAVoterStartsWhateverItsClockSays(t *testing.T) {
 	const days40 = 40 * 24 * time.Hour
 	for name, c := range map[string]struct {
@@ -86,7 +111,7 @@ func TestAVoterStartsWhateverItsClockSays(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { // begins with the same time again
 				time.Sleep(c.started)
 				before, _ := pki.ReadNode(dir)
-				RenewHere(dir, identity.CADir(data), "n1", "example.test", netip.MustParseAddr("127.0.0.1"))
+				renewAlone(t, data)
 				_, err := identity.Load(data, "n1")
 				if after, _ := pki.ReadNode(dir); err != nil || (after != before) != c.renews {
 					t.Errorf("%v; the certificate is %+v, and was %+v", err, after, before)

@@ -50,6 +50,9 @@ type Cluster interface {
 
 // ACME orders the certificate of a cluster (RFC 8555), and answers challenges by http-01.
 type ACME struct {
+	// Clock says when a certificate is due. It may be replaced before Lead.
+	Clock func() time.Time
+
 	cluster   Cluster
 	directory string
 	name      string
@@ -62,7 +65,7 @@ type ACME struct {
 
 // NewACME orders nothing yet.
 func NewACME(cfg *config.Config, c Cluster) *ACME {
-	a := &ACME{cluster: c, directory: cfg.TLS.ACMEDirectory, name: cmp.Or(cfg.TLS.ACMEName, cfg.SIP.Domain), further: cfg.TLS.ACMENames}
+	a := &ACME{Clock: time.Now, cluster: c, directory: cfg.TLS.ACMEDirectory, name: cmp.Or(cfg.TLS.ACMEName, cfg.SIP.Domain), further: cfg.TLS.ACMENames}
 	if u, err := url.Parse(cfg.WebCall.BalancerURL); err == nil && u.Scheme == "https" && cfg.WebCall.TLS {
 		a.balancer = []string{u.Hostname()}
 	}
@@ -111,7 +114,7 @@ func (a *ACME) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (a *ACME) due(names []string) bool {
 	c, err := a.certificate()
 	return err != nil || len(lacking(c.Leaf, names)) > 0 ||
-		!strings.HasPrefix(a.setting(leafSetting), a.directory+"\n") || time.Until(c.Leaf.NotAfter) < c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/3
+		!strings.HasPrefix(a.setting(leafSetting), a.directory+"\n") || c.Leaf.NotAfter.Sub(a.Clock()) < c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/3
 }
 
 // Lead orders a certificate whenever one is due, until ctx ends.

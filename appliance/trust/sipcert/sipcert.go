@@ -35,6 +35,9 @@ const lookEvery = 2 * time.Second
 
 // Keeper is safe for concurrent use.
 type Keeper struct {
+	// Clock judges the certificate's dates. It may be replaced before Run.
+	Clock func() time.Time
+
 	cfg  config.TLS
 	load func() (*tls.Certificate, error)
 	now  atomic.Pointer[loaded]
@@ -48,7 +51,7 @@ type loaded struct {
 
 // New reads what is in files. acme is needed where the configuration says so.
 func New(cfg *config.Config, acme *ACME) *Keeper {
-	k := &Keeper{cfg: cfg.TLS}
+	k := &Keeper{cfg: cfg.TLS, Clock: time.Now}
 	switch cfg.TLS.Certificate {
 	case config.ACME:
 		k.load = acme.certificate
@@ -80,7 +83,7 @@ func (k *Keeper) look() {
 	next := *k.now.Load()
 	c, err := k.load()
 	read := err == nil
-	if now := time.Now(); read && (now.Before(c.Leaf.NotBefore) || now.After(c.Leaf.NotAfter)) {
+	if now := k.Clock(); read && (now.Before(c.Leaf.NotBefore) || now.After(c.Leaf.NotAfter)) {
 		err = fmt.Errorf("it is valid only from %s to %s", c.Leaf.NotBefore.Format(time.DateTime), c.Leaf.NotAfter.Format(time.DateTime))
 	}
 	if next.err = err; err == nil || read && next.certificate == nil {

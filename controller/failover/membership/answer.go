@@ -5,6 +5,8 @@ type Answer struct {
 	Leader  string // "": it knows none
 	HasLog  bool
 	Verdict Verdict
+	// Rejection, if not "", says why the handshake has failed. Nothing else is known of the member.
+	Rejection string
 }
 
 // Verdict is what an Answer means for the data of the node that has asked.

@@ -75,11 +75,11 @@ func Choose(s Situation) api.Recovery {
 		return advise(api.RecoverByWaiting, fmt.Sprintf("node %s is started, but does not answer", s.Self),
 			"wait while it starts; if its log shows that it cannot, stop it and "+again)
 	case s.Process == Stopped:
-		return s.stopped()
+		return s.withRejections(s.stopped())
 	case s.Leader != "":
-		return s.withLeader()
+		return s.withRejections(s.withLeader())
 	}
-	return s.withoutLeader()
+	return s.withRejections(s.withoutLeader())
 }
 
 func advise(action, reason string, next ...string) api.Recovery {

@@ -47,6 +47,12 @@ func TestEachSituationHasItsWayBack(t *testing.T) {
 		{"an election is under way", Situation{Others: two, Voters: all, Answers: answers{"n3": up}, Active: true}, api.RecoverByWaiting, "", "elect"},
 		{"all disks are lost", Situation{Others: two, Answers: answers{"n2": {}, "n3": {}}, Log: LogEmpty}, api.RecoverByRestore, "", "backup restore"},
 
+		{"the others answer with a handshake that fails", Situation{Others: two, Voters: all, Answers: answers{"n2": {Rejection: "n2's clock"}, "n3": {Rejection: "n3's"}}, Active: true},
+			api.RecoverByWaiting, "", "n2's clock; n3's"},
+		{"so does the voter of two", Situation{Others: one, Voters: one, Answers: answers{"n2": {Rejection: "n2's clock"}}}, api.RecoverByWaiting, "", "compare the clocks"},
+		{"they do so to a stopped node", Situation{Process: Stopped, Others: two, Answers: answers{"n2": {Rejection: "n2's clock"}}}, api.RecoverByWaiting, "", "n2's clock"},
+		{"one does so to the leader", Situation{Others: two, Answers: answers{"n2": up, "n3": {Rejection: "n3's clock"}}, Leader: "n1"}, api.RecoverNothing, "", "n3's clock"},
+
 		{"the node is starting", Situation{Process: Unresponsive}, api.RecoverByWaiting, "", ""},
 		{"it has exited after a takeover", Situation{Process: Stopped, Others: one, Superseded: true, Answers: answers{"n2": led}}, api.RecoverByRejoin, "", "n2 has taken over"},
 		{"and the survivor is down", Situation{Process: Stopped, Others: one, Superseded: true}, api.RecoverByRejoin, "", "do not rejoin"},

@@ -56,6 +56,9 @@ func (ca *CA) Pool() *x509.CertPool {
 	return pool
 }
 
+// Anchor is Pool without the CA's dates, as a node has it.
+func (ca *CA) Anchor() *x509.CertPool { return mesh.TrustAnchor(ca.cert) }
+
 // Issue signs a certificate with a URI name, valid for an hour from notBefore.
 func (ca *CA) Issue(t testing.TB, uri *url.URL, notBefore time.Time) *tls.Certificate {
 	t.Helper()
