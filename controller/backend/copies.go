@@ -14,10 +14,12 @@ import (
 // confirmCopies asks the nodes for the copies on which a plan may count. Silent ones are waited for together.
 func (s *Backend) confirmCopies(ctx context.Context, v *plan.View, r api.PlanRequest) {
 	c := &v.Copies
-	c.Inactive = map[state.GroupID]bool{}
+	c.Inactive, c.Uncompared = map[state.GroupID]bool{}, map[state.GroupID]bool{}
+	pairs := s.cfg.Hub.Picture().Pairs
 	for g := range v.State.Groups() {
 		node, _ := s.cfg.Hub.Serving(g.ID)
 		c.Inactive[g.ID] = node != v.State.ActiveNode(g.ID)
+		c.Uncompared[g.ID] = pairs[g.ID].Heard == 0
 	}
 	var asking sync.WaitGroup
 	defer asking.Wait()

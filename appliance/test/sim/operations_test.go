@@ -120,7 +120,8 @@ func TestSomeSequences(t *testing.T) {
 
 // keptSequences have each shown a fault.
 var keptSequences = []string{
-	"three: join n4, lose n4, remove n1", // n1 had the last copy of the call records of n4
+	"three: join n4, lose n4, remove n1",            // n1 had the last copy of the call records of n4
+	"witness: power-off n2, go-back n1, replace n2", // n2 had the last copy of a voice message
 }
 
 // TestKeptSequences plays those, or the one in SIM_SCRIPT.

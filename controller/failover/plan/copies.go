@@ -20,6 +20,9 @@ type Copies struct {
 	NoLog map[string]bool
 	// Inactive are the groups of which the active worker does not say that it serves them.
 	Inactive map[state.GroupID]bool
+	// Uncompared are the groups whose active worker has not heard its standby since its own start.
+	// It may have started with an empty or an older disk.
+	Uncompared map[state.GroupID]bool
 	// NoCAKey says that no other node than the plan's target confirms the CA key, which that may have.
 	NoCAKey bool
 }
@@ -48,38 +51,43 @@ func (m *maker) callRecordsKept(node string) bool {
 	return m.v.Copies.CallRecords.CopiedTo(m.v.State.CallRecordPeers(node)) || !published && len(m.on(node)) == 0
 }
 
-// lastStandbys returns the groups whose standby is among some workers that go, and whose active
-// worker, on another node, does not confirm its own copy.
-func (m *maker) lastStandbys(gone ...state.Worker) (groups []state.Group) {
+// backedUpBy returns the groups with records whose standby is among some workers, and whose
+// active worker is on another node.
+func (m *maker) backedUpBy(workers []state.Worker) (groups []state.Group) {
 	for g := range m.v.State.Groups() {
 		last, standby := m.pair(g)
-		goes := slices.ContainsFunc(gone, func(w state.Worker) bool { return w.ID == standby.ID })
-		kept := g.Kind != state.Voicemail || m.v.State.HasMailboxes(g.ID) // the others have only calls
-		if goes && kept && g.Kind.Is(state.Replicated) && g.MayHaveRecords() && last.Node != standby.Node && !m.holds(last, g) {
+		among := slices.ContainsFunc(workers, func(w state.Worker) bool { return w.ID == standby.ID })
+		onlyCalls := g.Kind == state.Voicemail && !m.v.State.HasMailboxes(g.ID)
+		if among && !onlyCalls && g.Kind.Is(state.Replicated) && g.MayHaveRecords() && last.Node != standby.Node {
 			groups = append(groups, g)
 		}
 	}
 	return groups
 }
 
-// lostWithStandby names what may be lost with the standby of one of lastStandbys.
-func (m *maker) lostWithStandby(g state.Group) string {
-	last, _ := m.pair(g)
-	if m.v.State.HasMailboxes(g.ID) {
-		return "all mailboxes and attendants, unless " + last.Node + " returns with them"
-	}
-	return "the records of the group of " + g.Home + ", unless " + last.Node + " returns with them"
-}
-
-// checkStandbys refuses to give up what may be the last copy of a group, unless by force.
+// checkStandbys names what may be lost with the standbys among some workers that go. It refuses
+// to give up what may be the last copy of a group, unless by force.
 func (m *maker) checkStandbys(force bool, gone ...state.Worker) error {
-	for _, g := range m.lastStandbys(gone...) {
-		if last, standby := m.pair(g); !force && !m.accepted(m.lostWithStandby(g)) {
+	for _, g := range m.backedUpBy(gone) {
+		last, standby := m.pair(g)
+		everything, mailboxes := "the records of the group of "+g.Home, m.v.State.HasMailboxes(g.ID)
+		if mailboxes {
+			everything = "all mailboxes and attendants"
+		}
+		everything += ", unless " + last.Node + " returns with them"
+		switch serves := m.holds(last, g); {
+		case serves && (m.v.Workers[standby.Node] || !m.v.Copies.Uncompared[g.ID]):
+			continue
+		case serves && mailboxes:
+			m.lose(lackedMessages, last.ID)
+		case serves:
+		case force || m.accepted(everything):
+			m.lose("%s", everything)
+		default:
 			return api.Errorf(api.Conflict, "worker %s may have the last copy of the group of %s, which %s does not serve", standby.ID, g.Home, last.ID).
 				Advise("start node " + last.Node + ", or run 'bellwether recover'").OrForce()
 		}
 		m.unsafe = append(m.unsafe, g.ID)
-		m.lose("%s", m.lostWithStandby(g))
 	}
 	return nil
 }

@@ -84,6 +84,7 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 			c.Processes = map[string]uint64{"n2": 2}
 		},
 		"inactive":    func(c *members) { c.Copies.Inactive = map[state.GroupID]bool{mailboxGroup: true} },
+		"uncompared":  func(c *members) { c.Copies.Uncompared = map[state.GroupID]bool{mailboxGroup: true} },
 		"unconfirmed": func(c *members) { c.Copies.CallRecords.Copied = false },
 		"nolog":       func(c *members) { c.Copies.NoLog = map[string]bool{"n3": true} },
 		"nokey":       func(c *members) { c.Copies.NoCAKey = true },
@@ -125,6 +126,8 @@ func TestNoPlanLosesWhatAnotherNodeCouldKeep(t *testing.T) {
 		{"paired moved inactive", "node replace!", "revoke", "all mailboxes", "v1"},
 		{"paired moved drained inactive", "worker remove", "refused: worker v1 may have the last copy", "", "v1"},
 		{"paired moved down begun inactive", "node remove", "v1 may have the last copy", "", "v1"},
+		{"paired moved down uncompared", "node replace", "revoke", "that v2 lacks", "v1"},
+		{"paired moved down begun uncompared", "node remove", "may now lose the voice messages", "that v2 lacks", "v1"},
 		{"paired nolog", "node replace!", "refused: without node n1 there is no quorum", "", "v1"},
 		{"paired nolog", "node remove!", "refused: without node n1 there is no quorum", "", "v1"},
 		{"paired nokey", "node replace!", "refused: only node n1 has the CA key", "", "v1"},
