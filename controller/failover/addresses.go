@@ -40,7 +40,7 @@ func (s *step) relief(n state.Node, holder string) string {
 		return ""
 	}
 	to := s.shelter(n, holder)
-	if there := s.node(to).Fitness; from.Fitness.ShedsAddresses(there) || n.Name == s.State.TrunkNode() && from.Fitness.ShedsTrunks(there) {
+	if there := s.node(to).Fitness; from.Fitness.ShedsAddresses(there) || s.State.CarriesTrunks(n.Name) && from.Fitness.ShedsTrunks(there) {
 		return to
 	}
 	return ""
@@ -48,7 +48,7 @@ func (s *step) relief(n state.Node, holder string) string {
 
 // awayFromTrunks is how badly a node would serve the trunks, if the addresses of n are theirs.
 func (s *step) awayFromTrunks(n state.Node, node string) fitness.Level {
-	if n.Name != s.State.TrunkNode() {
+	if !s.State.CarriesTrunks(n.Name) {
 		return fitness.OK
 	}
 	return s.node(node).Fitness.Suspected(fitness.Trunk)

@@ -37,22 +37,40 @@ func (l Loss) Alike(o Loss) bool {
 	return l.Answers() == o.Answers() && l.Doubtful() == o.Doubtful() && (l >= unanswered) == (o >= unanswered)
 }
 
+// Port is where phones reach a node: by UDP, or by a connection.
+type Port struct {
+	At     netip.AddrPort `cbor:"1,keyasint"`
+	Stream bool           `cbor:"2,keyasint,omitempty"`
+}
+
+func (p Port) String() string {
+	if p.Stream {
+		return p.At.String() + " (TCP)"
+	}
+	return p.At.String() + " (UDP)"
+}
+
+// Like reports whether two ports serve the same phones at their addresses.
+func (p Port) Like(o Port) bool {
+	return p.At.Addr().Is4() == o.At.Addr().Is4() && p.Stream == o.Stream && (!p.Stream || p.At.Port() == o.At.Port())
+}
+
 // Probe is what a node has found out about a SIP port of a node, which may be itself.
 type Probe struct {
-	Node string         `cbor:"1,keyasint"` // that should answer
-	Port netip.AddrPort `cbor:"2,keyasint"`
-	Loss Loss           `cbor:"3,keyasint,omitempty"`
+	Node string `cbor:"1,keyasint"` // that should answer
+	Port Port   `cbor:"2,keyasint"`
+	Loss Loss   `cbor:"3,keyasint,omitempty"`
 }
 
 // Reach is a node's verdict on whether SIP gets through to it.
 type Reach uint8
 
-// The verdicts.
+// The verdicts, the best first.
 const (
 	Reached   Reach = iota
 	Suspected       // probes are being lost
+	Unproven        // it was unreached, and nothing shows yet that this is over
 	Unreached
-	Unproven // it was unreached, and nothing shows yet that this is over
 )
 
 const (
@@ -66,7 +84,7 @@ func nextTrial(last time.Duration) time.Duration {
 	return min(max(4*last, firstTrialAfter), lastTrialAfter)
 }
 
-// AddressSight is what the other nodes' probes say about a node, in one address family.
+// AddressSight is what the other nodes' probes say about those ports of a node that are alike.
 type AddressSight struct {
 	Now   time.Duration
 	Holds bool          // it holds a service address; otherwise the probes go to its spare port
@@ -76,7 +94,7 @@ type AddressSight struct {
 	Loss   Loss // the least of all its ports and probers
 
 	OthersAnswer bool // some other node does
-	Busy         bool // it turns much away, so that it may lose probes by itself
+	Busy         bool // it has so much to do that it may lose probes by itself
 }
 
 // AddressWatch decides whether a node is to give up its addresses because SIP does not get through

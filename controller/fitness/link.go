@@ -1,6 +1,7 @@
 package fitness
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -21,10 +22,7 @@ type LinkReading struct {
 	NoCarrier string     // the name of an interface without one
 	Silent    netip.Addr // in whose network nobody answers
 	Unbound   string     // why an address that the node holds cannot be brought up
-
-	// Reach is the worst verdict on the node's address families, and Port where probes are lost.
-	Reach Reach
-	Port  netip.AddrPort
+	Ports     []PortReading
 	// Restarted says that the front has just replaced one that has exited. What that one had seen
 	// is lost, and this one may exit as soon, so it does not wait for a silence to last.
 	Restarted bool
@@ -48,18 +46,30 @@ func (r LinkReading) judge(node string) (_ Part, faults []fault) {
 	if r.Unbound != "" {
 		faults = found(Warning, addressFailed, unboundAfter, linkHold, unbound, node, r.Unbound)
 	}
-	switch {
-	case r.Reach == Reached:
-		return Link, faults
-	case r.Reach == Suspected:
-		return Link, append(faults, suspicion(Failed))
-	case r.Unbound != "":
-		faults = found(Failed, addressFailed, 0, 0, unbound, node, r.Unbound)
-	default:
-		faults = found(Failed, sipUnreachable, 0, 0, "SIP from the network gets no answer from node %s at %s, while another node answers", node, r.Port)
+	worstFirst := func(a, b PortReading) int { return cmp.Compare(b.Reach, a.Reach) }
+	for _, p := range slices.SortedStableFunc(slices.Values(r.Ports), worstFirst) {
+		f := Finding{Level: Failed, Code: sipUnreachable, Ending: p.Reach == Unproven}
+		if p.Port.Stream {
+			f.Level = Degraded
+		}
+		switch {
+		case p.Reach == Suspected:
+			faults = append(faults, suspicion(f.Level))
+			continue
+		case r.Unbound != "":
+			f.Code, f.Text = addressFailed, fmt.Sprintf(unbound, node, r.Unbound)
+		default:
+			f.Text = fmt.Sprintf("SIP from the network gets no answer from node %s at %s, while another node answers", node, p.Port)
+		}
+		faults = append(faults, fault{Finding: f})
 	}
-	faults[0].Ending = r.Reach == Unproven
 	return Link, faults
+}
+
+// PortReading is a port that is not simply Reached.
+type PortReading struct {
+	Port  Port
+	Reach Reach
 }
 
 // NoCarrier is the finding about such an interface.

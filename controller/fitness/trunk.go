@@ -32,6 +32,7 @@ type TrunkPath struct {
 	Server  netip.AddrPort
 	Silent  bool // it does not answer the requests from the trunks' address
 	NoRoute bool // this node's kernel has no way to the server
+	Spread  bool // every node relays its audio
 }
 
 // TrunkSight is what a node knows about the trunks at one moment.
@@ -141,11 +142,11 @@ func (t *trunkWatch) judge(s TrunkSight, p TrunkPath, r TrunkReading) TrunkReadi
 	} else {
 		t.routed = s.Now
 	}
-	t.routeless = p.NoRoute && (t.routeless || s.Holds && p.Silent && s.Now-t.routed >= routeSettles)
+	t.routeless = p.NoRoute && (t.routeless || (s.Holds && p.Silent || p.Spread) && s.Now-t.routed >= routeSettles)
 	unrouted := t.unrouted > 0 && s.Now-t.unrouted < routeSettles
 	switch {
 	case r.Trunk != "":
-	case (s.Holds || s.Home) && (t.outdone || t.routeless):
+	case (s.Holds || s.Home) && (t.outdone || t.routeless), p.Spread && t.routeless:
 		return TrunkReading{Trunk: p.Name, Server: p.Server, NoRoute: t.routeless}
 	case t.outdone, unrouted, t.streak < 0 && others > 0:
 		r.Suspected = true

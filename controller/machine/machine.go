@@ -38,6 +38,7 @@ type Virtual interface {
 	ListenUDP(address netip.AddrPort) (UDPConn, error)
 	BindUDP(address netip.AddrPort) (UDPConn, error)
 	Dial(ctx context.Context, network string, local net.Addr, address string) (net.Conn, error)
+	Knock(ctx context.Context, to netip.AddrPort) error
 }
 
 // UDPConn is a *net.UDPConn, or a simulated one.

@@ -62,7 +62,7 @@ func addressDoubts(st *state.State, probes map[string][]fitness.Probe, faults ma
 			link := faults[n.Name].Worst(fitness.Link)
 			d := api.Doubt{WhatToDo: alarm.AddressUnreachable.Alarm(entry.Addr().String(), n.Name, "").WhatToDo}
 			switch {
-			case loss.Doubtful(), link.Level == fitness.Failed:
+			case loss.Doubtful(), link.Level >= fitness.Degraded:
 				d.Text = fmt.Sprintf("service address %s at node %s does not answer SIP probes", entry, n.Name)
 			case loss == fitness.Unprobed:
 				d.Text, d.Open = fmt.Sprintf("service address %s at node %s has not answered a SIP probe yet", entry, n.Name), true
@@ -81,7 +81,7 @@ func lossAt(probes map[string][]fitness.Probe, holder string, entry netip.AddrPo
 	for prober, all := range probes {
 		for _, p := range all {
 			switch {
-			case p.Node != holder || p.Port != entry || p.Loss == fitness.Unprobed:
+			case p.Node != holder || p.Port != (fitness.Port{At: entry}) || p.Loss == fitness.Unprobed:
 			case prober == holder:
 				inside = append(inside, p.Loss)
 			default:
@@ -99,7 +99,12 @@ func lossAt(probes map[string][]fitness.Probe, holder string, entry netip.AddrPo
 }
 
 func trunkDoubts(st *state.State, report trunkstatus.Report, faults map[string]fitness.Report) (doubts []api.Doubt) {
-	holder := st.Holder(st.TrunkNode())
+	for n := range st.Nodes() {
+		holder := st.Holder(n.Name)
+		if f := faults[holder].Worst(fitness.Trunk); n.Fronts() && st.CarriesTrunks(n.Name) && f.Level > fitness.OK {
+			doubts = append(doubts, explained(api.Doubt{}, holder, f))
+		}
+	}
 	for _, trunk := range st.Trunks() {
 		t := trunkstatus.Trunk{Name: trunk.Name}
 		if i := slices.IndexFunc(report.Trunks, func(t trunkstatus.Trunk) bool { return t.Name == trunk.Name }); i >= 0 {
@@ -107,10 +112,7 @@ func trunkDoubts(st *state.State, report trunkstatus.Report, faults map[string]f
 		}
 		doubts = append(doubts, TrunkDoubts(t)...)
 	}
-	if f := faults[holder].Worst(fitness.Trunk); f.Level > fitness.OK {
-		return slices.Insert(doubts, 0, explained(api.Doubt{}, holder, f))
-	}
-	return doubts
+	return slices.Compact(doubts)
 }
 
 // TrunkDoubts returns those of the trunks of a cluster or a PN.

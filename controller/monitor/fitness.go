@@ -53,8 +53,10 @@ func (mon *Monitor) ownFitness() *rpc.FitnessMsg {
 		if said := l.said.Load(); said != nil {
 			m.Links = append(m.Links, *said)
 		}
-		if spare := l.spare.Load(); spare != nil {
-			m.Spares = append(m.Spares, spare.at)
+	}
+	for _, p := range mon.ports {
+		if probed := p.probed.Load(); probed != nil {
+			m.Ports = append(m.Ports, *probed)
 		}
 	}
 	return m

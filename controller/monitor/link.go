@@ -45,17 +45,10 @@ type Interfaces interface {
 // serviceLink is the link of one of the node's own service addresses.
 type serviceLink struct {
 	addr   netip.Addr
-	port   uint16       // of the P-CSCF
 	index  atomic.Int64 // of its interface; 0: unknown
 	fixed  atomic.Bool  // the address is configured on the machine, so it cannot move
 	silent atomic.Bool
 	said   atomic.Pointer[rpc.LinkReport] // nil while the other fronts answer
-	spare  atomic.Pointer[sparePort]
-
-	// Of watchLinks.
-	watch   fitness.AddressWatch
-	load    loadWatch
-	unbound string // why the address could not be brought up, for as long as that keeps it away
 }
 
 // watchLinks reads the links, and with them the processes, until ctx ends.
@@ -67,20 +60,9 @@ func (mon *Monitor) watchLinks(ctx context.Context) {
 	}
 	for {
 		mon.probeAddresses(ctx, &wg)
-		probes := mon.allProbes(time.Now())
 		r := fitness.LinkReading{Unbound: mon.cfg.Addresses.Trouble(), Restarted: mon.restarted()}
+		mon.readPorts(ctx, &wg, &r)
 		for _, l := range mon.links {
-			if reach := mon.readReach(ctx, &wg, l, probes); reach > r.Reach {
-				r.Reach, r.Port = reach, netip.AddrPortFrom(l.addr, l.port)
-			}
-			if spare := l.spare.Load(); spare != nil && r.Reach == fitness.Unreached {
-				r.Port = spare.at
-			}
-			if l.watch.NeedsSpare() {
-				r.Unbound = l.unbound
-			} else if r.Unbound != "" || r.Reach == fitness.Reached {
-				l.unbound = r.Unbound
-			}
 			if index := int(l.index.Load()); index != 0 {
 				if name, up := mon.cfg.Interfaces.Carrier(index); !up {
 					r.NoCarrier = name

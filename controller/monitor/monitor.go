@@ -40,6 +40,7 @@ type Config struct {
 
 	Node       string
 	Probes     []netip.AddrPort // the node's own P-CSCF ports
+	Streams    []netip.AddrPort // those of its ports to which phones connect
 	Controller *consensus.Controller
 	Mesh       *mesh.Mesh
 	Front      *front.Front
@@ -81,6 +82,8 @@ type Monitor struct {
 	fronts    frontReports
 	exits     exits
 	links     []*serviceLink
+	ports     []*servicePort
+	unbound   string        // see readPorts
 	soon      chan struct{} // holds one: publish now
 	elections elections
 	timeline  timeline
@@ -104,8 +107,15 @@ func New(cfg Config) *Monitor {
 	mon.history = &history{files: cfg.Files, log: cfg.Log, wake: make(chan struct{}, 1), archives: new(archive.Set)}
 	mon.samples, mon.soon = make(chan api.Sample, 1), make(chan struct{}, 1)
 	for _, entry := range cfg.Probes {
-		if !entry.Addr().IsLoopback() {
-			mon.links = append(mon.links, &serviceLink{addr: entry.Addr(), port: entry.Port()})
+		if entry.Addr().IsLoopback() {
+			continue
+		}
+		l := &serviceLink{addr: entry.Addr()}
+		mon.links, mon.ports = append(mon.links, l), append(mon.ports, &servicePort{Port: fitness.Port{At: entry}, link: l})
+		for _, at := range cfg.Streams {
+			if at.Addr() == l.addr {
+				mon.ports = append(mon.ports, &servicePort{Port: fitness.Port{At: at, Stream: true}, link: l})
+			}
 		}
 	}
 	cfg.Hub.OnSample(func(s api.Sample) {

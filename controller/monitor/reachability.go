@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -23,7 +24,8 @@ import (
 )
 
 // Each second a node sends a SIP OPTIONS to the service addresses that it holds, and to those of two
-// other nodes. While answers are missing it sends one at each reading of the links.
+// other nodes. It also knocks at their TCP ports. While answers are missing it does so at each
+// reading of the links.
 
 const (
 	probeEvery = time.Second
@@ -45,7 +47,7 @@ var errNoPath = errors.New("no route")
 // probeTarget is a SIP port and the node that should answer there. An address that moves becomes
 // a new target, so the probes lost in a failover do not count against its next holder.
 type probeTarget struct {
-	entry  netip.AddrPort
+	fitness.Port
 	holder string
 }
 
@@ -59,6 +61,13 @@ func entriesAt(st *state.State, holder string) (entries []netip.AddrPort) {
 		}
 	}
 	return entries
+}
+
+func udpPorts(entries []netip.AddrPort) (ports []fitness.Port) {
+	for _, at := range entries {
+		ports = append(ports, fitness.Port{At: at})
+	}
+	return ports
 }
 
 // following returns the probedPeers nodes that follow one by name.
@@ -89,9 +98,9 @@ func peerTargets(st *state.State, seen hub.Picture, fronts map[string]frontRepor
 		}
 	}
 	for _, holder := range following(peers, self) {
-		for _, entry := range append(entriesAt(st, holder), fronts[holder].Spares...) {
-			if entry.Addr().IsGlobalUnicast() { // no network leads to a loopback address
-				targets = append(targets, probeTarget{entry, holder})
+		for _, port := range append(udpPorts(entriesAt(st, holder)), fronts[holder].Ports...) {
+			if port.At.Addr().IsGlobalUnicast() { // no network leads to a loopback address
+				targets = append(targets, probeTarget{port, holder})
 			}
 		}
 	}
@@ -177,7 +186,7 @@ func (r *reachability) probes() (all []fitness.Probe) {
 	defer r.mu.Unlock()
 	for t, p := range r.paths {
 		if !errors.Is(p.why, errNoPath) {
-			all = append(all, fitness.Probe{Node: t.holder, Port: t.entry, Loss: p.loss})
+			all = append(all, fitness.Probe{Node: t.holder, Port: t.Port, Loss: p.loss})
 		}
 	}
 	return all
@@ -201,9 +210,9 @@ func (r *reachability) alarms(st *state.State, self string, now time.Time) (out 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for t, p := range r.paths {
-		if t.holder != self && !p.doubted.IsZero() && now.Sub(p.doubted) >= unreachableAfter && slices.Contains(entriesAt(st, t.holder), t.entry) {
-			text := fmt.Sprintf("service address %s at node %s does not answer SIP OPTIONS from node %s", t.entry, t.holder, self)
-			out = append(out, alarm.AddressUnreachable.Alarm(t.entry.Addr().String(), t.holder, text))
+		if t.holder != self && !p.doubted.IsZero() && now.Sub(p.doubted) >= unreachableAfter && slices.Contains(udpPorts(entriesAt(st, t.holder)), t.Port) {
+			text := fmt.Sprintf("service address %s at node %s does not answer SIP OPTIONS from node %s", t.At, t.holder, self)
+			out = append(out, alarm.AddressUnreachable.Alarm(t.At.Addr().String(), t.holder, text))
 		}
 	}
 	return out
@@ -248,8 +257,8 @@ func (mon *Monitor) targets(st *state.State, now time.Time) (targets []probeTarg
 	if st.Holder(self) == self {
 		own = append(own, mon.cfg.Probes...) // the state may not know this node yet
 	}
-	for _, entry := range own {
-		targets = append(targets, probeTarget{entry, self})
+	for _, port := range udpPorts(own) {
+		targets = append(targets, probeTarget{port, self})
 	}
 	if _, led := mon.cfg.Controller.Leader(); !led { // the holders may be outdated
 		return targets
@@ -261,16 +270,33 @@ func (mon *Monitor) targets(st *state.State, now time.Time) (targets []probeTarg
 
 // probe asks another node for any answer, which proves the path, and this one for a 200.
 func (mon *Monitor) probe(ctx context.Context, t probeTarget) error {
+	if t.Stream {
+		return mon.knock(ctx, t.At)
+	}
 	if t.holder != mon.cfg.Node {
-		_, err := sendOptions(ctx, mon.cfg.Machine, nil, t.entry, probeWithin)
+		_, err := sendOptions(ctx, mon.cfg.Machine, nil, t.At, probeWithin)
 		return err
 	}
-	line, err := sendOptions(ctx, mon.cfg.Machine, &net.UDPAddr{IP: t.entry.Addr().AsSlice()}, t.entry, probeWithin)
+	line, err := sendOptions(ctx, mon.cfg.Machine, &net.UDPAddr{IP: t.At.Addr().AsSlice()}, t.At, probeWithin)
 	switch {
 	case errors.Is(err, errNoPath):
-		return fmt.Errorf("the service address %s is not up on this node", t.entry.Addr())
+		return fmt.Errorf("the service address %s is not up on this node", t.At.Addr())
 	case err == nil && !bytes.HasPrefix(line, []byte("SIP/2.0 200 ")):
-		return fmt.Errorf("OPTIONS on the P-CSCF port %s was answered %q", t.entry, line)
+		return fmt.Errorf("OPTIONS on the P-CSCF port %s was answered %q", t.At, line)
 	}
 	return err
+}
+
+// knock takes a refusal at a node's own address for an answer, since nothing listens there.
+func (mon *Monitor) knock(ctx context.Context, to netip.AddrPort) error {
+	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	defer cancel()
+	switch err := mon.cfg.Machine.Knock(ctx, to); {
+	case errors.Is(err, syscall.ECONNREFUSED) && !mon.cfg.Controller.State().IsServiceAddr(to.Addr()):
+		return nil
+	case errors.Is(err, syscall.ENETUNREACH):
+		return errNoPath
+	default:
+		return err
+	}
 }

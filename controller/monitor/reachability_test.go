@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/controller/fitness"
 	"bellwether/controller/hub"
 	"bellwether/controller/link/rpc"
 	"bellwether/controller/state"
@@ -41,7 +42,7 @@ func TestANodeProbesTheNextTwoRunningNodes(t *testing.T) {
 	} {
 		var got []string
 		for _, target := range peerTargets(st, seen, fronts, self) {
-			got = append(got, fmt.Sprintf("%d@%s", target.entry.Addr().As4()[3], target.holder))
+			got = append(got, fmt.Sprintf("%d@%s", target.At.Addr().As4()[3], target.holder))
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s probes %v, want %s", self, got, want)
@@ -73,7 +74,7 @@ func TestProbesThatAreLostAtOneHolderRaiseAnAlarm(t *testing.T) {
 		{"answers clear it", "n2", 3, nil, false, ""},
 		{"a node without a route does not judge", "n2", 20, errNoPath, false, ""},
 	} {
-		target := probeTarget{entry, step.holder}
+		target := probeTarget{fitness.Port{At: entry}, step.holder}
 		r.aim([]probeTarget{target})
 		for range step.probes {
 			now = now.Add(time.Second)

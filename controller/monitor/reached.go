@@ -2,13 +2,16 @@ package monitor
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/fitness"
+	"bellwether/controller/front"
 	"bellwether/controller/machine"
 )
 
@@ -44,93 +47,126 @@ func (mon *Monitor) allProbes(now time.Time) map[string][]fitness.Probe {
 	return all
 }
 
-// readReach judges one of the node's own address families.
-func (mon *Monitor) readReach(ctx context.Context, wg *sync.WaitGroup, l *serviceLink, probes map[string][]fitness.Probe) fitness.Reach {
-	if l.fixed.Load() {
-		return fitness.Reached // no other node could take the address, so address_unreachable tells of it
+// servicePort is a port of one of the node's own service addresses.
+type servicePort struct {
+	fitness.Port
+	link   *serviceLink
+	probed atomic.Pointer[fitness.Port] // where the other nodes are asked to probe it; nil: nowhere
+
+	// Of watchLinks.
+	watch      fitness.AddressWatch
+	closeSpare func() // nil while it has none
+	load       uint64 // see busy
+	loadRead   time.Duration
+	busyUntil  time.Duration
+}
+
+// readPorts adds the verdicts on the node's ports to a reading.
+func (mon *Monitor) readPorts(ctx context.Context, wg *sync.WaitGroup, r *fitness.LinkReading) {
+	probes, away := mon.allProbes(time.Now()), false
+	for _, p := range mon.ports {
+		s := mon.sight(p, probes)
+		reach := p.watch.See(s)
+		mon.offer(ctx, wg, p, s.Holds)
+		away = away || p.watch.NeedsSpare()
+		shown := p.Port
+		if probed := p.probed.Load(); probed != nil && reach == fitness.Unreached {
+			shown = *probed
+		}
+		if reach != fitness.Reached {
+			r.Ports = append(r.Ports, fitness.PortReading{Port: shown, Reach: reach})
+		}
 	}
-	self := mon.cfg.Node
-	ofFamily := func(a netip.AddrPort) bool { return a.Addr().Is4() == l.addr.Is4() }
-	ports := slices.DeleteFunc(entriesAt(mon.cfg.Controller.State(), self), func(a netip.AddrPort) bool { return !ofFamily(a) })
-	s := fitness.AddressSight{Now: mon.cfg.Machine.Now(), Holds: len(ports) > 0, Grace: announcedWithin, Loss: fitness.TotalLoss}
-	if l.index.Load() == 0 {
+	switch { // an address that could not be brought up is no longer tried once it has moved
+	case away:
+		r.Unbound = cmp.Or(r.Unbound, mon.unbound)
+	case r.Unbound != "" || len(r.Ports) == 0:
+		mon.unbound = r.Unbound
+	}
+}
+
+// sight is what the probes say of a port. That of UDP is judged at every address that the node holds.
+func (mon *Monitor) sight(p *servicePort, probes map[string][]fitness.Probe) fitness.AddressSight {
+	self, st := mon.cfg.Node, mon.cfg.Controller.State()
+	held := slices.DeleteFunc(udpPorts(entriesAt(st, self)), func(o fitness.Port) bool { return !p.Like(o) })
+	s := fitness.AddressSight{Now: mon.cfg.Machine.Now(), Holds: len(held) > 0 || st.Holder(self) == self, Grace: announcedWithin, Loss: fitness.TotalLoss}
+	if p.link.fixed.Load() {
+		return s // no other node could take the address, so address_unreachable tells of it
+	}
+	if p.link.index.Load() == 0 {
 		s.Grace = routedWithin
 	}
-	if spare := l.spare.Load(); spare != nil && !s.Holds {
-		ports = append(ports, spare.at)
+	if probed := p.probed.Load(); probed != nil && s.Holds == (*probed == p.Port) {
+		held = append(held, *probed)
 	}
 	for prober, all := range probes {
-		for _, p := range all {
+		for _, probe := range all {
 			switch {
-			case p.Node == prober || !ofFamily(p.Port):
-			case p.Node != self:
-				s.OthersAnswer = s.OthersAnswer || p.Loss.Answers()
-			case slices.Contains(ports, p.Port):
-				s.Probed, s.Loss = true, min(s.Loss, p.Loss)
+			case probe.Node == prober || !p.Like(probe.Port):
+			case probe.Node != self:
+				s.OthersAnswer = s.OthersAnswer || probe.Loss.Answers() && st.IsServiceAddr(probe.Port.At.Addr())
+			case slices.Contains(held, probe.Port):
+				s.Probed, s.Loss = true, min(s.Loss, probe.Loss)
 			}
 		}
 	}
-	if s.Probed && !s.Loss.Answers() {
-		s.Busy = l.load.busy(mon.turnedAway(), s.Now)
-	}
-	reach := l.watch.See(s)
-	mon.keepSpare(ctx, wg, l)
-	return reach
+	s.Busy = s.Probed && !s.Loss.Answers() && s.OthersAnswer && p.busy(mon.cfg.Front.Stats(), s.Now)
+	return s
 }
 
-// turnedAway counts the messages that the front has refused, or had no room for.
-func (mon *Monitor) turnedAway() uint64 {
-	stats := mon.cfg.Front.Stats()
-	n := stats.Dropped["link-full"] + stats.Dropped["socket-full"]
-	for _, refused := range stats.Refused {
-		n += refused
-	}
-	return n
-}
-
-// loadWatch tells a flood or an overload, which would follow the addresses to another node.
-type loadWatch struct {
-	turnedAway uint64
-	read       time.Duration
-	until      time.Duration
-}
-
-func (w *loadWatch) busy(turnedAway uint64, now time.Duration) bool {
-	if now-w.read < time.Second && turnedAway >= w.turnedAway+busyFrom {
-		w.until = now + busyFor
-	}
-	w.turnedAway, w.read = turnedAway, now
-	return now < w.until
-}
-
-// sparePort answers the nodes' probes, and nothing else.
-type sparePort struct {
-	at   netip.AddrPort
-	stop context.CancelFunc
-}
-
-// keepSpare opens or closes the spare port of a link. Without one, the address returns on trial.
-func (mon *Monitor) keepSpare(ctx context.Context, wg *sync.WaitGroup, l *serviceLink) {
-	switch spare := l.spare.Load(); {
-	case spare != nil && !l.watch.NeedsSpare():
-		spare.stop()
-		l.spare.Store(nil)
-	case spare == nil && l.watch.NeedsSpare():
-		own, ok := sourceFor(ctx, mon.cfg.Machine, netip.AddrPortFrom(l.addr, l.port))
-		if !ok || own == l.addr { // the machine is still giving it up
-			return
+// busy tells a flood or an overload, which would follow the addresses to another node. The front
+// then turns messages away, or accepts connections at its own pace.
+func (p *servicePort) busy(stats front.Stats, now time.Duration) bool {
+	load, much := stats.Accepted, uint64(1)
+	if !p.Stream {
+		load, much = stats.Dropped[front.LinkFull.String()]+stats.Dropped[front.SocketFull.String()], busyFrom
+		for _, refused := range stats.Refused {
+			load += refused
 		}
-		at := netip.AddrPortFrom(own, l.port)
-		c, err := mon.cfg.Machine.BindUDP(at)
-		if err != nil {
-			return
-		}
-		ctx, stop := context.WithCancel(ctx)
-		context.AfterFunc(ctx, func() { _ = c.Close() }) // which ends the read
-		wg.Go(func() { answerProbes(c) })
-		l.spare.Store(&sparePort{at, stop})
-		mon.publishSoon()
 	}
+	if now-p.loadRead < time.Second && load >= p.load+much {
+		p.busyUntil = now + busyFor
+	}
+	p.load, p.loadRead = load, now
+	return now < p.busyUntil
+}
+
+// offer tells the other nodes where to probe a port. Without a spare, the address returns on trial.
+func (mon *Monitor) offer(ctx context.Context, wg *sync.WaitGroup, p *servicePort, holds bool) {
+	switch {
+	case p.watch.NeedsSpare() && p.closeSpare == nil:
+		p.probed.Store(mon.openSpare(ctx, wg, p))
+	case p.watch.NeedsSpare():
+	case p.closeSpare != nil:
+		p.closeSpare()
+		p.closeSpare = nil
+		p.probed.Store(nil)
+	case p.Stream && holds:
+		p.probed.Store(&p.Port)
+	default:
+		p.probed.Store(nil)
+	}
+}
+
+// openSpare returns nil if it cannot. A closed TCP port answers as well as an open one.
+func (mon *Monitor) openSpare(ctx context.Context, wg *sync.WaitGroup, p *servicePort) *fitness.Port {
+	own, ok := sourceFor(ctx, mon.cfg.Machine, p.At)
+	if !ok || mon.cfg.Controller.State().IsServiceAddr(own) { // the machine is still giving that up
+		return nil
+	}
+	spare := &fitness.Port{At: netip.AddrPortFrom(own, p.At.Port()), Stream: p.Stream}
+	if p.Stream {
+		p.closeSpare = func() {}
+		return spare
+	}
+	c, err := mon.cfg.Machine.BindUDP(spare.At)
+	if err != nil {
+		return nil
+	}
+	ctx, p.closeSpare = context.WithCancel(ctx)
+	context.AfterFunc(ctx, func() { _ = c.Close() }) // which ends the read
+	wg.Go(func() { answerProbes(c) })
+	return spare
 }
 
 // answerProbes works until c is closed. Its answer is shorter than any probe.

@@ -60,7 +60,7 @@ func (mon *Monitor) answersItself() error {
 		return nil
 	}
 	for _, entry := range mon.cfg.Probes {
-		if err := mon.reachability.failure(probeTarget{entry, mon.cfg.Node}); err != nil {
+		if err := mon.reachability.failure(probeTarget{fitness.Port{At: entry}, mon.cfg.Node}); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"bellwether/controller/fitness"
 	"bellwether/cscf/sipmsg"
 	"bellwether/packaging/testport"
 )
@@ -62,7 +63,7 @@ func TestProbe(t *testing.T) {
 		{"", "no answer"},
 	} {
 		say(tt.answer)
-		switch err := new(Monitor).probe(t.Context(), probeTarget{entry: entry}); {
+		switch err := new(Monitor).probe(t.Context(), probeTarget{Port: fitness.Port{At: entry}}); {
 		case tt.says == "" && err != nil, tt.says != "" && (err == nil || !strings.Contains(err.Error(), tt.says)):
 			t.Errorf("%q: %v", tt.answer, err)
 		}

@@ -68,11 +68,11 @@ func (t *timeline) noteExit(from hub.Peer, m rpc.ChildExitMsg) {
 	})
 }
 
-// findingOf returns the code of what makes a node degraded or failed, or "". A process that is
+// findingOf returns the code of what makes a node degraded or failed or costs it the trunks, or "". A process that is
 // down has no code: its exit or its silence is the cause.
 func findingOf(r fitness.Report) string {
 	for _, f := range r.Findings {
-		if !f.Pending && f.Level >= fitness.Degraded && f.Code != "" {
+		if !f.Pending && (f.Level >= fitness.Degraded || f.Part == fitness.Trunk) && f.Code != "" {
 			return f.Code
 		}
 	}

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"context"
-	"net"
 	"slices"
 	"sync"
 	"time"
@@ -141,7 +140,7 @@ func (mon *Monitor) trunkSight(st *state.State, trunks []trunkstatus.Trunk) fitn
 	defer mon.trunkReach.mu.Unlock()
 	// A trunk keeps its place while no report has it, as during a failover.
 	for _, trunk := range st.Trunks() {
-		path := fitness.TrunkPath{Name: trunk.Name, NoRoute: mon.trunkReach.noRoute[trunk.Name] > 0}
+		path := fitness.TrunkPath{Name: trunk.Name, Spread: trunk.SpreadMedia, NoRoute: mon.trunkReach.noRoute[trunk.Name] > 0}
 		if i := slices.IndexFunc(trunks, func(t trunkstatus.Trunk) bool { return t.Name == trunk.Name }); i >= 0 {
 			path.Server, path.Silent = trunks[i].Remote, trunks[i].Silent
 			path.Silent = path.Silent || path.NoRoute && trunk.ProbeSeconds == 0 // no probe would show it
@@ -175,9 +174,5 @@ func (mon *Monitor) reaches(ctx context.Context, trunk trunkstatus.Trunk, holds 
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
-	c, err := mon.cfg.Machine.Dial(ctx, net.Dialer{}, "tcp", trunk.Remote.String())
-	if err == nil {
-		_ = c.Close() // nothing was sent
-	}
-	return err == nil
+	return mon.cfg.Machine.Knock(ctx, trunk.Remote) == nil
 }

@@ -187,8 +187,12 @@ func (s *State) TrunkNode() string {
 	if !ok || len(s.Trunks()) == 0 {
 		return ""
 	}
-	home, _ := s.Worker(g.Home)
-	return home.Node
+	return s.HomeNode(g.ID)
+}
+
+// CarriesTrunks reports whether a node's service addresses exchange packets with a trunk.
+func (s *State) CarriesTrunks(node string) bool {
+	return node == s.TrunkNode() || slices.ContainsFunc(s.Trunks(), func(t *Trunk) bool { return t.SpreadMedia })
 }
 
 // TrunkGroup returns the group that runs the trunks: the oldest P-CSCF group.

@@ -62,13 +62,15 @@ func (p *Process) assemble() (err error) {
 	p.addresses = vip.New(vc)
 	addresses.Store(p.addresses)
 	p.coordinator.OnGrant(p.addresses.Leased)
-	var probes []netip.AddrPort
+	var probes, streams []netip.AddrPort
 	for _, a := range serviceAddrs(cfg) {
-		probes = append(probes, netip.AddrPortFrom(a, cfg.SIP.PCSCF))
+		entry := netip.AddrPortFrom(a, cfg.SIP.PCSCF)
+		ws, wss := cfg.WebSocket.At(a)
+		probes, streams = append(probes, entry), append(streams, entry, cfg.Secured(a), ws, wss)
 	}
 	p.backups = p.newKeeper()
 	p.monitor = monitor.New(monitor.Config{
-		Node: node, Probes: probes, Controller: p.ctl, Mesh: p.mesh, Front: p.front, Guard: limits, Hub: p.hub,
+		Node: node, Probes: probes, Streams: streams, Controller: p.ctl, Mesh: p.mesh, Front: p.front, Guard: limits, Hub: p.hub,
 		Addresses: p.addresses, Notify: notify.New(node, append(notify.Targets(p.os, node, cfg.Alarms.Webhook, cfg.Alarms.Syslog), p.targets...), p.log), Log: p.log, Machine: p.os,
 		Conditions: func(now time.Time) []api.Alarm { return append(p.backend.Alarms(), p.certificateAlarms(now)...) },
 

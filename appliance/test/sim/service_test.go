@@ -159,6 +159,10 @@ func TestWorkMovesToTheNodeThatCanDoIt(t *testing.T) {
 			repair()
 			time.Sleep(85 * time.Second)
 			c.blame("after the repair", c.home())
+			incidents, err := n.admin.Incidents(c.t.Context())
+			if c.must(err); !strings.Contains(fmt.Sprint(incidents), row.alarm) {
+				c.t.Errorf("the incidents are %+v", incidents)
+			}
 			c.wantWell()
 			c.wantRootAlarms()
 			c.blame("running calls", errors.Join(d.holdAndResume(2*promptly), d.hangUp()))
@@ -167,6 +171,66 @@ func TestWorkMovesToTheNodeThatCanDoIt(t *testing.T) {
 			return
 		}
 	}
+}
+
+// The desks' calls go on by UDP.
+//
+//test:soak
+func TestABlockedTCPPortMovesWorkUnlessItIsBlockedEverywhere(t *testing.T) {
+	simulateShape(t, "TCP", "witness", number(t, "SIM_SEED", 1), func(c *cluster) {
+		d, n := c.openDesks(), c.all[0]
+		block := filtered(virtual.Filter{TCP: []uint16{n.proxy().Port()}})
+		time.Sleep(6 * time.Second)
+		var openFirst, openSecond func()
+		c.staysStill(func() {
+			openFirst, openSecond = block(n), block(c.all[1])
+			time.Sleep(15 * time.Second)
+			c.wantWell()
+			c.wantRootAlarms()
+		})
+		openSecond()
+		c.await("the address has moved", func() error { return c.holds(c.all[1], n) })
+		c.staysStill(func() { time.Sleep(5 * time.Second) })
+		c.wantRootAlarms("sip_unreachable:n1")
+		openFirst()
+		time.Sleep(75 * time.Second)
+		c.blame("after the repair", errors.Join(c.home(), d.hangUp()))
+
+		time.Sleep(6 * time.Second)
+		block(n)
+		time.Sleep(blockedPortGoal)
+		c.blame("after the goal", c.holds(c.all[1], n))
+	})
+}
+
+// holds returns nil if a node has the address of another.
+func (c *cluster) holds(holder, of *node) error {
+	st, err := holder.status()
+	if !slices.ContainsFunc(st.Nodes, func(n api.Node) bool { return n.Name == of.name && n.Holder == holder.name }) {
+		return errors.Join(err, fmt.Errorf("%v does not hold the address of %v", holder, of))
+	}
+	return nil
+}
+
+//test:long
+func TestANodeWithoutARouteRelaysNoAudioOfATrunk(t *testing.T) {
+	simulateShape(t, "spread", "witness", number(t, "SIM_SEED", 1), func(c *cluster) {
+		c.openDesks()
+		holder := c.trunkNode(state.DefaultProbeSeconds)
+		other := c.servers()[1-slices.Index(c.servers(), holder)]
+		c.staysStill(func() {
+			lostRoute(deskProvider)(other)
+			time.Sleep(lostRouteGoal)
+			c.wantWell()
+		})
+		trunk, err := holder.admin.Trunk(c.t.Context(), "acme")
+		c.must(err)
+		trunk.SpreadMedia = true
+		_, err = holder.admin.PutTrunk(c.t.Context(), api.TrunkChange{Settings: trunk.TrunkSettings, Replace: true})
+		c.must(err)
+		time.Sleep(lostRouteGoal)
+		c.blame("with --spread-media", c.holds(holder, other))
+	})
 }
 
 // The node's probes from its own address cannot see this rule, so they cannot show its end either.

@@ -472,7 +472,7 @@ type FitnessMsg struct {
 	Links  []LinkReport      `cbor:"8,keyasint,omitempty"`
 
 	Probes []fitness.Probe    `cbor:"9,keyasint,omitempty"`  // of its own service addresses, and of other nodes'
-	Spares []netip.AddrPort   `cbor:"10,keyasint,omitempty"` // at which it is to be probed, having no service address
+	Ports  []fitness.Port     `cbor:"10,keyasint,omitempty"` // at which it is to be probed, beside its service addresses' UDP port
 	Tries  []fitness.TrunkTry `cbor:"11,keyasint,omitempty"`
 
 	// Of its backlog of registrations; see api.Backlog.

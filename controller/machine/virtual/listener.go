@@ -113,13 +113,27 @@ func (p *Process) Dial(ctx context.Context, network string, local net.Addr, addr
 	return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 }
 
-// connect is one handshake. It returns nil, nil if a packet of it is lost.
-func (p *Process) connect(from, to netip.AddrPort, address string) (*conn, error) {
+// Knock implements machine.Virtual. It sends one SYN.
+func (p *Process) Knock(ctx context.Context, to netip.AddrPort) error {
+	if err := p.sleep(ctx, 2*latency+2*p.linkDelay(to.Addr())); err != nil {
+		return err
+	}
+	var l *listener
+	var err error
+	ended := p.call(func() { l, err = p.syn(p.host.bind(netip.AddrPort{}, to), to, to.String()) })
+	if l != nil || err != nil || ended != nil {
+		return cmp.Or(ended, err)
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// syn returns the listener that answers a SYN; nil, nil if a packet is lost.
+func (p *Process) syn(from, to netip.AddrPort, address string) (*listener, error) {
 	if p.host.lacksRoute(to.Addr()) {
 		return nil, syscall.ENETUNREACH
 	}
-	from = p.host.bind(from, to)
-	source, _, passes := p.net.translate(from, to)
+	_, _, passes := p.net.translate(from, to)
 	h := p.net.route(p.host, to.Addr())
 	if !passes || h == nil || p.net.route(h, from.Addr()) != p.host || p.filtered(h) || h.blocks(h.filter.TCP, p.host, to.Port()) {
 		return nil, nil
@@ -131,6 +145,17 @@ func (p *Process) connect(from, to netip.AddrPort, address string) (*conn, error
 	if l == nil {
 		return nil, syscall.ECONNREFUSED
 	}
+	return l, nil
+}
+
+// connect is one handshake. It returns nil, nil if a packet of it is lost.
+func (p *Process) connect(from, to netip.AddrPort, address string) (*conn, error) {
+	from = p.host.bind(from, to)
+	l, err := p.syn(from, to, address)
+	if l == nil {
+		return nil, err
+	}
+	source, _, _ := p.net.translate(from, to)
 	near, far := &conn{local: from, outer: source}, &conn{local: to, outer: to}
 	near.peer, far.peer = far, near
 	near.open(p, near)

@@ -47,11 +47,12 @@ var texts = map[string]string{
 	Stop:          "stop of NODE",
 	Upgrade:       "upgrade of NODE",
 
-	"link_down":       "link of NODE was down",
-	"link_silent":     "link of NODE was silent",
-	"sip_unreachable": "SIP did not reach NODE",
-	"address_failed":  "service address of NODE failed",
-	"disk_slow":       "disk of NODE was slow",
+	"link_down":         "link of NODE was down",
+	"link_silent":       "link of NODE was silent",
+	"sip_unreachable":   "SIP did not reach NODE",
+	"trunk_unreachable": "NODE did not reach a trunk",
+	"address_failed":    "service address of NODE failed",
+	"disk_slow":         "disk of NODE was slow",
 }
 
 func planned(cause string) bool {
