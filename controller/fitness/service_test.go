@@ -78,7 +78,7 @@ func TestTrunksLeaveOnlyForANodeThatReachesThemAll(t *testing.T) {
 				}
 				for _, trunk := range due {
 					probes++
-					watches[i].Tried(trunk, slices.Contains([]byte(tt.reaches[i]), trunk[0]))
+					watches[i].Tried(trunk, slices.Contains([]byte(tt.reaches[i]), trunk[0]), false)
 				}
 			}
 		}

@@ -66,19 +66,19 @@ type trunkWatch struct {
 
 	outdone   bool // the same, because another node was answered
 	outdoneAt time.Duration
-	asHolder  bool          // the last probe was sent
 	blocked   bool          // its probes from its own address have shown the fault, so they can show the repair too
 	trial     time.Duration // after which a fault that they do not show is taken for over
 }
 
-// Tried takes the result of a probe that See has asked for.
-func (w *TrunkWatch) Tried(trunk string, answered bool) {
+// Tried takes the result of a probe that See has asked for. It took the way of calls, or else
+// left from the node's own address.
+func (w *TrunkWatch) Tried(trunk string, answered, asCalls bool) {
 	switch t := w.trunks[trunk]; {
 	case t == nil:
 	case answered:
 		t.streak, t.outdone = max(t.streak, 0)+1, t.outdone && !t.blocked
 	default:
-		t.streak, t.blocked = min(t.streak, 0)-1, t.blocked || !t.asHolder
+		t.streak, t.blocked = min(t.streak, 0)-1, !asCalls
 	}
 }
 
@@ -106,7 +106,7 @@ func (w *TrunkWatch) See(s TrunkSight) (r TrunkReading, probe []string) {
 		}
 		t.told = asked || disputed || t.streak < 0
 		if t.due(s.Now, compared) {
-			t.asHolder, probe = s.Holds, append(probe, p.Name)
+			probe = append(probe, p.Name)
 		}
 		r = t.judge(s, p, r)
 	}
@@ -161,7 +161,7 @@ func (t *trunkWatch) compare(s TrunkSight, p TrunkPath, others int) {
 		if s.Now-t.outdoneAt > 2*lastTrialAfter {
 			t.trial = 0
 		}
-		t.outdone, t.outdoneAt, t.blocked, t.trial = true, s.Now, false, nextTrial(t.trial)
+		t.outdone, t.outdoneAt, t.trial = true, s.Now, nextTrial(t.trial)
 	case p.Silent: // while no node can carry it, none gets the trunk a second time
 	case s.Holds, !t.blocked && s.Now-t.outdoneAt >= t.trial:
 		t.outdone = false

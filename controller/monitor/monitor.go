@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"bellwether/controller/api"
@@ -77,18 +78,19 @@ type Config struct {
 type Monitor struct {
 	voicemail voicemailStorage
 
-	cfg       Config
-	alarms    *alarms
-	fronts    frontReports
-	exits     exits
-	links     []*serviceLink
-	ports     []*servicePort
-	unbound   string        // see readPorts
-	soon      chan struct{} // holds one: publish now
-	elections elections
-	timeline  timeline
-	history   *history
-	samples   chan api.Sample // holds one
+	cfg        Config
+	alarms     *alarms
+	fronts     frontReports
+	exits      exits
+	links      []*serviceLink
+	ports      []*servicePort
+	unbound    string        // see readPorts
+	unanswered atomic.Bool   // the other nodes lose their SIP probes of this one
+	soon       chan struct{} // holds one: publish now
+	elections  elections
+	timeline   timeline
+	history    *history
+	samples    chan api.Sample // holds one
 
 	hssRefusals   hssRefusals
 	reachability  reachability

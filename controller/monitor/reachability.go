@@ -222,7 +222,7 @@ func (r *reachability) alarms(st *state.State, self string, now time.Time) (out 
 func (mon *Monitor) unreachable(now time.Time) []api.Alarm {
 	own, others := mon.cfg.Fitness.Report(), mon.fronts.recent(now)
 	return slices.DeleteFunc(mon.reachability.alarms(mon.cfg.Controller.State(), mon.cfg.Node, now), func(a api.Alarm) bool {
-		return max(own.Level(fitness.Link), others[a.Node].Report.Level(fitness.Link)) == fitness.Failed
+		return max(own.Level(fitness.Link), others[a.Node].Report.Level(fitness.Link)) >= fitness.Degraded
 	})
 }
 

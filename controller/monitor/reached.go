@@ -63,11 +63,12 @@ type servicePort struct {
 
 // readPorts adds the verdicts on the node's ports to a reading.
 func (mon *Monitor) readPorts(ctx context.Context, wg *sync.WaitGroup, r *fitness.LinkReading) {
-	probes, away := mon.allProbes(time.Now()), false
+	probes, away, unanswered := mon.allProbes(time.Now()), false, false
 	for _, p := range mon.ports {
 		s := mon.sight(p, probes)
 		reach := p.watch.See(s)
 		mon.offer(ctx, wg, p, s.Holds)
+		unanswered = unanswered || !p.Stream && s.Probed && s.Loss.Doubtful()
 		away = away || p.watch.NeedsSpare()
 		shown := p.Port
 		if probed := p.probed.Load(); probed != nil && reach == fitness.Unreached {
@@ -77,6 +78,7 @@ func (mon *Monitor) readPorts(ctx context.Context, wg *sync.WaitGroup, r *fitnes
 			r.Ports = append(r.Ports, fitness.PortReading{Port: shown, Reach: reach})
 		}
 	}
+	mon.unanswered.Store(unanswered)
 	switch { // an address that could not be brought up is no longer tried once it has moved
 	case away:
 		r.Unbound = cmp.Or(r.Unbound, mon.unbound)

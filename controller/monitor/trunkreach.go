@@ -151,21 +151,22 @@ func (mon *Monitor) trunkSight(st *state.State, trunks []trunkstatus.Trunk) fitn
 }
 
 func (mon *Monitor) tryTrunk(ctx context.Context, trunk trunkstatus.Trunk, holds bool) {
-	answered := mon.reaches(ctx, trunk, holds)
+	// A connection may stay silent long after the server is back, and a service address that
+	// nobody reaches says nothing about the trunk.
+	asCalls := holds && trunk.Silent && trunk.Transport == "udp" && !mon.unanswered.Load()
+	answered := mon.reaches(ctx, trunk, asCalls)
 	t := &mon.trunkReach
 	t.mu.Lock()
-	t.watch.Tried(trunk.Name, answered)
+	t.watch.Tried(trunk.Name, answered, asCalls)
 	t.mu.Unlock()
 	t.look()
 	mon.publishSoon()
 }
 
-// reaches probes a trunk's server from this machine's own address. The holder of the trunks'
-// address tries a silent trunk as calls do, unless by a connection: that may stay silent long
-// after the server is back.
-func (mon *Monitor) reaches(ctx context.Context, trunk trunkstatus.Trunk, holds bool) bool {
+// reaches probes a trunk's server by the way of calls, or else from this machine's own address.
+func (mon *Monitor) reaches(ctx context.Context, trunk trunkstatus.Trunk, asCalls bool) bool {
 	switch {
-	case trunk.Transport == "udp" && holds && trunk.Silent:
+	case asCalls:
 		answers := func(t trunkstatus.Trunk) bool { return t.Name == trunk.Name && !t.Silent }
 		return slices.ContainsFunc(mon.probeTrunks(ctx, trunk.Name).Trunks, answers)
 	case trunk.Transport == "udp":

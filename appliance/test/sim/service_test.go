@@ -115,7 +115,9 @@ func (c *cluster) trunkNode(probeSeconds int) *node {
 //
 //test:soak -short
 func TestWorkMovesToTheNodeThatCanDoIt(t *testing.T) {
-	everyPacket := filtered(virtual.Filter{UDP: []uint16{5060}, Loopback: true})
+	everyPacket := func(n *node) func() {
+		return filtered(virtual.Filter{UDP: []uint16{n.proxy().Port()}, Loopback: true})(n)
+	}
 	for i, row := range []struct {
 		name, shape string
 		fault       breakage

@@ -199,6 +199,8 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		node := c.State.ActiveNode(g.ID)
 		holder := c.State.Holder(node) // of the trunks' address
 		return cmp.Or(c.unfit(node, fitness.Link), c.unfit(holder, fitness.Link), c.find(alarm.TrunkUnreachable.Code, holder), c.processOf(fitness.Front, holder)), false
+	case alarm.TrunkUnreachable.Code:
+		return cmp.Or(c.unfit(a.Node, fitness.Link), c.processOf(fitness.Front, a.Node)), true
 	case alarm.Silenced.Code:
 		return cmp.Or(c.find(alarm.NoQuorum.Code, ""), c.anyUnfit(fitness.Disk), c.find(alarm.NoLeader.Code, "")), false
 	case alarm.NoLeader.Code: // also raised during an election
