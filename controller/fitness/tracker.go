@@ -76,7 +76,8 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 	next := t.report
 	next.Findings = nil
 	for _, k := range t.faults {
-		if !k.absent || !k.Pending {
+		// Where every link loses many packets, each is silent only now and then.
+		if !k.absent || !k.Pending || k.Code == linkSilent {
 			next.Findings = append(next.Findings, k.Finding)
 		}
 	}
