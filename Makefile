@@ -93,9 +93,9 @@ mixed: build ## run all kinds of calls and faults for MIXED (1h); needs root
 	@$(GO) mod download # the test builds appliance/cmd/addresses in a namespace without a network
 	MIXED=$(or $(MIXED),1h) E2E_BINARY=$(CURDIR)/bin/bellwether $(GO) test -C appliance/test/chaos -tags soak -v -timeout 0 -run TestMixedLoad
 
-sim: have-go ## simulate FAULTS (1000), PAIRS (100), CHANGES (1000) of membership; or CHAINS of calls
-	SIM_PAIRS=$(or $(PAIRS),100) SIM_FAULTS=$(or $(FAULTS),1000) SIM_CHANGES=$(or $(CHANGES),1000) SIM_CHAINS=$(CHAINS) \
-		$(GO) test -C appliance/test/sim -tags soak -v -timeout 0 -run TestRandom$(if $(CHAINS),Chains)
+sim: have-go ## simulate FAULTS (1000), PAIRS (100), CHANGES (1000) of membership; or CHAINS of calls, or OPERATIONS
+	SIM_PAIRS=$(or $(PAIRS),100) SIM_FAULTS=$(or $(FAULTS),1000) SIM_CHANGES=$(or $(CHANGES),1000) SIM_CHAINS=$(CHAINS) SIM_OPERATIONS=$(OPERATIONS) \
+		$(GO) test -C appliance/test/sim -tags soak -v -timeout 0 -run TestRandom$(if $(CHAINS),Chains,$(if $(OPERATIONS),Operations))
 	$(if $(CHAINS),SIM_CHAINS=$(CHAINS) $(GO) test -C appliance/test/sim/branches -tags soak -timeout 0 -run TestRandomChains)
 
 conformance: have-go ## test with the messages of RFC 4475, in the folder CORPUS

@@ -3,6 +3,8 @@
 // the machines of package virtual. Faults and changes of the membership, drawn from a seed,
 // happen to it, and package crowd judges each from the phones.
 //
+// Sequences of an operator's actions and faults have rules of their own: see playSequence.
+//
 // It does not run the supervisor, which it imitates, or the kernel; package chaos does.
 // Computing takes no virtual time, so an outage is that of the protocols alone.
 //

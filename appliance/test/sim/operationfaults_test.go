@@ -5,6 +5,8 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"bellwether/controller/machine/virtual"
 )
 
 func (o *operation) runningNodes() []*node {
@@ -31,6 +33,20 @@ func atServer(b breakage) func(*operation, *node) {
 			o.suffer(n, b)
 		}
 	}
+}
+
+// blockPort draws whether the rule also drops the machine's own packets.
+func (o *operation) blockPort(n *node) {
+	loopback := o.random.IntN(2) == 0
+	if !loopback && n.runs() {
+		o.blockedOutside[n] = time.Now()
+	}
+	atServer(filtered(virtual.Filter{UDP: []uint16{n.proxy().Port()}, Loopback: loopback}))(o, n)
+}
+
+func (o *operation) losePackets(n *node) {
+	o.lossy[n] = o.lossy[n] || n.runs()
+	atServer(lossyLink)(o, n)
 }
 
 func (o *operation) cutPower(n *node) {

@@ -50,7 +50,9 @@ func (o *operation) furnish() {
 	o.must(err)
 	o.t.Cleanup(provider.Close)
 	o.t.Cleanup(func() { o.closePhones(func(*deskPhone) bool { return true }) })
-	_, err = n.admin.PutTrunk(ctx, api.TrunkChange{Settings: api.TrunkSettings{Name: "acme", Server: provider.Addr().String(), Relay: "never"}})
+	trunk := api.DefaultTrunk()
+	trunk.Name, trunk.Server, trunk.Relay = "acme", provider.Addr().String(), "never"
+	_, err = n.admin.PutTrunk(ctx, api.TrunkChange{Settings: trunk})
 	o.must(err)
 	_, err = n.admin.PutRoutes(ctx, api.RouteChange{Routes: []api.Route{{Match: "emergency", Trunk: "acme"}}})
 	o.must(err)
@@ -282,13 +284,35 @@ func (n *node) isReady(ctx context.Context) bool {
 // tryPhones is the rule that whenever the product says that all is well, a call and a 112 from
 // every phone succeed.
 func (o *operation) tryPhones() {
+	asked := time.Now()
 	claims, st := o.allIsWell()
 	if len(claims) > 0 {
 		o.placePhones(st)
 	}
 	err := errors.Join(o.registerPhones(false), o.callEverybody())
 	o.story.tell("  all is well by %v; failures: %s", claims, oneLine(err))
-	if len(claims) > 0 && err != nil {
-		o.t.Fatalf("wrong: all is well, according to %s, but %s", strings.Join(claims, " and "), oneLine(err))
+	if len(claims) == 0 || err == nil {
+		return
 	}
+	if limit := o.beyondProbes(claims, asked); limit != "" {
+		o.t.Logf("beyond the probes: %s", limit)
+		return
+	}
+	o.t.Fatalf("wrong: all is well, according to %s, but %s", strings.Join(claims, " and "), oneLine(err))
+}
+
+// beyondProbes names the two cases in which the only running server cannot know better, since no
+// other machine probes it; "" in any other. It does not see that its link loses packets. It learns
+// of a port that is blocked only for others from its trunk's probe, which recover sends at once.
+func (o *operation) beyondProbes(claims []string, asked time.Time) string {
+	running := slices.DeleteFunc(o.servers(), func(n *node) bool { return !n.runs() })
+	byRecover := slices.ContainsFunc(claims, func(claim string) bool { return strings.HasPrefix(claim, "recover") })
+	switch {
+	case len(running) != 1:
+	case o.lossy[running[0]]:
+		return "packet loss at the only server"
+	case !byRecover && asked.Sub(o.blockedOutside[running[0]]) < (state.DefaultProbeSeconds+2)*time.Second:
+		return "a blocked port at the only server, before its trunk's next probe"
+	}
+	return ""
 }

@@ -108,6 +108,8 @@ func (o *operation) repair() {
 		repair()
 	}
 	o.repairs = nil
+	clear(o.blockedOutside)
+	clear(o.lossy)
 	err := o.unwhole()
 	for round := 0; err != nil; round, err = round+1, o.unwhole() {
 		if round == repairRounds {

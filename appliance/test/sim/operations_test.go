@@ -22,10 +22,12 @@ type operation struct {
 	desks         []*deskPhone
 	opened, added int // phones, and users
 
-	repairs   []func() // of the faults that last
-	lost      map[*node]bool
-	snapshots map[*node]snapshot
-	saved     savedBackup
+	repairs        []func()            // of the faults that last
+	blockedOutside map[*node]time.Time // since when a port is blocked for other machines only
+	lossy          map[*node]bool
+	lost           map[*node]bool
+	snapshots      map[*node]snapshot
+	saved          savedBackup
 
 	whole       bool    // nothing has happened since the last repair
 	copiedTwice bool    // as entry.twice, for the phones' registrations
@@ -60,7 +62,9 @@ func openOperation(t *testing.T, story *story, seed uint64, shape string) *opera
 	c := newCluster(t, s, story)
 	c.twoNetworks, c.syncCalls, c.restarts = seed&2 != 0, true, make(chan *node)
 	c.boot()
-	o := &operation{cluster: c, lost: map[*node]bool{}, snapshots: map[*node]snapshot{}}
+	o := &operation{
+		cluster: c, blockedOutside: map[*node]time.Time{}, lossy: map[*node]bool{}, lost: map[*node]bool{}, snapshots: map[*node]snapshot{},
+	}
 	for _, role := range []string{pki.Controller, joining.Witness}[:sequenceShapes[shape]-s.nodes] {
 		n := c.newMachine(c.freeName(), role)
 		c.enlist(n)
@@ -113,14 +117,16 @@ func (o *operation) live() {
 
 //test:long
 func TestSomeSequences(t *testing.T) {
-	for _, seed := range []uint64{20, 21, 24} {
+	for _, seed := range []uint64{21, 24, 59} {
 		playSequence(t, seed, drawSequence(seed))
 	}
 }
 
 // keptSequences have each shown a fault.
 var keptSequences = []string{
-	"three: join n4, lose n4, remove n1",            // n1 had the last copy of the call records of n4
+	"three: join n4, lose n4, remove n1", // n1 had the last copy of the call records of n4
+	"three: block-port n1",
+	"three: lose-route n1",
 	"witness: power-off n2, go-back n1, replace n2", // n2 had the last copy of a voice message
 }
 

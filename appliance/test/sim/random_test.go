@@ -98,3 +98,11 @@ func TestRandomChainsWithOperator(t *testing.T) {
 func TestRandomChainsWithVisitors(t *testing.T) {
 	playChains(t, chain.DrawWithVisitors, number(t, "SIM_SEED", rand.Uint64N(1e9)), number(t, "SIM_CHAINS", 30))
 }
+
+// TestRandomOperations draws SIM_OPERATIONS sequences of an operator's actions and faults, from the seed SIM_SEED on.
+func TestRandomOperations(t *testing.T) {
+	first := number(t, "SIM_SEED", rand.Uint64N(1e9))
+	for i := range number(t, "SIM_OPERATIONS", 30) {
+		playSequence(t, first+i, drawSequence(first+i))
+	}
+}

@@ -30,8 +30,9 @@ type verb struct {
 
 // The verbs that the drawing or the script has to know.
 const (
-	joinVerb   = "join"
-	removeVerb = "remove"
+	joinVerb    = "join"
+	removeVerb  = "remove"
+	recoverVerb = "recover"
 )
 
 var verbs = []verb{
@@ -43,7 +44,7 @@ var verbs = []verb{
 	{"back-up", 1, (*operation).backUp},
 	{"restore", 2, (*operation).restore},
 	{"upgrade", 2, (*operation).upgrade},
-	{"recover", 4, (*operation).recover},
+	{recoverVerb, 2, (*operation).recover},
 	{"repair", 4, func(o *operation, _ *node) { o.repair() }},
 
 	{"power-off", 3, (*operation).cutPower},
@@ -55,9 +56,9 @@ var verbs = []verb{
 	{"lose", 4, (*operation).lose},
 	{"clone", 1, func(o *operation, n *node) { o.clone(n, false) }},
 	{"clone-elsewhere", 1, func(o *operation, n *node) { o.clone(n, true) }},
-	{"block-port", 2, atServer(blockedPort)},
+	{"block-port", 2, (*operation).blockPort},
 	{"lose-route", 2, atServer(lostRoute(address(providerHost)))},
-	{"lose-packets", 2, atServer(lossyLink)},
+	{"lose-packets", 2, (*operation).losePackets},
 	{"hang-front", 1, func(o *operation, n *node) { o.suffer(n, frozen(front)) }},
 	{"hang-worker", 1, atServer(frozen(worker))},
 }
@@ -76,12 +77,14 @@ func drawSequence(seed uint64) sequence {
 	s := sequence{shape: []string{"lone", "two", "witness", "three"}[random.IntN(4)]}
 	members := []string{"n1", "n2", "n3"}[:sequenceShapes[s.shape]]
 	var urn []verb
-	for _, v := range verbs {
-		urn = append(urn, slices.Repeat([]verb{v}, v.weight)...)
+	for _, v := range verbs { // with half of them, those few meet each other more often
+		if v.name == recoverVerb || random.IntN(2) == 0 {
+			urn = append(urn, slices.Repeat([]verb{v}, v.weight)...)
+		}
 	}
 	for len(s.steps) < stepsEach {
 		step := sequenceStep{urn[random.IntN(len(urn))], members[random.IntN(len(members))]}
-		if len(s.steps) == 0 && random.IntN(3) == 0 {
+		if len(s.steps) == 0 && random.IntN(2) == 0 {
 			step.verb = verbs[0] // a cluster that has grown has more ways to shrink
 		}
 		joins, leaves := step.name == joinVerb, strings.HasPrefix(step.name, removeVerb)
