@@ -61,6 +61,10 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 	}
 	if r.Kind == api.Recover {
 		v.Answers, v.NoLog, v.Doubts = answers, !s.cfg.Controller.HasLog(), doubts
+		var err error
+		if v.Differences, err = s.cfg.Controller.Differences(); err != nil {
+			return nil, err
+		}
 	}
 	_, two := membership.Peer(v.Membership, v.Self)
 	if (r.Kind == api.ClusterTakeover || r.Kind == api.Recover && two) && v.Leader == "" {

@@ -82,10 +82,13 @@ func (c *Controller) serveAPI() {
 	c.mux.HandleFunc("POST "+versionPath, c.onlyMembers(c.serveVersion))
 	c.mux.HandleFunc("POST "+spacePath, c.onlyMembers(c.answerSpace))
 	c.mux.HandleFunc("POST "+committedPath, c.onlyMembers(c.answerCommitted))
+	c.mux.HandleFunc("POST "+comparePath, c.answerCompare)
+	c.mux.HandleFunc("POST "+entriesPath, c.onlyMembers(c.answerEntries))
+	c.mux.HandleFunc("POST "+snapshotPath, c.onlyMembers(c.answerSnapshot))
 	calls := c.cfg.Mesh.Handle(unaryProtocol)
 	c.run(func() { c.serveUnary(calls) })
 	c.server = &http.Server{
-		Handler: c.mux, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
+		Handler: c.unlessRefused(c.mux), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
 		ErrorLog: slog.NewLogLogger(c.log.Handler(), slog.LevelDebug),
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
 			if h, ok := conn.(hidden); ok {

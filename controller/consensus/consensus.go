@@ -16,7 +16,8 @@
 // leader has none. The data directory belongs to one node of one cluster, and
 // is refused to any other before anything in it is opened. A cluster begins only
 // by a majority that lists the same members, and once: a member that lost its
-// log comes back without a vote until it has caught up. Neither a slow
+// log comes back without a vote until it has caught up. No member gives up an entry that it
+// knows as committed: it refuses a leader that lacks one. Neither a slow
 // follower of Follow nor a burst of proposals takes more than a fixed amount
 // of memory.
 //
@@ -33,6 +34,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -163,6 +165,15 @@ type Controller struct {
 	batches   chan *proposal
 	slots     chan struct{} // one per batch under way
 
+	snapshots   raft.SnapshotStore
+	requests    chan raft.RPC // to Raft
+	screening   chan struct{} // capacity 1: is held while a request is screened and handed to Raft
+	saved       mark          // of the last change that was committed before this run
+	runID       uint64        // see twins
+	began       time.Time
+	comparisons comparisons
+	refusals    refusals
+
 	reconciler reconciler
 	elections  electionHold
 
@@ -238,6 +249,7 @@ func start(cfg Config) (*Controller, error) {
 		known: membership.NewWatcher(known), gossip: make(chan state.Membership, 1), reconciler: newReconciler(), fencing: make(chan struct{}, 1),
 		campaigns: make(chan struct{}, 1), lagging: make(chan struct{}, 1),
 		door: newDoor(cfg.Mesh), batches: make(chan *proposal), slots: make(chan struct{}, maxBatchesUnderWay), ballots: make(chan uint64, 1),
+		requests: make(chan raft.RPC), screening: make(chan struct{}, 1), saved: readMark(cfg.DataDir), runID: rand.Uint64() | 1, began: time.Now(),
 	}
 	c.leader.events, c.leader.deposed = make(chan raft.Observation, 1), make(chan struct{}, 1)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -247,6 +259,9 @@ func start(cfg Config) (*Controller, error) {
 	}
 	c.leader.watch(c.raft)
 	c.serveAPI()
+	c.run(func() { c.forwardRequests(c.trans.Consumer()) })
+	c.run(c.saveMarks)
+	c.run(c.keepComparing)
 	c.run(c.gather)
 	c.run(c.followLeadership)
 	c.run(c.awaitVotes)
@@ -261,7 +276,7 @@ func start(cfg Config) (*Controller, error) {
 	c.run(c.keepFence)
 	c.run(c.refuseOldPeers)
 	if c.elections.asking.Load() {
-		c.run(c.askPeer)
+		c.run(c.askOthers)
 	}
 	c.run(func() { c.WhileLeading(c.ctx, c.reconcile) })
 	if !c.founding.took.Load() {
@@ -324,6 +339,7 @@ func (c *Controller) open() (err error) {
 	if err != nil {
 		return fmt.Errorf("open snapshots in %s: %w", c.cfg.DataDir, err)
 	}
+	c.snapshots = snapshots
 	var logs raft.LogStore = summed{c.store}
 	if c.cfg.logStore != nil {
 		logs = c.cfg.logStore(logs)
@@ -344,7 +360,7 @@ func (c *Controller) open() (err error) {
 	}
 	c.elections.held = own.CatchingUp
 	_, paired := c.activePeer()
-	c.elections.asking.Store(paired)
+	c.elections.asking.Store(paired || !own.Waiting && c.size() > 1 && !c.cfg.Restarted)
 	c.founding.fenced.Store(&own.Fenced)
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.cfg.Node)
@@ -385,7 +401,6 @@ func (c *Controller) open() (err error) {
 	}
 	c.trans, c.disk.patient = transport, true
 	p := newPatient(c, transport)
-	c.run(func() { c.forwardRequests(transport.Consumer(), p.requests) })
 	if c.raft, err = raft.NewRaft(conf, c.local, logs, c.disk, snapshots, p); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}

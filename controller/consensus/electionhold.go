@@ -18,7 +18,7 @@ const never = 10 * 365 * 24 * time.Hour
 type electionHold struct {
 	sync.Mutex
 	held   bool
-	asking atomic.Bool // see askPeer
+	asking atomic.Bool // see askOthers
 }
 
 // holdElections forbids or allows that this member starts elections, also after a restart.

@@ -50,5 +50,5 @@ func yields(own, rival foundingMsg) error {
 	return fmt.Errorf("%w: this node was restored or recovered, but %s still runs the earlier history; stop all other nodes and start this one first, or to abandon the restore run 'bellwether cluster rejoin' here", ErrOtherHistory, rival.Node)
 }
 
-// Ousted has an ErrOtherHistory or ErrRemoved when this member has to end, with all that serves by its state.
+// Ousted has an ErrOtherHistory, ErrRemoved or mesh.ErrCloned when this member has to end, with all that serves by its state.
 func (c *Controller) Ousted() <-chan error { return c.ousted }

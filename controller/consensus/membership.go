@@ -150,7 +150,7 @@ func (c *Controller) adopt(m state.Membership) {
 // a leader that has joined since.
 func (c *Controller) learn(from foundingMsg) {
 	m := from.Membership
-	if m.Revision > c.known.Get().Revision && m.Validate() == nil && (from.History == c.history() || !c.founding.took.Load()) {
+	if m.Revision > c.known.Get().Revision && m.Validate() == nil && !c.comparisons.differs(from.Node) && (from.History == c.history() || !c.founding.took.Load()) {
 		offer(c.gossip, m)
 	}
 }

@@ -18,7 +18,7 @@ const peerCheckInterval = 250 * time.Millisecond
 // has that schema: from then on an older program cannot open its data, and checkRejoin refuses it
 // without them.
 func (c *Controller) refuseOldPeers() {
-	for c.State().Schema() < MinPeerVersion || len(c.cfg.Mesh.Refused()) > 0 {
+	for c.State().Schema() < MinPeerVersion || len(c.oldPeers()) > 0 {
 		c.checkPeers()
 		select {
 		case <-c.ctx.Done():
@@ -34,15 +34,12 @@ func (c *Controller) checkPeers() {
 	for _, m := range c.members() {
 		peers = append(peers, m.Name)
 	}
-	before, refused := c.cfg.Mesh.Refused(), map[string]string{}
+	before, refused := c.oldPeers(), map[string]string{}
 	for node, version := range c.queryVersions(c.ctx, peers) {
 		if node == c.cfg.Node || version >= MinPeerVersion || version == 0 && before[node] == "" {
 			continue
 		}
 		refused[node] = fmt.Sprintf("node %s is refused: it %s", node, TooOld)
-		if before[node] == "" {
-			c.log.Error(refused[node])
-		}
 	}
-	c.cfg.Mesh.Refuse(refused)
+	c.setOldPeers(refused)
 }

@@ -25,8 +25,11 @@ func TestAnOldPeerIsRefusedUntilItIsUpgraded(t *testing.T) {
 					if _, err := m.dial(c.ctx(), "n3", unaryProtocol); !errors.Is(err, mesh.ErrRefused) || !strings.Contains(err.Error(), "by way of 0.3.0") {
 						t.Errorf("%s dials n3: got %v, want a refusal that names 0.3.0", name, err)
 					}
-					if _, err := old.dial(c.ctx(), name, APIProtocol); err == nil {
+					if _, err := old.dial(c.ctx(), name, unaryProtocol); err == nil {
 						t.Errorf("%s accepts a connection of n3", name)
+					}
+					if err := old.ask(c.ctx(), name, appliedPath, nil, new(uint64)); err == nil {
+						t.Errorf("%s serves a request of n3", name)
 					}
 				}
 				eventually.True(t, pollTimeout, "n3 loses its leader", func() bool { _, led := old.Leader(); return !led })

@@ -55,7 +55,7 @@ type patient struct {
 
 func newPatient(c *Controller, t *raft.NetworkTransport) *patient {
 	return &patient{
-		postpones: c.postpones, staleTerm: c.staleTerm.Store, requests: make(chan raft.RPC),
+		postpones: c.postpones, staleTerm: c.staleTerm.Store, requests: c.requests,
 		NetworkTransport: t, ctx: c.ctx, cut: c.cfg.cut, mute: &c.mute, beats: c.beats, ballots: c.ballots, quiet: &c.disk.quiet, suspend: c.suspend,
 		heard: c.cfg.Mesh.Heartbeat, campaign: func() { offer(c.campaigns, struct{}{}) }, away: make(map[raft.ServerID]chan struct{}), beat: make(map[raft.ServerID]time.Time),
 	}

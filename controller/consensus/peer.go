@@ -19,38 +19,50 @@ func (c *Controller) activePeer() (string, bool) {
 	return peer.Name, ok && peer.Status == state.MemberActive && !peer.Replaced
 }
 
-// askPeer allows elections when the other node has answered, or need not.
-func (c *Controller) askPeer() {
-	peer, _ := c.activePeer()
+// askOthers allows elections when the other node of two has answered, or need not, and this member
+// has taken the latest log.
+func (c *Controller) askOthers() {
+	peer, paired := c.activePeer()
 	votes := c.Members()
 	_, listed := votes[peer]
+	answered := true
 	// A recovery or a restore, which is an operator's word, leaves the peer unlisted.
-	if votes[c.cfg.Node] && !votes[peer] && (listed || c.Fenced(peer)) && !c.awaitPeer(peer, listed) {
-		return
+	if paired && votes[c.cfg.Node] && !votes[peer] && (listed || c.Fenced(peer)) {
+		var mayLead bool
+		if mayLead, answered = c.awaitPeer(peer, listed); !mayLead {
+			return
+		}
+	}
+	// The disk of a node that has kept running has not gone back.
+	if answered && !c.cfg.Restarted && c.HasLog() {
+		c.takeLaterLog()
 	}
 	if err := c.endAsking(); err != nil {
 		c.log.Error("allow elections", "err", err)
 	}
 }
 
-// awaitPeer reports whether this member may lead.
-func (c *Controller) awaitPeer(peer string, listed bool) bool {
+// awaitPeer reports whether this member may lead, and whether the peer has answered from the same history.
+func (c *Controller) awaitPeer(peer string, listed bool) (mayLead, answered bool) {
 	waits := false
 	for pause := askAgain; c.elections.asking.Load(); pause = min(2*pause, askAtMost) {
 		own := c.says()
 		switch answers := c.round(own); {
 		case len(answers) > 0 && !c.rival(answers[0]):
-			return true
+			return true, true
 		case len(answers) > 0 && c.meet(own, answers[0]):
-			return false
+			return false, false
 		case len(answers) > 0 && answers[0].History < own.History:
-			return true
-		case len(answers) == 0 && !waits:
+			return true, false
+		case len(answers) > 0:
+			c.oust(fmt.Errorf("%w: node %s has a later history than this node; run 'bellwether recover' on %[2]s", ErrOtherHistory, peer))
+			return false, false
+		case !waits:
 			if c.cfg.Restarted || !listed {
-				return true
+				return true, false
 			}
 			if st, err := c.LoggedState(); err == nil && !membership.Waits(st) {
-				return true
+				return true, false
 			}
 			waits = true
 		}
@@ -59,11 +71,11 @@ func (c *Controller) awaitPeer(peer string, listed bool) bool {
 			WhatToDo: fmt.Sprintf("start %s or restore connectivity; if it is off and stays off, run 'bellwether recover' on %s", peer, c.cfg.Node)})
 		select {
 		case <-c.ctx.Done():
-			return false
+			return false, false
 		case <-time.After(pause):
 		}
 	}
-	return true
+	return true, false
 }
 
 func (c *Controller) endAsking() error {

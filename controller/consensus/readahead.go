@@ -167,27 +167,44 @@ func (c *Controller) postpones(a *raft.AppendEntriesRequest) bool {
 	return w.blocked || w.waiting >= lagAfter
 }
 
-// forwardRequests hands Raft its requests, and refuses them while its disk is blocked: each
-// would keep a connection open for as long as that lasts.
-func (c *Controller) forwardRequests(from <-chan raft.RPC, to chan<- raft.RPC) {
+// forwardRequests hands Raft the requests that pass screen.
+func (c *Controller) forwardRequests(from <-chan raft.RPC) {
 	for {
-		var rpc raft.RPC
 		select {
-		case rpc = <-from:
+		case rpc := <-from:
+			if err := c.forward(rpc); err != nil {
+				rpc.Respond(nil, err)
+			}
 		case <-c.ctx.Done():
 			return
 		}
-		for taken := false; !taken; {
-			select {
-			case to <- rpc:
-				taken = true
-			case <-time.After(rewriteAfter):
-				if taken = c.Space().Blocked; taken {
-					rpc.Respond(nil, errDiskBusy)
-				}
-			case <-c.ctx.Done():
-				return
+	}
+}
+
+func (c *Controller) forward(rpc raft.RPC) error {
+	if err := sendUnlessBlocked(c, c.screening, struct{}{}); err != nil {
+		return err
+	}
+	defer func() { <-c.screening }()
+	if err := c.screen(rpc); err != nil {
+		return err
+	}
+	return sendUnlessBlocked(c, c.requests, rpc)
+}
+
+// sendUnlessBlocked gives up while the disk is blocked: each request that waits would keep a
+// connection open for as long as that lasts.
+func sendUnlessBlocked[T any](c *Controller, to chan<- T, v T) error {
+	for {
+		select {
+		case to <- v:
+			return nil
+		case <-time.After(rewriteAfter):
+			if c.Space().Blocked {
+				return errDiskBusy
 			}
+		case <-c.ctx.Done():
+			return ErrClosed
 		}
 	}
 }

@@ -36,6 +36,7 @@ func (c *Controller) TakeOver(cmds []state.Command) error {
 	}
 	c.founding.fenced.Store(&peer)
 	c.founding.history.Store(int64(h))
+	c.comparisons.with(peer, func(p *comparison) { p.found, p.told = false, false }) // the fence takes their place
 	c.door.open(h.protocol())
 	c.trans.CloseStreams()
 	offer(c.fencing, struct{}{})

@@ -317,7 +317,7 @@ func (m *Mesh) serve(h *handshake) {
 	answer := byte(queueFull)
 	if !tc.authenticate(state) {
 		answer = certRevoked
-	} else if err := m.checkRefused(NodeOf(&state)); err != nil {
+	} else if err := m.checkRefused(NodeOf(&state)); err != nil && state.NegotiatedProtocol != APIProtocol {
 		_ = tc.Close()
 		m.refuse.log(m.log, remote, err, time.Now())
 		return

@@ -5,8 +5,8 @@ import (
 	"maps"
 )
 
-// APIProtocol carries the controllers' requests. It is the one protocol that can be dialled to a
-// refused node, so that a controller learns when the reason has ended.
+// APIProtocol carries the controllers' requests. It is the one protocol that a refused node
+// still speaks, so that the controllers learn when the reason has ended.
 const APIProtocol = "bw-api/1"
 
 // Refuse replaces the nodes whose connections are closed and refused. Each has its reason, as a

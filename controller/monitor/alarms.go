@@ -231,6 +231,9 @@ func (mon *Monitor) conditions(now time.Time) []api.Alarm {
 	for _, c := range mon.cfg.Mesh.Cuts() {
 		say(alarm.WayCut, c.One+"/"+c.Other, c.One, "the direct link between nodes %s and %s is down; a third node relays", c.One, c.Other)
 	}
+	for _, node := range mon.cfg.Controller.Differing() {
+		say(alarm.StateDiffers, node, node, "the cluster state of node %s differs from that of node %s", node, own)
+	}
 	for _, node := range mon.cfg.Hub.Doubled(now) {
 		say(alarm.NodeTwice, node, node, "two machines claim to be node %s", node)
 	}

@@ -50,6 +50,18 @@ type AckAlarm struct {
 // Audit goes through the audit log, oldest first.
 func (s *State) Audit() iter.Seq[AuditEntry] { return valuesOf(s.audit) }
 
+// AuditAt returns the entry with a sequence number, while the audit log has it.
+func (s *State) AuditAt(seq uint64) (AuditEntry, bool) { return valueAt(s.audit, auditKey(seq)) }
+
+// LastAudit returns the newest entry of the audit log, or the zero entry.
+func (s *State) LastAudit() AuditEntry {
+	_, last := lastEntry(s.audit)
+	return last
+}
+
+// ByCluster reports whether the cluster has done it by itself.
+func (e AuditEntry) ByCluster() bool { return e.Who == byCluster }
+
 // Acks goes through the acknowledged alarms by key.
 func (s *State) Acks() iter.Seq[AckAlarm] { return valuesOf(s.acks) }
 

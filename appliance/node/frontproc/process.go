@@ -126,12 +126,15 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	if err != nil {
 		return err
 	}
+	mc.Members, mc.Revoked = membership.MeshMembers(members), members.Revoked
+	if err := p.refuseClone(ctx, mc); err != nil {
+		return err
+	}
 	if own, ok := members.Member(cfg.Node.Name); !ok {
 		return supervisor.Unfit{Why: fmt.Errorf("%s in node.data_dir does not list node %s; copy the current file from another node", identity.MembersFile, cfg.Node.Name)}
 	} else if own.Addr != mc.Addr {
 		return fmt.Errorf("cluster.address is %s, but the cluster knows node %s at %s; restore that address, or stop all nodes and run 'bellwether cluster renumber %[2]s=%[1]s' on each, naming every node that has moved", mc.Addr, own.Name, own.Addr)
 	}
-	mc.Members, mc.Revoked = membership.MeshMembers(members), members.Revoked
 	m, err := mesh.Listen(mc)
 	if err != nil {
 		return fmt.Errorf("open the cluster port: %w", vip.ExplainBind("cluster.address", err))
@@ -248,7 +251,7 @@ func Run(ctx context.Context, cfg *config.Config, id *identity.Identity, o Optio
 	var refusal *state.Error
 	var unusable *vip.AddressError
 	switch err := context.Cause(ctx); {
-	case errors.As(err, &refusal), errors.Is(err, consensus.ErrOtherHistory), errors.Is(err, consensus.ErrRemoved):
+	case errors.As(err, &refusal), errors.Is(err, consensus.ErrOtherHistory), errors.Is(err, consensus.ErrRemoved), errors.Is(err, mesh.ErrCloned):
 		return supervisor.Unfit{Why: err}
 	case errors.As(err, &unusable):
 		return err

@@ -51,6 +51,8 @@ func quorum(s api.Status, begun bool) (all []Finding) {
 		f := Finding{"quorum", Warning, a.Text, a.WhatToDo}
 		switch d, _ := alarm.Find(a.Code); d.Code {
 		case alarm.SinglePointOfFailure.Code:
+		case alarm.StateDiffers.Code:
+			f.Result = Failed
 		case alarm.NoQuorum.Code, alarm.NoLeader.Code,
 			alarm.ControllersWaiting.Code, alarm.ControllersDiffer.Code, alarm.ControllersReturning.Code, alarm.ControllersRemoved.Code:
 			if begun && !s.Quorum {

@@ -141,7 +141,7 @@ func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual
 			log.Info("process starts")
 			err := n.runWatched(p, log, beats, run)
 			log.Warn("process exits", "err", err)
-			if (errors.Is(err, consensus.ErrRemoved) || errors.Is(err, consensus.ErrOtherHistory)) && ctx.Err() == nil {
+			if (errors.Is(err, consensus.ErrRemoved) || errors.Is(err, consensus.ErrOtherHistory) || errors.Is(err, mesh.ErrCloned)) && ctx.Err() == nil {
 				parent.Exit(1)
 				n.process(worker).Exit(0)
 			}

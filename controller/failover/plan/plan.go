@@ -42,6 +42,8 @@ type View struct {
 	Doubts  []api.Doubt                  // by fresh probes
 	NoLog   bool                         // this node lacks the cluster state
 
+	Differences []membership.Difference // only for a recovery
+
 	State       *state.State
 	Leader      string
 	Controllers map[string]bool   // the members of the Raft group, and whether each has a vote

@@ -37,13 +37,15 @@ func (m *maker) recovery() error {
 		return m.allAlone(true)
 	case api.RecoverByFailover:
 		return m.forceFailovers(r.Off)
+	case api.RecoverByKeeping:
+		m.keepState()
 	}
 	return nil
 }
 
 func (m *maker) situation() Situation {
 	v := m.v
-	s := Situation{Self: v.Self, Answers: map[string]membership.Answer{}, Leader: v.Leader, NeverLed: v.NeverLed, Doubts: v.Doubts}
+	s := Situation{Self: v.Self, Answers: map[string]membership.Answer{}, Leader: v.Leader, NeverLed: v.NeverLed, Doubts: v.Doubts, Differences: v.Differences}
 	for _, o := range v.Membership.Members {
 		if o.Name == v.Self {
 			continue
@@ -54,6 +56,9 @@ func (m *maker) situation() Situation {
 		}
 	}
 	maps.Copy(s.Answers, v.Answers)
+	for _, d := range s.Differences {
+		delete(s.Answers, d.Node) // it is refused, and so of no use
+	}
 	for _, node := range s.down() {
 		n, _ := v.State.Node(node)
 		member, _ := v.Membership.Member(node)

@@ -18,6 +18,8 @@ type Situation struct {
 	Process Process
 	Log     Log
 
+	Differences []membership.Difference // of a running node
+
 	// Of a node that does not run.
 	Superseded bool // it has heard that the other node of two has taken over
 	OnlyVoter  bool
@@ -76,6 +78,8 @@ func Choose(s Situation) api.Recovery {
 			"wait while it starts; if its log shows that it cannot, stop it and "+again)
 	case s.Process == Stopped:
 		return s.withRejections(s.stopped())
+	case len(s.undecided()) > 0:
+		return s.withDifferences()
 	case s.Leader != "":
 		return s.withRejections(s.withLeader())
 	}

@@ -143,6 +143,9 @@ var (
 	NodeTwice = define(Definition{Code: "node_twice", About: "node", Severity: Critical,
 		Means: "two machines use the same node name and certificate",
 		Do:    "stop the duplicate; check whether a machine was cloned with its data_dir"})
+	StateDiffers = define(Definition{Code: "state_differs", About: "node", Severity: Critical,
+		Means: "two nodes have different cluster states, as after a machine has gone back to a snapshot; they refuse each other, and each keeps its changes",
+		Do:    "run 'bellwether recover', which shows the changes that only one of them has"})
 	OutOfSync = define(Definition{Code: "out_of_sync", About: "worker", Severity: Critical, After: 10 * time.Second,
 		Means: "a group's standby is out of sync: a failover now would lose registrations or calls",
 		Do:    "wait if 'bellwether worker list' shows syncing; otherwise check the standby's node, its disk, and the network between the pair"})

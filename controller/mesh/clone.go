@@ -1,0 +1,63 @@
+package mesh
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+)
+
+// cloneTimeout bounds CheckClone, which delays the start of a node whose members are all off.
+const cloneTimeout = 500 * time.Millisecond
+
+// ErrCloned means that another machine runs as this node, so this one has to stop.
+var ErrCloned = errors.New("this machine is a clone")
+
+// Cloned returns the ErrCloned of a node. found says where the other machine is, as "at ADDRESS".
+func Cloned(node, found string) error {
+	return fmt.Errorf("%w: another machine runs as node %s, %s; to move the node, stop that machine first; to add this one, empty its node.data_dir and join under a new name", ErrCloned, node, found)
+}
+
+// CheckClone returns an ErrCloned if a machine with this node's certificate answers at the address
+// that the members have for it, or at the node's former address, which may be "". The node's own
+// port must not be open yet.
+func CheckClone(ctx context.Context, cfg Config, former string) error {
+	m, err := Dialer(cfg)
+	if err != nil {
+		return fmt.Errorf("look for another machine of this node: %w", err)
+	}
+	defer func() { _ = m.Close() }() // it has no port
+	ctx, cancel := context.WithTimeout(ctx, cloneTimeout)
+	defer cancel()
+	results, tries, self := make(chan error, len(cfg.Members)+1), 0, cfg.NodeName
+	try := func(where string, dial func() (net.Conn, error)) {
+		tries++
+		m.wg.Go(func() {
+			_, err := dial() // the connection ends with m
+			if err == nil {
+				err = Cloned(self, where)
+			}
+			results <- err
+		})
+	}
+	moved := false
+	for _, o := range append([]Member{{Name: self, Addr: former}}, cfg.Members...) {
+		switch {
+		case o.Name != self: // where both machines have the same address, only a member can reach the first
+			try("according to node "+o.Name, func() (net.Conn, error) { return m.dialVia(ctx, o.Name, self, relayProtocol) })
+		case o.Addr != "" && o.Addr != cfg.Addr:
+			moved = true
+			try("at "+o.Addr, func() (net.Conn, error) { return m.dialDirect(ctx, o.Addr, self, relayProtocol) })
+		}
+	}
+	for range tries {
+		switch err := <-results; {
+		case errors.Is(err, ErrCloned):
+			return err
+		case errors.Is(err, errNoWay) && !moved: // a member has found nobody
+			return nil
+		}
+	}
+	return nil
+}
