@@ -330,3 +330,14 @@ func (d *disorder) wantAgreementOrAlarm() {
 		}
 	}
 }
+
+// BenchmarkComparison is what a follower and its leader spend every compareEvery.
+func BenchmarkComparison(b *testing.B) {
+	c := newCluster(b, 3, nil)
+	leader, follower := c.leader(), c.followers()[0]
+	for b.Loop() {
+		if _, err := follower.compareWith(b.Context(), leader.cfg.Node, false); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
