@@ -125,6 +125,8 @@ func TestSomeSequences(t *testing.T) {
 // keptSequences have each shown a fault.
 var keptSequences = []string{
 	"three: join n4, lose n4, remove n1", // n1 had the last copy of the call records of n4
+	"two: go-back n1",
+	"three: clone n1, clone-elsewhere n2",
 	"three: block-port n1",
 	"three: lose-route n1",
 	"witness: power-off n2, go-back n1, replace n2", // n2 had the last copy of a voice message

@@ -98,7 +98,8 @@ func (n *Network) route(from *Host, to netip.Addr) *Host {
 	if from.has(to) {
 		return from
 	}
-	if from.neighbours[to] == nil { // ARP
+	// ARP. It is repeated for a machine that is off, since a clone may have its address.
+	if known := from.neighbours[to]; known == nil || known.off && known.owns(to) {
 		for _, h := range n.hosts {
 			if h.has(to) && n.reaches(from, h, to) && n.reaches(h, from, to) {
 				from.neighbours[to] = h
