@@ -168,6 +168,7 @@ func (f *Front) Listen(entries []Entry) error {
 	p.now.Store(next.with(entries))
 	_ = f.listenESP() // see ListenESP
 	for _, l := range opened {
+		f.inheritConnections(l.addr.Addr())
 		for t, port := range l.ports {
 			f.start(func() { f.accept(l, port, t) })
 		}

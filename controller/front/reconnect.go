@@ -26,8 +26,9 @@ type reconnects struct {
 	added chan struct{} // capacity 1
 	pace  *rate.Limiter
 
-	mu    sync.Mutex
-	table stale.Table
+	mu      sync.Mutex
+	table   stale.Table
+	rosters stale.Rosters
 }
 
 func (r *reconnects) init() {
@@ -82,10 +83,7 @@ func (f *Front) CheckConnections(group state.GroupID, p stale.Priority, flows ..
 		r.mu.Lock()
 		r.table.Add(stale.Connection{Flow: flow, Group: group}, p, now)
 		r.mu.Unlock()
-		select {
-		case r.added <- struct{}{}:
-		default:
-		}
+		signal(r.added)
 	}
 }
 

@@ -78,6 +78,7 @@ type stream struct {
 	bound atomic.Int64 // until when it is a registered phone's, Unix milliseconds
 
 	prev, next *stream // among the unbound ones; guarded by streams.mu, nil for a bound one
+	announced  bool    // to the other fronts; guarded by streams.mu
 
 	mu        sync.Mutex // guards the rest
 	nc        machine.TCPConn
@@ -214,6 +215,8 @@ func (f *Front) serve(s *stream, nc machine.TCPConn) {
 	in := inbound{stream: s, nc: nc, began: time.Now(), first: !s.dialled && s.set == 0}
 	if s.set != 0 {
 		f.keepProtected(s, nc)
+	} else {
+		f.streams.enrol(s)
 	}
 	if s.transport.WebSocket() {
 		in.ws = new(websocket.Server)

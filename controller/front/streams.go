@@ -132,6 +132,8 @@ type streams struct {
 	unbound int
 	ring    stream // anchor of the unbound ones: next is the oldest
 
+	roster roster
+
 	kept     int // connections of trunks
 	keptFrom map[netip.Addr]int
 }
@@ -174,6 +176,7 @@ func (t *streams) init(limits Streams) {
 	t.sources, t.dials = make(map[netip.Addr]int), make(map[netip.Addr]int)
 	t.keptFrom = make(map[netip.Addr]int)
 	t.ring.next, t.ring.prev = &t.ring, &t.ring
+	t.roster.opening = make(chan struct{}, 1)
 }
 
 // add takes a connection into the table and gives it its number. The oldest
@@ -238,6 +241,7 @@ func (t *streams) drop(s *stream) {
 	}
 	t.unlink(s)
 	t.release(s)
+	t.roster.remove(s)
 	delete(t.byID, s.id)
 	if a := s.addr(); t.byAddr[a] == s {
 		delete(t.byAddr, a)

@@ -27,6 +27,8 @@ func (mute) Call(*link.Conn, string, []byte) ([]byte, error) {
 type fronts struct {
 	mu    sync.Mutex
 	conns map[*link.Conn]string // the node at the other end
+
+	linked []func(context.Context, *link.Conn) // written before Run
 }
 
 func (s *fronts) put(c *link.Conn, node string, up bool) {
@@ -40,6 +42,12 @@ func (s *fronts) put(c *link.Conn, node string, up bool) {
 	} else {
 		delete(s.conns, c)
 	}
+}
+
+// OnFrontLink has fn called, in a goroutine of its own, with each link that this front opens to another.
+// It must be called before Run.
+func (w *Hub) OnFrontLink(fn func(context.Context, *link.Conn)) {
+	w.shown.linked = append(w.shown.linked, fn)
 }
 
 // TellFronts says something to every other front that is there.
@@ -113,5 +121,8 @@ func (w *Hub) showTo(ctx context.Context, addr, node string) {
 	_ = c.Notify(rpc.Hello, rpc.Encode(hello)) // Run says if the link is broken
 	w.shown.put(c, node, true)
 	defer w.shown.put(c, node, false)
+	for _, fn := range w.shown.linked {
+		go fn(ctx, c)
+	}
 	_ = c.Run()
 }

@@ -92,6 +92,7 @@ type Addresses struct {
 	stands  []front.Entry // ports of the worker process that the front has meanwhile
 
 	probing probing
+	linked  chan *link.Conn // to a front that keeps rosters
 
 	mu  sync.Mutex
 	why string // what is wrong, for the operator
@@ -194,6 +195,7 @@ func (a *Addresses) Run(ctx context.Context, failed func(error)) {
 	wg.Go(func() { a.watch(ctx) })
 	wg.Go(func() { a.keepFilter(ctx) })
 	wg.Go(func() { a.probeStale(ctx) })
+	wg.Go(func() { a.announceConnections(ctx) })
 	defer a.release(nil)
 	for {
 		a.settle(a.cfg.Machine.Now())

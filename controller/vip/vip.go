@@ -84,6 +84,7 @@ func New(cfg Config) *Addresses {
 	hub.Subscribe(cfg.Hub, hub.WorkerProcess, rpc.Connections, func(_ hub.Peer, m rpc.ConnectionsMsg) {
 		cfg.Front.CheckConnections(m.Group, stale.Priority(m.Priority), m.Flows...)
 	})
+	a.exchangeRosters()
 	cfg.Hub.OnClose(a.gone)
 	return a
 }

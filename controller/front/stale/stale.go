@@ -1,6 +1,7 @@
 // Package stale keeps the connections that the cluster has lost, as when a service address
 // moves, and whose peers may not know it. It decides when each peer is probed, and which
-// sources are expected to reconnect.
+// sources are expected to reconnect. It also keeps the [Rosters] of the other fronts' connections,
+// which are lost when their address comes here.
 //
 // It is pure: it has no sockets and no clock, and its caller holds a lock.
 //
@@ -11,6 +12,7 @@ package stale
 import (
 	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"bellwether/controller/state"
@@ -50,7 +52,8 @@ const (
 	Announced         // and the front listens there
 )
 
-// Connection is a flow with the group that has it.
+// Connection is a flow with the group that has it. One without a group may be anybody's: it is
+// probed beside the others, takes none of their room, and its peer is not expected.
 type Connection struct {
 	Flow  sipmsg.Flow
 	Group state.GroupID
@@ -74,25 +77,39 @@ type Table struct {
 	sources map[netip.Addr]source
 }
 
-// Len counts the connections.
-func (t *Table) Len() int { return len(t.entries) }
+// Len counts the connections of groups.
+func (t *Table) Len() (n int) {
+	for _, e := range t.entries {
+		if e.group != 0 {
+			n++
+		}
+	}
+	return n
+}
 
 // Empty reports whether Due has nothing left to do.
 func (t *Table) Empty() bool { return len(t.entries)+len(t.sources) == 0 }
 
-// Add notes a connection, or raises its priority.
+// Add notes a connection, or its group, or raises its priority.
 func (t *Table) Add(c Connection, p Priority, now time.Time) {
-	p = min(p, Waiting)
-	if e := t.entries[c.Flow]; e != nil {
-		e.priority = max(e.priority, p)
-		return
-	}
 	if t.Empty() {
 		t.entries, t.sources = map[sipmsg.Flow]*entry{}, map[netip.Addr]source{}
 	}
-	if max(len(t.entries), len(t.sources)) < MaxConnections {
-		from := c.Flow.Remote.Addr()
-		t.entries[c.Flow] = &entry{group: c.Group, priority: p, added: now}
+	room := MaxConnections
+	if c.Group == 0 {
+		room /= 2
+	}
+	e := t.entries[c.Flow]
+	if e == nil {
+		if max(len(t.entries), len(t.sources)) >= room {
+			return
+		}
+		e = &entry{added: now}
+		t.entries[c.Flow] = e
+	}
+	e.priority = max(e.priority, min(p, Waiting))
+	if from := c.Flow.Remote.Addr(); e.group == 0 && c.Group != 0 {
+		e.group = c.Group
 		t.sources[from] = source{t.sources[from].attempts + attempts, now.Add(Lifetime)}
 	}
 }
@@ -112,13 +129,14 @@ func (t *Table) Expected(from netip.Addr) bool {
 }
 
 // Due returns the connections to probe now, the most urgent first, and those whose peers are
-// expected no longer. budget limits the first probes for which no request waits.
+// expected no longer. budget limits the first probes for which no request waits. Those of
+// connections without a group may be a quarter more.
 func (t *Table) Due(now time.Time, budget int, address func(netip.Addr) Address) (probe []sipmsg.Flow, expired []Connection) {
 	var first [Waiting][]sipmsg.Flow
-	var again []sipmsg.Flow
+	var again, others []sipmsg.Flow
 	for flow, e := range t.entries {
 		switch at, age := address(flow.Local.Addr()), now.Sub(e.added); {
-		case at == Elsewhere && age >= stateLag:
+		case at == Elsewhere && age >= stateLag, e.group == 0 && age >= Lifetime:
 			delete(t.entries, flow)
 		case age >= Lifetime:
 			delete(t.entries, flow)
@@ -127,6 +145,10 @@ func (t *Table) Due(now time.Time, budget int, address func(netip.Addr) Address)
 		case e.priority == Waiting:
 			if now.Sub(e.probed) >= repeats[0] {
 				probe, e.priority = append(probe, flow), InCall
+			}
+		case e.probes == 0 && e.group == 0:
+			if 4*len(others) < budget {
+				others = append(others, flow)
 			}
 		case e.probes == 0:
 			if len(first[e.priority]) < budget {
@@ -137,7 +159,7 @@ func (t *Table) Due(now time.Time, budget int, address func(netip.Addr) Address)
 		}
 	}
 	paced := append(first[InCall], first[Idle]...)
-	probe = append(append(probe, paced[:min(len(paced), budget)]...), again...)
+	probe = slices.Concat(probe, paced[:min(len(paced), budget)], others, again)
 	for _, flow := range probe {
 		e := t.entries[flow]
 		e.probes, e.probed = e.probes+1, now

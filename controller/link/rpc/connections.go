@@ -5,6 +5,7 @@ import "bellwether/cscf/sipmsg"
 // Methods about TCP connections.
 const (
 	Connections     = "connections"      // worker to front, notification: ConnectionsMsg
+	Roster          = "roster"           // front to front, notification: stale.Change; as an empty call, it asks whether the front takes those
 	ConnectedPhones = "connected-phones" // front to front, call: the name of a node, the number of phones connected to its service addresses
 )
 
