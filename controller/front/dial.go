@@ -37,6 +37,7 @@ func (f *Front) toStream(l *listener, frame *link.SIP) {
 			f.undeliverable(frame, NoStream)
 			return
 		}
+		f.tellGone(frame.From, frame.Flow) // the worker may know another way
 		// RFC 3261 §18.2.2: the address that the request came from, which
 		// received shows where sent-by does not, and the port of sent-by.
 		m, err := sipmsg.Parse(frame.Raw)

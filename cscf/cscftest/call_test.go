@@ -248,6 +248,9 @@ func TestCall(t *testing.T) {
 		if b := c.p[1].Bindings("sip:bob@ims.test"); len(b) != 1 || b[0].Flow != bob.Flow {
 			t.Fatalf("bindings %+v", b)
 		}
+		alice.Expect(200, "INVITE") // again, since it has had no ACK
+		alice.Send(alice.InDialog("ACK", invite, ok))
+		bob.Expect(0, "ACK")
 		alice.Send(alice.InDialog("BYE", invite, ok))
 		bob.Answer(bob.Expect(0, "BYE"), 200)
 		alice.Expect(200, "BYE")

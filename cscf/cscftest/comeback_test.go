@@ -108,6 +108,9 @@ func TestCallsOfAPhoneThatComesBack(t *testing.T) {
 			bye := bob.InDialog("BYE", got, ok)
 			carol.Send(from(carol, bye.Clone(), "forged"))
 			carol.Expect(407, "BYE")
+			if moves { // its first P-CSCF has only now learnt where it is
+				bob.Expect(0, "ACK")
+			}
 			bob.Send(bye)
 			alice.Answer(alice.Expect(0, "BYE"), 200)
 			bob.Expect(200, "BYE")

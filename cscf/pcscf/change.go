@@ -203,6 +203,7 @@ func (t *table) put(old, b *binding) {
 		if had.talks && old.Flow.Conn != 0 && !old.Flow.Protected() && old.Flow != b.Flow {
 			t.noteFormerFlow(b.ID, old.Flow)
 			t.noteReconnect(b.ID)
+			t.c.repeatAnswers(b.ID, old.Flow, b.Flow)
 		}
 	}
 	t.add(b.pack(), had)
@@ -261,6 +262,7 @@ func (t *table) left(there *binding) {
 	if !t.holds(old.AOR) {
 		t.c.users.Release(old.AOR)
 	}
+	t.c.repeatAnswers(old.ID, old.Flow, there.Flow)
 	t.c.core.Reconnected(old.Flow)
 	if detoured {
 		t.c.core.Reconnected(detour)
@@ -352,6 +354,10 @@ func (c *CSCF) Load() {
 		}
 		if strings.HasPrefix(r.Key, byePrefix) {
 			c.loadBye(r)
+			return true
+		}
+		if strings.HasPrefix(r.Key, answerPrefix) {
+			c.loadAnswer(r)
 			return true
 		}
 		if !strings.HasPrefix(r.Key, keyPrefix) {

@@ -124,6 +124,9 @@ func (t *table) retarget(b, other *binding, m *sipmsg.Message, now time.Time) {
 // succeed ends a binding unless it is gone, and leads its dialogs to a flow, with mu held. So it does
 // with those of the bindings that this one has succeeded.
 func (t *table) succeed(b *binding, flow sipmsg.Flow, now time.Time) {
+	if detour, ok := t.detours[b.ID]; ok { // the end forgets it, and requests may wait there
+		defer t.c.core.Reconnected(detour)
+	}
 	if !b.Gone {
 		t.end(b, now)
 	}

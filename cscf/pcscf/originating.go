@@ -205,6 +205,7 @@ func (c *CSCF) follow(r *transaction.Request, b *binding) {
 	if r.From.Flow.Protected() {
 		c.followSet(r, b)
 	}
+	c.outlastConnection(r, b)
 	if b.Flow != r.From.Flow && !r.Recovered() || !b.Flow.Transport.Reliable() {
 		return
 	}
@@ -222,6 +223,9 @@ func (c *CSCF) follow(r *transaction.Request, b *binding) {
 // predecessor let in goes on where that has sent it, and nowhere else.
 func (c *CSCF) refuse(r *transaction.Request, status int) {
 	if r.Recovered() {
+		if b := c.requester(r.Message); b != nil { // its connection for large requests is forgotten
+			c.outlastConnection(r, b)
+		}
 		m := r.Message.Clone()
 		cleanRequestFromPhone(m)
 		remotecontrol.Strip(m)
@@ -387,6 +391,7 @@ func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *bi
 		return
 	}
 	defer c.releaseMedia(r, alg.FromAccess, b)
+	c.outdateAnswer(b, m, alg.FromAccess)
 	r.ReplyBeforeTimeout()
 	nexthop.Send(r, nexthop.Hop{
 		Message: m,
@@ -394,6 +399,9 @@ func (c *CSCF) forwardFromPhone(r *transaction.Request, m *sipmsg.Message, b *bi
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			if b != nil && emergency.Marked(m) {
 				c.table.expectCallback(b.ID)
+			}
+			if r.Rerouted() && !r.From.Flow.Protected() {
+				c.awaitACK(b, m)
 			}
 			cleanTowardsPhone(m)
 			c.showNumber(m)

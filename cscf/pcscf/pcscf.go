@@ -128,6 +128,8 @@ type CSCF struct {
 
 	registering registering
 	byeBytes    byteBudget
+	answers     answers
+	awaitedACKs awaitedACKs
 	referrals   charging.Referrals
 }
 
@@ -246,7 +248,9 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 	}
 	if from.Group != 0 {
 		if b, refused := c.towardsPhone(m, from, false); refused == 0 {
+			cseq, _ := m.CSeq() // as in the 2xx; the ALG may lower it
 			c.passSDP(l, m, alg.FromCore, b.edge(b.Flow))
+			c.keepACK(l, b, m, cseq)
 			l.Relay(m, transaction.Peer{Flow: c.table.reach(c.addressee(b, m))})
 			c.askSuccessor(b, nil) // for its repeat, should that flow be gone
 		}
@@ -259,6 +263,7 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		}
 		return
 	}
+	c.awaitedACKs.remove(m)
 	if to, err := c.toSCSCF(m); err == nil {
 		c.passSDP(l, m, alg.FromAccess, b.edge(from.Flow))
 		l.Relay(m, to)
@@ -285,6 +290,9 @@ func (c *CSCF) Stray(l *transaction.Layer, m *sipmsg.Message, from transaction.P
 		}
 	}
 	if to, ok := c.callerFlow(m, via); ok && from.Group != 0 {
+		if replacesConnection(to, via) {
+			c.awaitACK(nil, m)
+		}
 		cleanTowardsPhone(m)
 		c.passSDP(l, m, alg.FromCore, alg.Edge{Flow: to})
 		l.RelayResponse(m, transaction.Peer{Flow: to})

@@ -43,3 +43,13 @@ func TestAStoredByeLoads(t *testing.T) {
 		t.Error("the record is refused")
 	}
 }
+
+func TestAStoredAnswerLoads(t *testing.T) {
+	const answer = "SIP/2.0 200 OK\r\nv: SIP/2.0/TCP x;branch=z9hG4bK1\r\nf: <sip:b@x>;tag=1\r\nt: <sip:a@x>;tag=2\r\ni: c\r\nCSeq: 2 INVITE\r\nl: 0\r\n\r\n"
+	value := append([]byte("\x01\x00\x00\x00\x00\x00\x00\x00\x07\x02"), byte(len(answer)))
+	c := &CSCF{core: idleHost{}, log: slog.Default()}
+	c.loadAnswer(ha.Record{Value: append(value, answer...), Expires: time.Now().Add(time.Hour)})
+	if a := c.answers.find(7, idOf("c", "2")); a == nil || a.cseq != 2 || a.raw != answer {
+		t.Errorf("got %+v", a)
+	}
+}

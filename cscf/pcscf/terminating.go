@@ -47,6 +47,7 @@ func (c *CSCF) toBinding(r *transaction.Request) bool {
 	case refused != 0:
 		r.Reply(refused, "", nil)
 	case c.passMedia(r, m, alg.FromCore, b, b.Flow):
+		c.outdateAnswer(b, m, alg.FromCore)
 		if b.Flow.Protected() {
 			c.askSuccessor(b, nil) // which has agreed on another set; a retransmission takes that
 		}
@@ -84,8 +85,10 @@ func (c *CSCF) ring(r *transaction.Request, m *sipmsg.Message, b *binding, flow 
 		Response: func(_ *transaction.Request, _ *transaction.Target, m *sipmsg.Message) transaction.Verdict {
 			c.cleanResponseFromPhone(m, answered)
 			c.passSDP(r.Layer(), m, alg.FromAccess, b.edge(flow))
+			c.keepAnswer(r.Layer(), b, m)
 			return transaction.Pass
 		},
+		Mute:     c.whenMute(b, m),
 		Again:    c.withMoreCodecs(r, b, flow),
 		Patience: func(at transaction.Peer) time.Duration { return c.patience(m, noQueue, b, at.Flow) },
 		Lost:     func(at transaction.Peer) { c.lookFor(m, c.table.latest(b), looked.failed(at.Flow, time.Now())) },

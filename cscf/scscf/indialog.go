@@ -200,8 +200,10 @@ func (l *dialogs) bye(e *dialogSet, d *dialog, m *sipmsg.Message, answerer bool,
 		f.By = cdr.Network
 	}
 	l.endSession(e, d, f)
-	if d.Callee = (endpoint{}); e.Halves.empty() && e.Cause == "" { // what lingers stays small
-		e.Caller = endpoint{}
+	if m.IsRequest() && e.Cause == "" && overConnection(e.endpoint(d, !answerer).Route) {
+		e.keepReceiver(d, answerer)
+	} else {
+		e.forgetEndpoints(d)
 	}
 	return true
 }

@@ -38,9 +38,14 @@ func (l *dialogs) recordWithQuality(e *dialogSet, r cdr.Record, quality session.
 func (l *dialogs) byeAnswered(k hash, m *sipmsg.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if e := l.sets[k]; e != nil && e.pending != nil {
+	e := l.sets[k]
+	if e == nil {
+		return
+	}
+	if e.pending != nil {
 		l.writePending(e, alg.Summary(m, ofCaller(k, m)))
 	}
+	e.byeArrived(k, m)
 }
 
 func (l *dialogs) writePending(e *dialogSet, quality session.Summary) {

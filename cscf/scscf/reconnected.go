@@ -24,6 +24,7 @@ func (t *dialogTable) reconnected(bindings []uint64, now time.Time) {
 	}
 	for l := range t.locked() {
 		for k, e := range l.sets {
+			l.repeatByes(k, e, listed)
 			d := e.onlyConfirmed() // a release would end other dialogs too
 			if d == nil || e.Emergency || now.Sub(e.Answered) < ackWithin || !e.addressable(k, d) {
 				continue

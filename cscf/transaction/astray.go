@@ -5,7 +5,9 @@ import "time"
 // reach finds the target where it is by now.
 func (b *branch) reach() {
 	if b.target != nil && b.target.Reach != nil {
+		was := b.to
 		b.to = b.target.Reach()
+		b.awaitResponse(was)
 	}
 }
 

@@ -32,9 +32,11 @@ type branch struct {
 	paused     bool            // by that
 	serial     uint64          // in the order in which the layer has made its branches
 	refusal    refusal         // see refusedTogether
+	unheard    bool            // see awaitResponse
 	lost       bool            // nothing can be sent to its peer
 	sought     time.Time       // until when its target is looked for; zero: it is not
 	reason     string          // the CANCEL's Reason
+	tag        string          // of the early dialog with a phone on a connection
 }
 
 // newBranch forwards the request to a target. breadth is its Max-Breadth.

@@ -22,6 +22,7 @@ func (c *client) receiveInvite(m *sipmsg.Message) {
 			c.raw = nil // Layer.Moved makes it again
 			c.retry.clear()
 		}
+		b.noteEarlyDialog(m)
 		b.heard(status)
 		b.req.provisional(b, m)
 	case status < 300:

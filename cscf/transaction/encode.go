@@ -31,7 +31,7 @@ func (rec *record) encode() []byte {
 func (k *keptBranch) encode(b cborenc.Buffer) cborenc.Buffer {
 	b = k.To.encode(b.Map().Bytes(1, k.Message).Number(2)).Int(3, k.Ring).Bool(4, k.Cancelled).Bool(5, k.TimedOut).
 		Text(6, strings.ToValidUTF8(k.Reason, "?")).Int(7, int64(k.Index)).Bool(8, k.Short)
-	return k.Hidden.encode(b, 9).End()
+	return k.Hidden.encode(b, 9).Bytes(10, k.Tag).End()
 }
 
 // encode writes h, unless it is nil, as a field.

@@ -115,7 +115,7 @@ func (r *Request) record() *record {
 		raw, short := shorten(raw, r.keptBody)
 		rec.Live = append(rec.Live, keptBranch{
 			Message: raw, Short: short, Index: b.index, To: keptPeer(b.to), Ring: r.layer.onClock(b.noted).UnixMilli(), Cancelled: b.cancelled, TimedOut: b.timedOut, Reason: b.reason,
-			Hidden: b.hidden,
+			Hidden: b.hidden, Tag: []byte(b.tag),
 		})
 	}
 	for i := range r.waiting {

@@ -52,6 +52,7 @@ type keptBranch struct {
 	Short     bool   `cbor:"8,keyasint,omitempty"` // Message lacks the request's body, with which it ends
 
 	Hidden *hidden `cbor:"9,keyasint,omitempty"`
+	Tag    []byte  `cbor:"10,keyasint,omitempty"` // see branch.tag
 }
 
 // keptGroup is a serial group that waits.

@@ -176,6 +176,7 @@ func (r *Request) resume(f *Forward) {
 		b.start()
 		kb := rec.Live[i]
 		b.timedOut = kb.TimedOut
+		b.awaitResponse(kb.To.peer())
 		switch {
 		case kb.Cancelled:
 			b.cancel(kb.Reason)
@@ -204,7 +205,7 @@ func (r *Request) revive(f *Forward, kb keptBranch, t *Target) *branch {
 	}
 	b := &branch{
 		req: r, forward: f, target: t, index: kb.Index, id: via.Branch(), via: top,
-		own: firstHop(t.Message), revived: true, ring: until, noted: until, quiet: l.env.Now().Add(2 * l.cfg.T1),
+		own: firstHop(t.Message), revived: true, ring: until, noted: until, quiet: l.env.Now().Add(2 * l.cfg.T1), tag: string(kb.Tag),
 	}
 	b.client = client{layer: l, key: clientKey(b.id, "INVITE"), to: t.To, invite: true, raw: kb.Message, branch: b, hidden: kb.Hidden}
 	return b

@@ -37,13 +37,14 @@ type server struct {
 	req      *Request
 	// cancelled: repeats of a CANCEL that was answered 200 may come.
 	cancelled bool
-	updated   bool            // there is an update of it
-	counted   *Budget         // where it has a place; nil: nowhere
-	kept      string          // key of its record; "": there is none
-	space     int64           // that it takes of Config.Ringing
-	giveBack  func()          // its share of Config.Waiting; nil: it has none
-	acked     func()          // waits for the ACK of the non-2xx; nil: nothing does
-	back      func(Peer) Peer // where the peer is by now; nil: where it was
+	rerouted  bool    // see Request.Rerouted
+	updated   bool    // there is an update of it
+	counted   *Budget // where it has a place; nil: nowhere
+	kept      string  // key of its record; "": there is none
+	space     int64   // that it takes of Config.Ringing
+	giveBack  func()  // its share of Config.Waiting; nil: it has none
+	acked     func()  // waits for the ACK of the non-2xx; nil: nothing does
+	ways      *ways   // nil: the peer stays where it was
 
 	answeredBy *answeredBranch // takes the place of its record; nil: nothing does
 }
@@ -80,6 +81,7 @@ func (s *server) send(raw []byte) {
 	}
 	s.follow()
 	s.layer.send(s.peer, raw)
+	s.checkCaller()
 }
 
 // pass sends a response for the first time.
@@ -89,18 +91,13 @@ func (s *server) pass(m *sipmsg.Message) {
 	}
 	s.follow()
 	s.layer.pass(s.peer, m, nil)
+	s.checkCaller()
 }
 
 // follow finds the peer where it is by now.
 func (s *server) follow() {
-	if s.back == nil {
-		return
-	}
-	if to := s.back(s.peer); to != s.peer {
-		s.peer = to
-		if s.req != nil { // a successor asks where that is by now
-			s.req.cameFrom(to)
-		}
+	if s.ways != nil && s.ways.back != nil {
+		s.reroute(s.ways.back(s.peer))
 	}
 }
 
@@ -111,6 +108,7 @@ func (s *server) heardFrom(via sipmsg.Via, from Peer) {
 	if from.Group == 0 && (!from.Flow.Transport.Reliable() || s.peer.Group != 0) || from.Group != 0 && from.Group == s.peer.Group {
 		return
 	}
+	s.rerouted = false
 	if to := responsePeer(via, from); to != s.peer {
 		s.peer = to
 		if s.req != nil {

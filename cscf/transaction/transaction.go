@@ -263,6 +263,9 @@ type Forward struct {
 	// Reach leads elsewhere after that, it is sent there, else after T1 to the same
 	// peer again. nil is allowed.
 	Lost func(at Peer)
+	// Mute, if not nil, has a phone given up that does not respond to an INVITE over its new
+	// connection, and hears of that first. The branch then fails with 430.
+	Mute func()
 	// Failed hears that a branch ended without a final response while the
 	// request was still open: 408 by a timer, 503 if its peer is unreachable,
 	// 430 if it was looked for in vain, 487 if upstream had cancelled before. It may

@@ -167,13 +167,15 @@ func (v *shardEnv) Pass(to transaction.Peer, m *sipmsg.Message) {
 }
 
 // carry sends a message of an engine that speaks. A request over a connection is
-// not repeated, so one that cannot even leave fails at once.
+// not repeated, so one that cannot even leave fails at once. A response whose connection
+// has moved away may have another way.
 func (v *shardEnv) carry(to transaction.Peer, raw []byte) {
 	connected := to.Group == 0 && to.Flow.Transport.Reliable()
 	if connected {
 		v.e.awaited.note(to.Flow, v.shard, time.Now())
 	}
-	if !v.e.p.send(v.e, v.shard, to, raw) && connected && isRequest(raw) {
+	sent := v.e.p.send(v.e, v.shard, to, raw)
+	if connected && (!sent && isRequest(raw) || to.Flow.Conn != 0 && v.e.p.owner(to.Flow) == "") {
 		v.e.unreachable(v.shard, to)
 	}
 }

@@ -30,6 +30,7 @@ const (
 	rings
 	established
 	ended
+	asked // whether it is still in its call
 	events
 )
 
@@ -39,6 +40,7 @@ type phone struct {
 	seen           [events]chan time.Time
 	answer, hangUp func()
 	dial           func(*phone)
+	reconnect      func() // has a phone that does not do so by itself send a request; may be nil
 }
 
 // newPhone takes a pattern for each event.
@@ -75,7 +77,7 @@ func (p *phone) awaitWithin(t *testing.T, e event, timeout time.Duration) (at ti
 	select {
 	case at = <-p.seen[e]:
 	case <-time.After(timeout):
-		t.Fatalf("%s %s has not %s", p.name, p.user, [...]string{"registered", "rung", "begun its call", "ended its call"}[e])
+		t.Fatalf("%s %s has not %s", p.name, p.user, [...]string{"registered", "rung", "begun its call", "ended its call", "been asked about its call"}[e])
 	}
 	return at
 }
@@ -107,7 +109,7 @@ func (s *site) baresip(t *testing.T, transport string) *phone {
 		node = s.Nodes[2]
 	}
 	user, ns := s.newUser(t, node == s.Nodes[0])
-	p, o := newPhone(t, "baresip on "+transport, user, ns.Prefix(), "^P-Associated-URI", "CALL_INCOMING", "CALL_ESTABLISHED", "CALL_CLOSED")
+	p, o := newPhone(t, "baresip on "+transport, user, ns.Prefix(), "^P-Associated-URI", "CALL_INCOMING", "CALL_ESTABLISHED", "CALL_CLOSED", "^INFO sip:")
 	program := baresip.Start(t, o, process.Files{
 		"config": baresipConfig, "microphone.wav": microphone,
 		"accounts": fmt.Sprintf("<sip:%s@%v;transport=%s>;auth_pass=%s\n", user, node.Service, transport, e2e.Password),
@@ -118,6 +120,7 @@ func (s *site) baresip(t *testing.T, transport string) *phone {
 	p.answer = func() { program.Send(t, "accept", "") }
 	p.hangUp = func() { program.Send(t, "hangup", "") }
 	p.dial = func(to *phone) { program.Send(t, "dial", to.user) }
+	p.reconnect = func() { program.Send(t, "options", "sip:"+user+"@"+node.Service.String()+";transport="+transport) }
 	p.await(t, registered)
 	return p
 }

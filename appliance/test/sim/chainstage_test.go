@@ -45,6 +45,8 @@ type chainStage struct {
 	began  time.Time
 	pages  []*webpage.Page
 
+	tones map[string]string // of the phones that have none of their own
+
 	passwords map[string]string        // of the users who exist
 	former    map[string][]formerPhone // by number
 	backup    api.Backup               // the last one
@@ -137,7 +139,7 @@ func (s *chainStage) nodeOf(party string) int {
 
 // openParty puts a phone into the office or the Internet, and perhaps behind a router of its own.
 func (s *chainStage) openParty(name string, i int) {
-	cfg := deskphone.Config{Name: name, Site: s.site, Domain: domain, Password: cmp.Or(s.passwords[chain.UserOf(name)], chainPassword), Trace: s.trace}
+	cfg := deskphone.Config{Name: name, Site: s.site, Domain: domain, Password: cmp.Or(s.passwords[chain.UserOf(name)], chainPassword), Trace: s.trace, Tone: s.tones[name]}
 	switch {
 	case name == "provider":
 		cfg.Local = providerAddress

@@ -27,6 +27,7 @@ const (
 	SessionExpired    = `Q.850;cause=102;text="session expired"`
 	NoACK             = `Q.850;cause=102;text="no ACK"`
 	ByeLost           = `Q.850;cause=31;text="BYE lost"`
+	ConnectionLost    = `Q.850;cause=41;text="connection lost"`
 	NoSRTP            = `Q.850;cause=88;text="SRTP required"`
 	NoBearer          = `Q.850;cause=47;text="no bearer"`
 	NoMediaPort       = `Q.850;cause=47;text="no media port"`
@@ -39,7 +40,7 @@ const (
 
 // IsCause reports whether a Reason is one of the causes.
 func IsCause(reason string) bool {
-	return slices.Contains([]string{Operator, SubscriberRemoved, AccessRevoked, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, NoSRTP, NoBearer, NoMediaPort, Deregistered, NoAMR, ProxyFailed, Transferred}, reason)
+	return slices.Contains([]string{Operator, SubscriberRemoved, AccessRevoked, TrunkRemoved, PNLeft, DurationLimit, MediaTimeout, SessionExpired, NoACK, ByeLost, ConnectionLost, NoSRTP, NoBearer, NoMediaPort, Deregistered, NoAMR, ProxyFailed, Transferred}, reason)
 }
 
 // Listed is a Call-ID as the list of calls shows it. Queries and results have this form.

@@ -144,6 +144,8 @@ var (
 		"takes-merged",     // rings for each branch of a call that reaches it
 		"ignores-replaces", // rings for a party whom a colleague hands over in the held call
 		"own-music",        // plays its tone to a party whom it holds
+		"large",            // =tcp: sends each INVITE by TCP, although it has registered by UDP (RFC 3261 §18.1.1)
+		"tied",             // ends a transaction with its connection, and responds over no other
 		"pbx",              // the handset behind it does not know of a transfer, and is hung up if that fails
 	}
 	providerHabits = append([]habit{

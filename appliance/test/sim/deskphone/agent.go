@@ -8,17 +8,12 @@
 package deskphone
 
 import (
-	"bufio"
 	"bytes"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -44,6 +39,7 @@ type Config struct {
 	Server   netip.AddrPort // the provider learns it from the REGISTER
 	Domain   string
 	Password string
+	Tone     string // the source whose tone it sends, if not that of each party
 	Trace    func(name string, sent bool, m *sipmsg.Message)
 }
 
@@ -55,7 +51,7 @@ type Agent struct {
 
 	mu         sync.Mutex
 	udp        machine.UDPConn
-	tcp        net.Conn // nil while it connects
+	tcp        *connection // nil while there is none
 	addr       netip.AddrPort
 	closed     bool
 	clients    map[string]*client
@@ -64,6 +60,7 @@ type Agent struct {
 	nextPort   uint16
 	complaints []error
 	refusals   []refusal
+	loses      func(*sipmsg.Message) bool // see LoseAt
 
 	written, received []string // by MESSAGE; see Lines
 
@@ -99,7 +96,7 @@ func New(cfg Config) (*Agent, error) {
 		return a, nil
 	}
 	var err error
-	a.udp, err = a.listen(sipPort, a.receive)
+	a.udp, err = a.listen(sipPort, func(raw []byte, from netip.AddrPort) { a.receive(raw, from, nil) })
 	if err == nil && !a.isProvider() && !a.habits.Has("unregistered") {
 		a.Register()
 	}
@@ -192,67 +189,8 @@ func (a *Agent) listen(port uint16, receive func([]byte, netip.AddrPort)) (machi
 	return conn, nil
 }
 
-// connect keeps a connection to the server. Over a new one the phone registers, and sends again
-// what has had no response.
-func (a *Agent) connect() {
-	for {
-		conn, err := a.cfg.Machine.Dial(context.Background(), net.Dialer{}, "tcp", a.cfg.Server.String())
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		if err == nil {
-			a.locked(func() {
-				a.tcp, a.addr = conn, conn.LocalAddr().(*net.TCPAddr).AddrPort()
-				pending := a.unanswered()
-				a.register(func() {
-					for _, c := range pending {
-						a.transmit(c)
-					}
-				})
-			})
-			a.readStream(bufio.NewReader(conn))
-			_ = conn.Close() // it has broken
-			a.locked(func() { a.tcp = nil })
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-}
-
-func (a *Agent) readStream(r *bufio.Reader) {
-	var head []byte
-	for length := 0; ; {
-		text, err := r.ReadString('\n')
-		if err != nil {
-			return
-		}
-		if name, value, _ := strings.Cut(text, ":"); strings.EqualFold(name, "Content-Length") || name == "l" {
-			length, _ = strconv.Atoi(strings.TrimSpace(value)) // else the message is not parsed
-		}
-		if text != "\r\n" || len(head) > 0 {
-			head = append(head, text...)
-		}
-		if text != "\r\n" || len(head) == 0 {
-			continue
-		}
-		body := make([]byte, length)
-		if _, err := io.ReadFull(r, body); err != nil {
-			return
-		}
-		a.locked(func() { a.receive(append(head, body...), a.cfg.Server) })
-		head, length = nil, 0
-	}
-}
-
-func (a *Agent) write(m *sipmsg.Message, to netip.AddrPort) {
-	a.cfg.Trace(a.cfg.Name, true, m)
-	if a.tcp != nil {
-		_, _ = a.tcp.Write(m.Bytes()) // the reader finds it broken
-	} else if a.udp != nil {
-		_, _ = a.udp.WriteToUDPAddrPort(m.Bytes(), to) // it is sent again
-	}
-}
-
-func (a *Agent) receive(raw []byte, from netip.AddrPort) {
+// receive takes a message that has come over a connection, or for nil by UDP.
+func (a *Agent) receive(raw []byte, from netip.AddrPort, over *connection) {
 	if len(bytes.TrimSpace(raw)) == 0 {
 		return
 	}
@@ -261,8 +199,11 @@ func (a *Agent) receive(raw []byte, from netip.AddrPort) {
 		a.complain("gets a malformed message: %v", err)
 		return
 	}
+	if a.lostOn(over, m) {
+		return
+	}
 	a.cfg.Trace(a.cfg.Name, false, m)
-	if a.udp != nil && len(raw) > frameSize && isOrdinaryInvite(m) {
+	if over == nil && len(raw) > frameSize && isOrdinaryInvite(m) {
 		a.complain("gets an INVITE of %d bytes, whose fragments its router drops:\n%s", len(raw), raw)
 	}
 	for name := range m.Headers() {
@@ -271,7 +212,7 @@ func (a *Agent) receive(raw []byte, from netip.AddrPort) {
 		}
 	}
 	if m.IsRequest() {
-		a.receiveRequest(m, from)
+		a.receiveRequest(m, from, over)
 	} else {
 		a.receiveResponse(m)
 	}

@@ -2,6 +2,7 @@ package deskphone
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"net/netip"
@@ -124,7 +125,7 @@ func rtpName(name string) string {
 // transferred sends nothing, and one that rings only early media.
 func (l *line) speak() bool {
 	l.header.Timestamp += uint32(l.codec.clock / 50)
-	source := l.name
+	source := cmp.Or(l.cfg.Tone, l.name)
 	if l.state == ringing {
 		source = ""
 	}

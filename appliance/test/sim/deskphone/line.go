@@ -172,14 +172,14 @@ func (l *line) acknowledge(d *dialog, m *sipmsg.Message, answer []byte) {
 		ack.SetBody("application/sdp", answer)
 	}
 	l.acks[m.ToTag()+header(m, "CSeq")] = ack
-	l.write(ack, l.cfg.Server)
+	l.write(ack)
 }
 
 // acknowledgeAgain reports whether a 2xx is a retransmission.
 func (l *line) acknowledgeAgain(m *sipmsg.Message) bool {
 	ack := l.acks[m.ToTag()+header(m, "CSeq")]
 	if ack != nil {
-		l.write(ack, l.cfg.Server)
+		l.write(ack)
 	}
 	return ack != nil
 }

@@ -31,11 +31,13 @@ type client struct {
 	request           *sipmsg.Message
 	handle            func(*sipmsg.Message)
 	proceeding, final bool
+	over              *connection // that it was sent over last; nil: UDP, or none
 }
 
 type server struct {
 	request, response *sipmsg.Message
 	source            netip.AddrPort
+	over              *connection // that the request came over; nil: UDP
 	acknowledged      bool
 	terminated        bool // RFC 3261 §17.2.1
 }
@@ -69,6 +71,9 @@ func (a *Agent) complete(m *sipmsg.Message, d *dialog, headers ...string) *sipms
 func (a *Agent) newRequest(d *dialog, method string, cseq uint32, headers ...string) *sipmsg.Message {
 	m := sipmsg.NewRequest(method, d.target)
 	transport, _ := a.transport()
+	if method == "INVITE" && a.habits.Has("large=tcp") {
+		transport = "TCP"
+	}
 	m.Add(sipmsg.ViaHeader, fmt.Sprintf("SIP/2.0/%s %s;rport;branch=z9hG4bK%s", transport, a.addr, newID()))
 	m.AddNamed("Max-Forwards", "70")
 	m.AddNamed("From", d.from)
@@ -135,7 +140,7 @@ func (a *Agent) start(request *sipmsg.Message, handle func(*sipmsg.Message)) {
 	var retransmit func(time.Duration)
 	retransmit = func(interval time.Duration) {
 		a.after(interval, func() {
-			if c.waits() && a.udp != nil {
+			if c.waits() && a.udp != nil && c.over == nil {
 				a.transmit(c)
 				if interval *= 2; request.Method() != "INVITE" {
 					interval = min(interval, t2)
@@ -157,7 +162,10 @@ func (c *client) waits() bool { return !c.final && (!c.proceeding || c.request.M
 
 func (a *Agent) transmit(c *client) {
 	if c.waits() {
-		a.write(c.request, a.cfg.Server)
+		a.write(c.request)
+		if viaTCP(c.request) {
+			c.over = a.tcp
+		}
 	}
 }
 
@@ -177,7 +185,7 @@ func (a *Agent) receiveResponse(m *sipmsg.Message) {
 		return
 	}
 	if method == "INVITE" && status >= 300 {
-		a.write(sibling(c.request, "ACK", header(m, "To")), a.cfg.Server)
+		a.write(sibling(c.request, "ACK", header(m, "To")))
 	}
 	if !c.final || method == "INVITE" && status/100 == 2 {
 		c.proceeding, c.final = true, status >= 200
@@ -185,17 +193,17 @@ func (a *Agent) receiveResponse(m *sipmsg.Message) {
 	}
 }
 
-func (a *Agent) receiveRequest(m *sipmsg.Message, from netip.AddrPort) {
+func (a *Agent) receiveRequest(m *sipmsg.Message, from netip.AddrPort, over *connection) {
 	if m.Method() == "ACK" {
 		a.receiveACK(m)
 		return
 	}
 	key := transactionOf(m, m.Method())
 	if s := a.servers[key]; s != nil && (!s.terminated || s.response.Status() != 482) { // no merged request has begun a call
-		a.write(s.response, from)
+		a.writeResponse(s, s.response, from)
 		return
 	}
-	s := &server{request: m, source: from}
+	s := &server{request: m, source: from, over: over}
 	a.servers[key] = s
 	a.serve(s)
 }
@@ -216,7 +224,7 @@ func (a *Agent) respond(s *server, m *sipmsg.Message) {
 		m.ReplaceTop(sipmsg.ViaHeader, received(via, s.source))
 	}
 	s.response = m
-	a.write(m, s.source)
+	a.writeResponse(s, m, s.source)
 	if s.request.Method() != "INVITE" || m.Status() < 200 || m.Status() >= 300 && a.udp == nil {
 		return
 	}
@@ -227,7 +235,7 @@ func (a *Agent) respond(s *server, m *sipmsg.Message) {
 			switch {
 			case s.acknowledged:
 			case time.Since(began) < timeout:
-				a.write(m, s.source)
+				a.writeResponse(s, m, s.source)
 				retransmit(min(2*interval, t2))
 			default:
 				s.terminated = true

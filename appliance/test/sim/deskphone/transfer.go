@@ -10,6 +10,9 @@ import (
 	"bellwether/cscf/sipmsg"
 )
 
+// LeavesAfter is when a transferred phone ends the old call, if the transferor has not.
+const LeavesAfter = 10 * time.Second
+
 // transfer is a REFER that a line has sent (RFC 5589).
 type transfer struct {
 	other  *line // of an attended one
@@ -133,6 +136,6 @@ func (l *line) report(m *sipmsg.Message) {
 	old.notify(fmt.Sprintf("SIP/2.0 %d %s", m.Status(), m.Reason()), "terminated;reason=noresource")
 	if m.Status() < 300 {
 		l.referrer = nil
-		l.after(10*time.Second, old.hangUp)
+		l.after(LeavesAfter, old.hangUp)
 	}
 }
