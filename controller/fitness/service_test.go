@@ -1,7 +1,7 @@
 package fitness
 
 import (
-	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -78,7 +78,8 @@ func TestTrunksLeaveOnlyForANodeThatReachesThemAll(t *testing.T) {
 				}
 				for _, trunk := range due {
 					probes++
-					watches[i].Tried(trunk, slices.Contains([]byte(tt.reaches[i]), trunk[0]), false)
+					answered := strings.Contains(tt.reaches[i], trunk)
+					watches[i].Tried(trunk, answered, answered)
 				}
 			}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// A comparison sends a provider one probe a second from each of three nodes.
+	// A comparison sends a provider four probes a second.
 	tryEvery       = time.Second
 	comparisonFor  = 6 * time.Second
 	comparisonGap  = 10 * time.Second
@@ -70,15 +70,15 @@ type trunkWatch struct {
 	trial     time.Duration // after which a fault that they do not show is taken for over
 }
 
-// Tried takes the result of a probe that See has asked for. It took the way of calls, or else
-// left from the node's own address.
-func (w *TrunkWatch) Tried(trunk string, answered, asCalls bool) {
+// Tried takes the result of a probe that See has asked for. own is that of the probe from the
+// node's own address, which the holder may send beside one by the way of calls.
+func (w *TrunkWatch) Tried(trunk string, answered, own bool) {
 	switch t := w.trunks[trunk]; {
 	case t == nil:
 	case answered:
 		t.streak, t.outdone = max(t.streak, 0)+1, t.outdone && !t.blocked
 	default:
-		t.streak, t.blocked = min(t.streak, 0)-1, !asCalls
+		t.streak, t.blocked = min(t.streak, 0)-1, !own
 	}
 }
 

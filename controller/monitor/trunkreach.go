@@ -151,25 +151,27 @@ func (mon *Monitor) trunkSight(st *state.State, trunks []trunkstatus.Trunk) fitn
 }
 
 func (mon *Monitor) tryTrunk(ctx context.Context, trunk trunkstatus.Trunk, holds bool) {
-	// A connection may stay silent long after the server is back, and a service address that
-	// nobody reaches says nothing about the trunk.
-	asCalls := holds && trunk.Silent && trunk.Transport == "udp" && !mon.unanswered.Load()
-	answered := mon.reaches(ctx, trunk, asCalls)
+	own := make(chan bool, 1)
+	go func() { own <- mon.reaches(ctx, trunk) }()
+	// The holder is judged by the way of calls. But a connection may stay silent long after the
+	// server is back, and a service address that nobody reaches says nothing about the trunk.
+	asCalls, byCalls := holds && trunk.Silent && trunk.Transport == "udp" && !mon.unanswered.Load(), false
+	if asCalls {
+		answers := func(t trunkstatus.Trunk) bool { return t.Name == trunk.Name && !t.Silent }
+		byCalls = slices.ContainsFunc(mon.probeTrunks(ctx, trunk.Name).Trunks, answers)
+	}
+	reached := <-own
 	t := &mon.trunkReach
 	t.mu.Lock()
-	t.watch.Tried(trunk.Name, answered, asCalls)
+	t.watch.Tried(trunk.Name, byCalls || reached && !asCalls, reached)
 	t.mu.Unlock()
 	t.look()
 	mon.publishSoon()
 }
 
-// reaches probes a trunk's server by the way of calls, or else from this machine's own address.
-func (mon *Monitor) reaches(ctx context.Context, trunk trunkstatus.Trunk, asCalls bool) bool {
-	switch {
-	case asCalls:
-		answers := func(t trunkstatus.Trunk) bool { return t.Name == trunk.Name && !t.Silent }
-		return slices.ContainsFunc(mon.probeTrunks(ctx, trunk.Name).Trunks, answers)
-	case trunk.Transport == "udp":
+// reaches probes a trunk's server from this machine's own address.
+func (mon *Monitor) reaches(ctx context.Context, trunk trunkstatus.Trunk) bool {
+	if trunk.Transport == "udp" {
 		_, err := sendOptions(ctx, mon.cfg.Machine, nil, trunk.Remote, retransmitAfter)
 		return err == nil
 	}

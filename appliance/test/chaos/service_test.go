@@ -23,7 +23,7 @@ func (s *site) trunkNode() int {
 
 // drop gives a node's firewall one rule.
 func (s *site) drop(node int, hook, match string) (repair func()) {
-	s.hosts[node].Run(s.t, "nft table inet firewall { chain rule { type filter hook %s priority filter; %s drop; }; }", hook, match)
+	s.hosts[node].Run(s.t, "nft table inet firewall { chain mistake { type filter hook %s priority filter; %s drop; }; }", hook, match)
 	return func() { s.hosts[node].Run(s.t, "nft delete table inet firewall") }
 }
 
