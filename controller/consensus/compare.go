@@ -45,6 +45,7 @@ type copyMsg struct {
 	Votes     bool               `cbor:"v,omitempty"` // the sender's log gives the recipient a vote
 	Dropped   bool               `cbor:"o,omitempty"` // the recipient is a member, and that log is not replicated to it
 	Differing []string           `cbor:"f,omitempty"` // all nodes whose states differ from the sender's
+	Runs      map[string]uint64  `cbor:"n,omitempty"` // of the nodes that a leader has lately heard
 	Audit     []state.AuditEntry `cbor:"u,omitempty"`
 }
 
@@ -93,7 +94,9 @@ func (c *Controller) answerCompare(w http.ResponseWriter, r *http.Request) {
 	c.hearCopy(node, question)
 	reply := c.describeTo(node)
 	reply.Differing = c.comparisons.nodes((*comparison).differs)
-	reply.Leader, _ = c.Leader()
+	if reply.Leader, _ = c.Leader(); reply.Leader == c.cfg.Node {
+		reply.Runs = c.recentRuns()
+	}
 	votes, listed := c.Members()[node]
 	reply.Votes, reply.Dropped = votes, !listed && c.known.Has(node)
 	var err error
@@ -105,7 +108,11 @@ func (c *Controller) answerCompare(w http.ResponseWriter, r *http.Request) {
 
 // compareWith compares the states with a member, and returns its answer. The error is
 // ErrNoSuchPath for a member of an earlier release.
-func (c *Controller) compareWith(ctx context.Context, node string, wantsAudit bool) (reply copyMsg, err error) {
+func (c *Controller) compareWith(ctx context.Context, node string, wantsAudit bool) (copyMsg, error) {
+	return c.compareBy(ctx, c.client, node, wantsAudit)
+}
+
+func (c *Controller) compareBy(ctx context.Context, cl *client, node string, wantsAudit bool) (reply copyMsg, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 	question, asked := c.describeTo(node), time.Now()
@@ -114,9 +121,9 @@ func (c *Controller) compareWith(ctx context.Context, node string, wantsAudit bo
 	if err != nil {
 		return reply, fmt.Errorf("encode a comparison: %w", err)
 	}
-	err = c.ask(ctx, node, comparePath, body, &reply)
+	err = c.askBy(ctx, cl, node, comparePath, body, &reply)
 	if err != nil && !errors.Is(err, ErrNoSuchPath) {
-		err = c.ask(ctx, node, comparePath, body, &reply) // the connection may have ended unnoticed
+		err = c.askBy(ctx, cl, node, comparePath, body, &reply) // the connection may have ended unnoticed
 	}
 	if err != nil {
 		return reply, err
@@ -162,6 +169,7 @@ func (c *Controller) keepComparing() {
 		}
 		replies := c.compareWithAll(nodes, false)
 		c.comparisons.report(slices.DeleteFunc(replies[leader].Differing, func(node string) bool { return node == c.cfg.Node }))
+		c.crossCheck(leader, replies[leader].Runs)
 		c.comparisons.forget(c.hasLeft, time.Now())
 		c.refusePeers()
 		if !led {

@@ -47,7 +47,7 @@ func (cs *comparisons) hear(node string, msg copyMsg, sameHistory, contradicts b
 	}
 	stays := p.found && (p.last.Run == msg.Run || p.last.Run == 0)
 	p.found, p.told = sameHistory && (stays || contradicts), sameHistory && msg.Differs
-	msg.Audit, msg.Differing = nil, nil
+	msg.Audit, msg.Differing, msg.Runs = nil, nil, nil
 	p.last, p.heard = msg, now
 }
 
@@ -83,13 +83,13 @@ func (cs *comparisons) nodes(ok func(*comparison) bool) (names []string) {
 	return names
 }
 
-// recent returns the last message of each node that was heard within the time of a survey, or little more.
-func (cs *comparisons) recent(now time.Time) map[string]copyMsg {
+// recent returns the last message of each node that was heard since a time.
+func (cs *comparisons) recent(since time.Time) map[string]copyMsg {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	messages := map[string]copyMsg{}
 	for name, p := range cs.peers {
-		if now.Sub(p.heard) <= 2*roundTimeout {
+		if !p.heard.Before(since) {
 			messages[name] = p.last
 		}
 	}

@@ -126,7 +126,7 @@ func (c *Controller) continues(node string, msg copyMsg) bool {
 // if none is later than this member's.
 func (c *Controller) latest() (donor string, of copyMsg) {
 	of.Last = c.logEnd()
-	for node, msg := range c.comparisons.recent(time.Now()) {
+	for node, msg := range c.comparisons.recent(time.Now().Add(-2 * roundTimeout)) {
 		if c.continues(node, msg) && msg.Last.later(of.Last) {
 			donor, of = node, msg
 		}

@@ -19,6 +19,13 @@ func Cloned(node, found string) error {
 	return fmt.Errorf("%w: another machine runs as node %s, %s; to move the node, stop that machine first; to add this one, empty its node.data_dir and join under a new name", ErrCloned, node, found)
 }
 
+// DialVia is Dial by way of another member, which may reach another machine at the node's address.
+func (m *Mesh) DialVia(ctx context.Context, via, node, alpn string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, m.cfg.HandshakeTimeout)
+	defer cancel()
+	return m.dialVia(ctx, via, node, alpn)
+}
+
 // CheckClone returns an ErrCloned if a machine with this node's certificate answers at the address
 // that the members have for it, or at the node's former address, which may be "". The node's own
 // port must not be open yet.

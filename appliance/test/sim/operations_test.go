@@ -124,6 +124,7 @@ func TestSomeSequences(t *testing.T) {
 
 // keptSequences have each shown a fault.
 var keptSequences = []string{
+	"three: clone n1, join n4",           // n4 reached only the clone
 	"three: join n4, lose n4, remove n1", // n1 had the last copy of the call records of n4
 	"two: go-back n1",
 	"three: clone n1, clone-elsewhere n2",
