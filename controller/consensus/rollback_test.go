@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -178,6 +179,26 @@ func TestTheLastHolderOfAChangeKeepsIt(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Release 0.3.0 answers no comparison.
+func TestAMemberCatchesUpWithMembersThatCannotCompare(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		c.change("common")
+		upgraded := c.followers()[0].cfg.Node
+		c.kill(upgraded)
+		for name, m := range c.running {
+			m.Mux().Handle("POST "+name+comparePath, http.NotFoundHandler()) // the host makes it the closer match
+		}
+		c.change("meanwhile")
+		c.compactAll()
+		c.await(c.start(upgraded), has("meanwhile"))
+		time.Sleep(2 * compareEvery)
+		c.wantNoDifference()
+		c.kill(c.leader().cfg.Node)
+		c.change("with its vote")
+	})
 }
 
 func TestAStateThatHasGoneAstrayIsFound(t *testing.T) {
