@@ -73,13 +73,17 @@ type trunkWatch struct {
 // Tried takes the result of a probe that See has asked for. own is that of the probe from the
 // node's own address, which the holder may send beside one by the way of calls.
 func (w *TrunkWatch) Tried(trunk string, answered, own bool) {
-	switch t := w.trunks[trunk]; {
-	case t == nil:
-	case answered:
-		t.streak, t.outdone = max(t.streak, 0)+1, t.outdone && !t.blocked
-	default:
-		t.streak, t.blocked = min(t.streak, 0)-1, !own
+	t := w.trunks[trunk]
+	if t == nil {
+		return
 	}
+	if answered {
+		t.streak = max(t.streak, 0) + 1
+	} else {
+		t.streak = min(t.streak, 0) - 1
+	}
+	repaired := t.blocked && own
+	t.outdone, t.blocked = t.outdone && !repaired, !own
 }
 
 // See takes the next sight, and returns the reading and the trunks to probe now.
