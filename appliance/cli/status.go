@@ -146,6 +146,11 @@ func head(w io.Writer, s api.Status) {
 		fmt.Fprintf(w, "             %s\n", clean(s.Spread.String()))
 	}
 	printBacklog(w, s.Backlog)
+	for _, d := range s.Doubts {
+		if s.Quorum && !d.Open {
+			fmt.Fprintf(w, "No service   %s\n", clean(d.Text))
+		}
+	}
 	fmt.Fprintf(w, "Calls        %d\n", s.Calls)
 	fmt.Fprintf(w, "Traffic      %.1f calls/s, %.1f registrations/s, %.1f failures/s\n", s.Rates.Calls, s.Rates.Registrations, s.Rates.Failures)
 	fmt.Fprintf(w, "Refused      %s\n", clean(refused(s)))

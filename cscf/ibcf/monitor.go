@@ -60,7 +60,8 @@ func (m *monitor) run(ctx context.Context) {
 		m.mu.Lock()
 		t, renew, s := m.trunk, m.renew, m.current
 		name, m.renew, m.interrupt = t.Name, false, cancel
-		if m.silent && t.ProbeSeconds == 0 {
+		silent := m.silent
+		if silent && t.ProbeSeconds == 0 {
 			m.probeAside() // or only a call would end the silence
 		}
 		m.mu.Unlock()
@@ -72,7 +73,7 @@ func (m *monitor) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-m.wake:
-		case <-time.After(m.interval(t)):
+		case <-time.After(m.interval(t, silent)):
 		}
 	}
 	if m.ctx.Err() == nil { // the trunk was removed
@@ -83,9 +84,9 @@ func (m *monitor) run(ctx context.Context) {
 }
 
 // interval is the time until the next check.
-func (m *monitor) interval(t *state.Trunk) time.Duration {
+func (m *monitor) interval(t *state.Trunk, silent bool) time.Duration {
 	d := cmp.Or(time.Duration(t.ProbeSeconds)*time.Second, resolveInterval)
-	if m.failures > 0 {
+	if m.failures > 0 || silent {
 		return min(d, retryInterval)
 	}
 	if t.Register {

@@ -17,9 +17,9 @@ const (
 // silence is whether a trunk responds to our requests. It is known seconds before the trunk
 // counts as down, so that the nodes can find out meanwhile whether another reaches it.
 type silence struct {
-	silent, awaited  bool
-	answered, probed time.Time
-	takesOptions     bool // some servers ignore OPTIONS
+	silent, awaited              bool
+	answered, probed, fellSilent time.Time
+	takesOptions                 bool // some servers ignore OPTIONS
 }
 
 // heard takes any response of a trunk.
@@ -38,7 +38,7 @@ func (b *IBCF) unheard(trunk string, server netip.AddrPort, method string) {
 		if m.awaited = false; standby || ignored || m.silent || time.Since(m.answered) < trunkstatus.SilentAfter {
 			return
 		}
-		if m.silent = true; method == "INVITE" {
+		if m.silent, m.fellSilent = true, time.Now(); method == "INVITE" {
 			m.checkNow(false) // which ends the silence if the server is only slow to take calls
 		}
 	})

@@ -71,7 +71,9 @@ func (b *IBCF) status(t *state.Trunk) status {
 	s := initialStatus(t)
 	b.withMonitor(t.Name, func(m *monitor) {
 		s = status{m.current.Trunk, m.destination}
-		s.Silent, s.Awaited = m.silent, m.awaited
+		if s.Silent, s.Awaited = m.silent, m.awaited; s.Silent {
+			s.SilentFor = time.Since(m.fellSilent)
+		}
 	})
 	if s.uri != nextHopOf(t) { // the trunk is new, or has another server
 		s.destination = presumed(t, b.env.State().TrunkAddresses(t.Name), locate.Result{})

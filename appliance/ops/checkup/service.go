@@ -2,6 +2,7 @@ package checkup
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,16 +24,21 @@ func service(cfg *config.Config, s api.Status) []Finding {
 	if err != nil {
 		return []Finding{failure("service", err, "try again")}
 	}
-	return []Finding{serviceFinding(*p.Recovery, s.Trunks)}
+	return []Finding{serviceFinding(*p.Recovery, s)}
 }
 
-func serviceFinding(r api.Recovery, trunks int) Finding {
-	switch {
-	case r.Action == api.RecoverNothing && trunks > 0:
-		return Finding{What: "service", Result: OK, Text: "each service address and each trunk answers"}
-	case r.Action == api.RecoverNothing:
-		return Finding{What: "service", Result: OK, Text: "each service address answers"}
-	case r.Action == api.RecoverByRepair:
+func serviceFinding(r api.Recovery, s api.Status) Finding {
+	switch r.Action {
+	case api.RecoverNothing:
+		text := "each service address answers"
+		if s.Trunks > 0 {
+			text = "each service address and each trunk answers"
+		}
+		if !slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Name != s.Node && n.Service != "" && !n.Down() }) {
+			text += "; no other node can probe this one's firewall"
+		}
+		return Finding{What: "service", Result: OK, Text: text}
+	case api.RecoverByRepair:
 		return Finding{"service", Failed, r.Reason, strings.Join(r.Next, "; ")}
 	}
 	return Finding{"service", Failed, r.Reason, "run 'bellwether recover'"}
