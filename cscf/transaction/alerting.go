@@ -15,11 +15,14 @@ func (c *client) mayMissAlerting() bool {
 }
 
 // Reconnected says that some flows work again after they may have lost messages. Their callers
-// get the last provisional response again, and their callees the INVITE if only a 100 has come.
+// get the last provisional response again, or a refusal that no Timer G repeats. Their callees get
+// the INVITE if only a 100 has come.
 func (l *Layer) Reconnected(affected func(sipmsg.Flow) bool) {
 	defer l.leave(l.enter())
 	for _, s := range l.servers {
-		if s.invite() && s.state == proceeding && s.peer.Group == 0 && !bytes.HasPrefix(s.last, []byte("SIP/2.0 100 ")) && affected(s.peer.Flow) {
+		rings := s.state == proceeding && !bytes.HasPrefix(s.last, []byte("SIP/2.0 100 "))
+		refused := s.state == completed && s.peer.Reliable()
+		if s.invite() && (rings || refused) && s.peer.Group == 0 && affected(s.peer.Flow) {
 			s.repeated()
 		}
 	}
