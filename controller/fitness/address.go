@@ -69,7 +69,7 @@ type Reach uint8
 const (
 	Reached   Reach = iota
 	Suspected       // probes are being lost
-	Unproven        // it was unreached, and nothing shows yet that this is over
+	Unproven        // it was unreached, and nothing shows that this is over; an operator may still try it
 	Unreached
 )
 
@@ -78,6 +78,10 @@ const (
 	othersAnswerFor = 5 * time.Second
 	// A node that cannot show a repair gets its address back on trial, each time four times later.
 	firstTrialAfter, lastTrialAfter = time.Minute, time.Hour
+	// A firewall may close the spare port for good, so a node whose spare fails gets one trial.
+	blockedTrialAfter = 15 * time.Minute
+	// handoverFor is how long the groups may take to follow the addresses.
+	handoverFor = 10 * time.Second
 )
 
 func nextTrial(last time.Duration) time.Duration {
@@ -146,18 +150,18 @@ func (w *AddressWatch) holding(s AddressSight) Reach {
 
 func (w *AddressWatch) away(s AddressSight) Reach {
 	repaired := w.blocked && s.Probed && s.Loss.Answers()
+	w.blocked = w.blocked || s.Probed && s.Loss >= unanswered
+	away := s.Now - w.since
+	trialDue := !w.blocked && away >= w.trial || w.trial == firstTrialAfter && away >= blockedTrialAfter
 	switch {
-	case !w.failed:
-		return Reached
-	case s.Probed && s.Loss.Doubtful():
-		w.blocked = w.blocked || s.Loss >= unanswered
-		return Unreached
-	case repaired, !w.blocked && s.Now-w.since >= w.trial:
+	case !w.failed, repaired, trialDue:
 		w.failed = false
 		return Reached
+	case away < handoverFor:
+		return Unreached
 	}
 	return Unproven
 }
 
-// NeedsSpare reports whether the node is to be probed at a spare port, having no service address.
-func (w *AddressWatch) NeedsSpare() bool { return w.failed && !w.holds }
+// Banished reports whether the node has given up its addresses, and has yet to show a repair.
+func (w *AddressWatch) Banished() bool { return w.failed && !w.holds }

@@ -86,6 +86,9 @@ func (r Report) Unplugged() bool { return r.has(linkDown) }
 // Deaf reports whether nobody answers the node in the network of a service address.
 func (r Report) Deaf() bool { return r.has(linkSilent) }
 
+// Unreached reports whether SIP did not get through to the node, and nothing shows that it does now.
+func (r Report) Unreached() bool { return r.Worst(Link).Code == sipUnreachable }
+
 // has includes the findings that are pending.
 func (r Report) has(codes ...string) bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return !f.Ending && slices.Contains(codes, f.Code) })

@@ -19,10 +19,13 @@ func TestAnAddressIsGivenUpOnlyForANodeThatAnswers(t *testing.T) {
 		want    Reach
 	}
 	for name, steps := range map[string][]step{
-		"it returns when the spare port answers again": {{fine, 9, Reached}, {lost, 1, Unreached}, {blocked, 4000, Unreached}, {open, 1, Reached}},
-		"a fault of all nodes is nobody's":             {{fine, 9, Reached}, {alone, 99, Reached}},
-		"nor is its end at the others first":           {{fine, 9, Reached}, {alone, 9, Reached}, {lost, 4, Suspected}, {fine, 1, Reached}},
-		"a flood would follow the address":             {{fine, 9, Reached}, {with(lost, func(s *AddressSight) { s.Busy = true }), 99, Reached}},
+		"it returns when the spare port answers again": {{fine, 9, Reached}, {lost, 1, Unreached}, {blocked, 800, Unproven}, {open, 1, Reached}},
+		"a spare port that stays closed earns one trial": {
+			{fine, 9, Reached}, {lost, 1, Unreached}, {blocked, 9, Unreached}, {blocked, 890, Unproven}, {blocked, 2, Reached}, {lost, 1, Unreached}, {blocked, 9999, Unproven},
+		},
+		"a fault of all nodes is nobody's":   {{fine, 9, Reached}, {alone, 99, Reached}},
+		"nor is its end at the others first": {{fine, 9, Reached}, {alone, 9, Reached}, {lost, 4, Suspected}, {fine, 1, Reached}},
+		"a flood would follow the address":   {{fine, 9, Reached}, {with(lost, func(s *AddressSight) { s.Busy = true }), 99, Reached}},
 		"a hook has its time": {
 			{open, 9, Reached}, {with(lost, func(s *AddressSight) { s.Grace = 40 * time.Second }), 39, Suspected}, {lost, 1, Unreached},
 		},

@@ -151,7 +151,7 @@ func (t *trunkWatch) judge(s TrunkSight, p TrunkPath, r TrunkReading) TrunkReadi
 	switch {
 	case r.Trunk != "":
 	case (s.Holds || s.Home) && (t.outdone || t.routeless), p.Spread && t.routeless:
-		return TrunkReading{Trunk: p.Name, Server: p.Server, NoRoute: t.routeless}
+		return TrunkReading{Trunk: p.Name, Server: p.Server, NoRoute: t.routeless, OwnAnswered: !t.blocked}
 	case t.outdone, unrouted, t.streak < 0 && others > 0:
 		r.Suspected = true
 	}
@@ -196,6 +196,8 @@ type TrunkReading struct {
 	Trunk   string // "": it does not, or that concerns nobody
 	Server  netip.AddrPort
 	NoRoute bool
+	// OwnAnswered says that the server does answer the node's own address.
+	OwnAnswered bool
 	// Suspected says that the trunks are better kept away from it.
 	Suspected bool
 }
@@ -205,6 +207,8 @@ func (r TrunkReading) judge(node string) (Part, []fault) {
 	switch {
 	case r.NoRoute:
 		text = fmt.Sprintf("node %s has no route to trunk %s at %s", node, r.Trunk, r.Server)
+	case r.OwnAnswered:
+		text = fmt.Sprintf("trunk %s at %s answers the own address of node %s, but not the trunks' address there", r.Trunk, r.Server, node)
 	case r.Trunk == "" && r.Suspected:
 		return Trunk, []fault{suspicion(Warning)}
 	case r.Trunk == "":

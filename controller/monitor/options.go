@@ -34,7 +34,7 @@ func sendOptions(ctx context.Context, m machine.Machine, source net.Addr, to net
 	response := make([]byte, 256) // for its first line
 	for left := probeWithin; left > 0; left -= pause {
 		if _, err := c.Write(request); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w: %w", errNoPath, err) // as by this machine's firewall
 		}
 		_ = c.SetReadDeadline(time.Now().Add(min(pause, left))) // a closed socket fails at the read
 		if n, err := c.Read(response); err == nil {

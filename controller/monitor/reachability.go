@@ -42,7 +42,7 @@ var descUnreachable = prometheus.NewDesc("bellwether_addresses_unreachable",
 	"Service addresses at other nodes that do not answer this node's SIP probes.", nil, nil)
 
 // errNoPath is the result of a probe that could not leave, which says nothing about the phones' path.
-var errNoPath = errors.New("no route")
+var errNoPath = errors.New("cannot send")
 
 // probeTarget is a SIP port and the node that should answer there. An address that moves becomes
 // a new target, so the probes lost in a failover do not count against its next holder.
@@ -184,8 +184,12 @@ func (r *reachability) note(p *probedPath, err error, now time.Time) (changed bo
 func (r *reachability) probes() (all []fitness.Probe) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	cutOff := map[netip.Addr]bool{} // a firewall that refuses a datagram drops a SYN without a word
 	for t, p := range r.paths {
-		if !errors.Is(p.why, errNoPath) {
+		cutOff[t.At.Addr()] = cutOff[t.At.Addr()] || errors.Is(p.why, errNoPath)
+	}
+	for t, p := range r.paths {
+		if !cutOff[t.At.Addr()] {
 			all = append(all, fitness.Probe{Node: t.holder, Port: t.Port, Loss: p.loss})
 		}
 	}
@@ -280,7 +284,7 @@ func (mon *Monitor) probe(ctx context.Context, t probeTarget) error {
 	line, err := sendOptions(ctx, mon.cfg.Machine, &net.UDPAddr{IP: t.At.Addr().AsSlice()}, t.At, probeWithin)
 	switch {
 	case errors.Is(err, errNoPath):
-		return fmt.Errorf("the service address %s is not up on this node", t.At.Addr())
+		return fmt.Errorf("the service address %s is not up on this node, or its firewall lets no probe leave", t.At.Addr())
 	case err == nil && !bytes.HasPrefix(line, []byte("SIP/2.0 200 ")):
 		return fmt.Errorf("OPTIONS on the P-CSCF port %s was answered %q", t.At, line)
 	}

@@ -15,9 +15,9 @@ import (
 	"bellwether/controller/machine"
 )
 
-// A node learns from the other nodes' probes whether SIP gets through to it. One that has given up
-// its addresses for that reason answers their probes at the SIP port of its own address, its spare
-// port, so that it also learns of the repair.
+// A node learns from the other nodes' probes whether SIP gets through to it. One that holds no
+// service address answers them at the SIP port of its own address, its spare port. So it learns of a
+// repair, and the others learn whether it is better off.
 
 const (
 	// In these times the network may still lead a moved address to its last holder. A hook may run for 30 s.
@@ -69,13 +69,9 @@ func (mon *Monitor) readPorts(ctx context.Context, wg *sync.WaitGroup, r *fitnes
 		reach := p.watch.See(s)
 		mon.offer(ctx, wg, p, s.Holds)
 		unanswered = unanswered || !p.Stream && s.Probed && s.Loss.Doubtful()
-		away = away || p.watch.NeedsSpare()
-		shown := p.Port
-		if probed := p.probed.Load(); probed != nil && reach == fitness.Unreached {
-			shown = *probed
-		}
+		away = away || p.watch.Banished()
 		if reach != fitness.Reached {
-			r.Ports = append(r.Ports, fitness.PortReading{Port: shown, Reach: reach})
+			r.Ports = append(r.Ports, fitness.PortReading{Port: p.Port, Reach: reach})
 		}
 	}
 	mon.unanswered.Store(unanswered)
@@ -106,7 +102,9 @@ func (mon *Monitor) sight(p *servicePort, probes map[string][]fitness.Probe) fit
 			switch {
 			case probe.Node == prober || !p.Like(probe.Port):
 			case probe.Node != self:
-				s.OthersAnswer = s.OthersAnswer || probe.Loss.Answers() && st.IsServiceAddr(probe.Port.At.Addr())
+				// A firewall that rejects a connection answers as a closed port does.
+				listens := !p.Stream || st.IsServiceAddr(probe.Port.At.Addr())
+				s.OthersAnswer = s.OthersAnswer || listens && probe.Loss.Answers()
 			case slices.Contains(held, probe.Port):
 				s.Probed, s.Loss = true, min(s.Loss, probe.Loss)
 			}
@@ -135,10 +133,10 @@ func (p *servicePort) busy(stats front.Stats, now time.Duration) bool {
 
 // offer tells the other nodes where to probe a port. Without a spare, the address returns on trial.
 func (mon *Monitor) offer(ctx context.Context, wg *sync.WaitGroup, p *servicePort, holds bool) {
-	switch {
-	case p.watch.NeedsSpare() && p.closeSpare == nil:
+	switch spare := !holds && (!p.Stream || p.watch.Banished()); {
+	case spare && p.closeSpare == nil:
 		p.probed.Store(mon.openSpare(ctx, wg, p))
-	case p.watch.NeedsSpare():
+	case spare:
 	case p.closeSpare != nil:
 		p.closeSpare()
 		p.closeSpare = nil

@@ -4,17 +4,25 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"bellwether/controller/fitness"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 
-// Well returns nil while the probes of each service address and each trunk are answered. A witness
-// has no part in that.
+// Well returns nil while each group is served from one cluster state, and the probes of each service
+// address and each trunk are answered. A witness has no part in that.
 func (mon *Monitor) Well() error {
 	if n, _ := mon.cfg.Controller.State().Node(mon.cfg.Node); n.Witness() {
 		return nil
+	}
+	for _, a := range mon.alarms.current(time.Now()) {
+		code, _, _ := strings.Cut(a.Code, ":")
+		if a.Severity == alarm.Critical && (code == alarm.Unserved.Code || code == alarm.StateDiffers.Code) {
+			return errors.New(a.Text)
+		}
 	}
 	if doubts := mon.Doubts(time.Now()); len(doubts) > 0 {
 		return errors.New(doubts[0].Text)

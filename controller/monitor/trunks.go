@@ -101,8 +101,8 @@ func trunkAlarms(st *state.State, report trunkstatus.Report) (out []api.Alarm) {
 
 func reportedTrunkAlarms(node string, report trunkstatus.Report, limit int) (out []api.Alarm) {
 	for _, t := range report.Trunks {
-		if t.State == trunkstatus.Down || t.SilentFor >= trunkMaxAge { // one without probes never counts as down
-			out = append(out, alarm.TrunkDown.Alarm(t.Name, node, TrunkDoubts(t)[0].Text))
+		if t.State == trunkstatus.Down {
+			out = append(out, alarm.TrunkDown.Alarm(t.Name, node, fmt.Sprintf("trunk %s is down: %s", t.Name, t.Cause)))
 		}
 	}
 	total, top := internationalCalls(report)

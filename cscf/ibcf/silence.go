@@ -22,6 +22,15 @@ type silence struct {
 	takesOptions                 bool // some servers ignore OPTIONS
 }
 
+// describe adds the silence to a report. A long one shows as down, also without the checks, by
+// which alone calls are routed.
+func (s *silence) describe(t *trunkstatus.Trunk) {
+	t.Silent, t.Awaited = s.silent, s.awaited
+	if s.silent && t.State == trunkstatus.Up && time.Since(s.fellSilent) >= 2*responseTimeout {
+		t.State, t.Since, t.Cause = trunkstatus.Down, s.fellSilent, t.Remote.String()+" does not answer"
+	}
+}
+
 // heard takes any response of a trunk.
 func (b *IBCF) heard(trunk, method string) {
 	b.withMonitor(trunk, func(m *monitor) {

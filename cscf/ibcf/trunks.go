@@ -69,12 +69,7 @@ func initialStatus(t *state.Trunk) status {
 
 func (b *IBCF) status(t *state.Trunk) status {
 	s := initialStatus(t)
-	b.withMonitor(t.Name, func(m *monitor) {
-		s = status{m.current.Trunk, m.destination}
-		if s.Silent, s.Awaited = m.silent, m.awaited; s.Silent {
-			s.SilentFor = time.Since(m.fellSilent)
-		}
-	})
+	b.withMonitor(t.Name, func(m *monitor) { s = status{m.current.Trunk, m.destination} })
 	if s.uri != nextHopOf(t) { // the trunk is new, or has another server
 		s.destination = presumed(t, b.env.State().TrunkAddresses(t.Name), locate.Result{})
 	}
@@ -123,6 +118,7 @@ func (b *IBCF) Report(q trunkstatus.Query) trunkstatus.Report {
 			continue
 		}
 		s := b.status(t)
+		b.withMonitor(t.Name, func(m *monitor) { m.describe(&s.Trunk) })
 		s.Calls, s.Transport = b.calls.count(t.Name), strings.ToLower(s.transport.String())
 		s.Local = b.env.State().Advertised(b.flowTo(s.transport, s.Remote).Local, s.Remote.Addr())
 		s.Testing = s.Testing || s.State == trunkstatus.Starting

@@ -34,7 +34,7 @@ func withFitness(all []Finding, cfg *config.Config, s api.Status) []Finding {
 func withFaults(all []Finding, node string, faults []api.Fault) []Finding {
 	for _, fault := range faults {
 		f := Finding{fault.Part, Failed, fault.Text, "see 'journalctl -u bellwether'"}
-		if fault.Level == fitness.Warning.String() {
+		if fault.Level == fitness.Warning.String() && fault.Part != string(fitness.Trunk) {
 			f.Result = Warning
 		}
 		if d, ok := alarm.Find(fault.Alarm); ok {

@@ -175,6 +175,25 @@ func TestWorkMovesToTheNodeThatCanDoIt(t *testing.T) {
 	}
 }
 
+//test:long
+func TestAPartnerWithoutAnAddressIsBetterOffToo(t *testing.T) {
+	simulateShape(t, "failed over", "witness", number(t, "SIM_SEED", 1), func(c *cluster) {
+		first, second := c.all[0], c.all[1]
+		c.must(first.carryOut(api.NodeFailover, second.name))
+		time.Sleep(8 * time.Second)
+		repair := blockedPort(first)
+		time.Sleep(blockedPortGoal)
+		c.blame("after the goal", c.holds(second, first))
+
+		// The firewall opens only the service addresses, so that no probe shows the repair.
+		time.Sleep(15 * time.Second)
+		c.must(second.run(api.PlanRequest{Kind: api.NodeGiveback, Target: first.name, Force: true}))
+		repair()
+		c.staysStill(func() { time.Sleep(5 * time.Second) })
+		c.wantWell()
+	})
+}
+
 // The desks' calls go on by UDP.
 //
 //test:soak

@@ -38,7 +38,7 @@ func (m *maker) checkServer(g state.Group, to state.Worker, force bool) error {
 // sheds reports whether a node would give service addresses back to the one that they come from.
 func (m *maker) sheds(to, from string) bool {
 	report, other := m.v.Fitness[to], m.v.Fitness[from]
-	return m.v.Up[from] && (report.ShedsAddresses(other) || report.ShedsTrunks(other))
+	return m.v.Up[from] && (report.ShedsAddresses(other) || report.ShedsTrunks(other) || report.Unreached() && other.Suspected(fitness.Link) == fitness.OK)
 }
 
 func (m *maker) unfitHolder(node string) *api.Error {
@@ -51,6 +51,19 @@ func (m *maker) checkHolder(from, to string) error {
 		return refuse(m.unfitHolder(to))
 	}
 	return nil
+}
+
+// faultsToRepair names each node that cannot do its work, which another may be doing.
+func (m *maker) faultsToRepair() (faults []string) {
+	for n := range m.v.State.Nodes() {
+		report := m.v.Fitness[n.Name]
+		if f := report.Worst(); f.Level >= fitness.Degraded {
+			faults = append(faults, unfit(n.Name, f).Error())
+		} else if f := report.Worst(fitness.Trunk); f.Level > fitness.OK {
+			faults = append(faults, unfit(n.Name, f).Error())
+		}
+	}
+	return faults
 }
 
 // trouble orders the nodes that could hold a service address, as the leader does.

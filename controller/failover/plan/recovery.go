@@ -28,6 +28,9 @@ func RunsAs(r api.PlanRun) string {
 func (m *maker) recovery() error {
 	s := m.situation()
 	r := Choose(s)
+	if r.Action == api.RecoverNothing {
+		r.Next = append(r.Next, m.faultsToRepair()...)
+	}
 	m.p.Recovery, m.p.situation = &r, s
 	m.p.Request.Target, m.p.Basis[actionFact] = strings.Join(r.Off, " "), r.Action
 	switch r.Action {

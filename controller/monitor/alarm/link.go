@@ -10,8 +10,8 @@ var (
 		Do:    "check the switch, the VLAN and the firewall between node NODE and the phones; its work returns by itself"})
 	SIPUnreachable = define(Definition{Code: "sip_unreachable", About: "node", Severity: Critical,
 		Means: "the other nodes' SIP probes of a node are lost, all or many, while another node answers; its groups and addresses move there",
-		Do:    "let SIP pass the network and the firewall to node NODE, at the service addresses and at its own; its work returns by itself"})
+		Do:    "let SIP pass the network and the firewall to node NODE, at the service addresses and at its own; its work returns by itself, or run 'bellwether node giveback NODE --force'"})
 	TrunkUnreachable = define(Definition{Code: "trunk_unreachable", About: "node", Severity: Critical,
 		Means: "a node has no route to a trunk, or gets no answer from one that answers another node; the trunks' address moves to a node that is better off",
-		Do:    "check the routes and the firewall between node NODE and the provider; the trunks return by themselves"})
+		Do:    "check the routes and the firewall between node NODE and the provider, and that the provider has not banned the address; the trunks return by themselves"})
 )

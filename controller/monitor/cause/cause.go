@@ -198,9 +198,9 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		g, _ := c.State.TrunkGroup()
 		node := c.State.ActiveNode(g.ID)
 		holder := c.State.Holder(node) // of the trunks' address
-		return cmp.Or(c.unfit(node, fitness.Link), c.unfit(holder, fitness.Link), c.find(alarm.TrunkUnreachable.Code, holder), c.processOf(fitness.Front, holder)), false
+		return cmp.Or(c.unfit(node, fitness.Link), c.unfit(holder, fitness.Link), c.find(alarm.TrunkUnreachable.Code, holder), c.frontOut(holder)), false
 	case alarm.TrunkUnreachable.Code:
-		return cmp.Or(c.unfit(a.Node, fitness.Link), c.processOf(fitness.Front, a.Node)), true
+		return cmp.Or(c.unfit(a.Node, fitness.Link), c.frontOut(a.Node)), true
 	case alarm.Silenced.Code:
 		return cmp.Or(c.find(alarm.NoQuorum.Code, ""), c.anyUnfit(fitness.Disk), c.find(alarm.NoLeader.Code, "")), false
 	case alarm.NoLeader.Code: // also raised during an election
@@ -211,7 +211,7 @@ func (c correlation) explain(a api.Alarm) (r root, waits bool) {
 		one, other, _ := strings.Cut(subject, "/")
 		return cmp.Or(c.down(one), c.down(other), c.hung(one), c.hung(other), c.recovery(one), c.recovery(other)), false
 	case alarm.AddressUnreachable.Code:
-		return cmp.Or(c.find(alarm.AddressFailed.Code, a.Node), c.find(alarm.AddressHookFailed.Code, a.Node), c.unfit(a.Node, fitness.Link), c.processOf(fitness.Front, a.Node)), false
+		return cmp.Or(c.find(alarm.AddressFailed.Code, a.Node), c.find(alarm.AddressHookFailed.Code, a.Node), c.unfit(a.Node, fitness.Link), c.frontOut(a.Node)), false
 	case alarm.TooFewVoters.Code:
 		for n := range c.State.Nodes() {
 			r = cmp.Or(r, c.down(n.Name), c.drained(n.Name))

@@ -56,6 +56,15 @@ func (c correlation) processOf(process fitness.Part, node string) root {
 	return cmp.Or(c.crashOf(process, node), c.hung(node))
 }
 
+// frontOut is what keeps a node's front from sending and receiving now. A crash explains that only
+// until the next probes.
+func (c correlation) frontOut(node string) root {
+	if crashed := c.Nodes[node].Crashed; !crashed.IsZero() && !c.recent(crashed, 3*Settle) {
+		return c.hung(node)
+	}
+	return c.processOf(fitness.Front, node)
+}
+
 // standbyProcess is what keeps the standby of a worker's group from taking over. It hides no loss of service.
 func (c correlation) standbyProcess(w state.Worker) root {
 	g, _ := c.State.Group(w.Group)

@@ -61,9 +61,8 @@ type Trunk struct {
 	Testing bool      `json:"testing,omitempty"`
 	Checks  []Check   `json:"checks"` // the latest of each kind
 	// Silent says that a request to the server in use has had no response, nor has any since.
-	Silent    bool          `json:"silent,omitempty"`
-	SilentFor time.Duration `json:"silent_for,omitempty"`
-	Awaited   bool          `json:"awaited,omitempty"` // see Query.Probe
+	Silent  bool `json:"silent,omitempty"`
+	Awaited bool `json:"awaited,omitempty"` // see Query.Probe
 
 	Local           netip.AddrPort `json:"local"`  // the cluster's address towards the trunk
 	Remote          netip.AddrPort `json:"remote"` // the server in use
