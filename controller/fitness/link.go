@@ -21,6 +21,7 @@ const (
 type LinkReading struct {
 	NoCarrier string     // the name of an interface without one
 	Silent    netip.Addr // in whose network nobody answers
+	NoGateway netip.Addr // in whose family the node has lost its default route
 	Unbound   string     // why an address that the node holds cannot be brought up
 	Ports     []PortReading
 	// Restarted says that the front has just replaced one that has exited. What that one had seen
@@ -45,6 +46,10 @@ func (r LinkReading) judge(node string) (_ Part, faults []fault) {
 	}
 	if r.Unbound != "" {
 		faults = found(Warning, addressFailed, unboundAfter, linkHold, unbound, node, r.Unbound)
+	}
+	if r.NoGateway.IsValid() {
+		const text = "node %s has lost its default route, so phones in other networks get no answer at %s"
+		faults = append(faults, found(Degraded, "route_lost", silentAfter, linkHold, text, node, r.NoGateway)...)
 	}
 	worstFirst := func(a, b PortReading) int { return cmp.Compare(b.Reach, a.Reach) }
 	for _, p := range slices.SortedStableFunc(slices.Values(r.Ports), worstFirst) {

@@ -49,6 +49,8 @@ type serviceLink struct {
 	fixed  atomic.Bool  // the address is configured on the machine, so it cannot move
 	silent atomic.Bool
 	said   atomic.Pointer[rpc.LinkReport] // nil while the other fronts answer
+
+	gateway gateway // of watchLinks
 }
 
 // watchLinks reads the links, and with them the processes, until ctx ends.
@@ -67,6 +69,9 @@ func (mon *Monitor) watchLinks(ctx context.Context) {
 				if name, up := mon.cfg.Interfaces.Carrier(index); !up {
 					r.NoCarrier = name
 				}
+			}
+			if mon.lostGateway(ctx, l) {
+				r.NoGateway = l.addr
 			}
 			if l.silent.Load() {
 				r.Silent = l.addr

@@ -30,9 +30,9 @@ func service(cfg *config.Config, s api.Status) []Finding {
 func serviceFinding(r api.Recovery, s api.Status) Finding {
 	switch r.Action {
 	case api.RecoverNothing:
-		text := "each service address answers"
+		text := "each service address answers its probes"
 		if s.Trunks > 0 {
-			text = "each service address and each trunk answers"
+			text = "each service address and each trunk answers its probes"
 		}
 		if !slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Name != s.Node && n.Service != "" && !n.Down() }) {
 			text += "; no other node can probe this one's firewall"

@@ -118,6 +118,8 @@ func TestWorkMovesToTheNodeThatCanDoIt(t *testing.T) {
 	everyPacket := func(n *node) func() {
 		return filtered(virtual.Filter{UDP: []uint16{n.proxy().Port()}, Loopback: true})(n)
 	}
+	// The phones are behind a router then. The last address stands for all others.
+	noGateway := filtered(virtual.Filter{NoRoute: []netip.Addr{address(100), netip.MustParseAddr("203.0.113.254")}})
 	for i, row := range []struct {
 		name, shape string
 		fault       breakage
@@ -132,6 +134,7 @@ func TestWorkMovesToTheNodeThatCanDoIt(t *testing.T) {
 		{"a lost route", "witness", lostRoute(deskProvider), lostRouteGoal, "trunk_unreachable"},
 		{"a dead router", "three", deadRouter, lostRouteGoal, "trunk_unreachable"},
 		{"a dead router", "witness", deadRouter, lostRouteGoal, "trunk_unreachable"},
+		{"no default route", "three", noGateway, lostRouteGoal, "route_lost"},
 	} {
 		simulateShape(t, row.name, row.shape, number(t, "SIM_SEED", 1)+uint64(i), func(c *cluster) {
 			d := c.openDesks()

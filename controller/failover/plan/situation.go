@@ -177,15 +177,16 @@ func (s Situation) withLeader() api.Recovery {
 
 // doubted is the advice where each group is served, but calls may not arrive.
 func doubted(doubts []api.Doubt) api.Recovery {
-	const named = 3
+	const named = 2
 	r := advise(api.RecoverByWaiting, "")
 	var found []string
 	for _, d := range doubts[:min(len(doubts), named)] {
 		if !d.Open {
 			r.Action = api.RecoverByRepair
 		}
-		found, r.Next = append(found, d.Text), append(r.Next, d.WhatToDo)
+		found = append(found, d.Text)
 	}
+	r.Next = []string{doubts[0].WhatToDo}
 	if more := len(doubts) - named; more > 0 {
 		found = append(found, fmt.Sprintf("%d more like that", more))
 	}

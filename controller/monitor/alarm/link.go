@@ -11,6 +11,9 @@ var (
 	SIPUnreachable = define(Definition{Code: "sip_unreachable", About: "node", Severity: Critical,
 		Means: "the other nodes' SIP probes of a node are lost, all or many, while another node answers; its groups and addresses move there",
 		Do:    "let SIP pass the network and the firewall to node NODE, at the service addresses and at its own; its work returns by itself, or run 'bellwether node giveback NODE --force'"})
+	RouteLost = define(Definition{Code: "route_lost", About: "node", Severity: Critical,
+		Means: "a node has had a default route since its start, and has none now; its groups and addresses move to a node that has not lost one",
+		Do:    "restore the default route of node NODE, or restart the node if it needs none; its work returns by itself"})
 	TrunkUnreachable = define(Definition{Code: "trunk_unreachable", About: "node", Severity: Critical,
 		Means: "a node has no route to a trunk, or gets no answer from one that answers another node; the trunks' address moves to a node that is better off",
 		Do:    "check the routes and the firewall between node NODE and the provider, and that the provider has not banned the address; the trunks return by themselves"})

@@ -51,6 +51,7 @@ var texts = map[string]string{
 	"link_silent":       "link of NODE was silent",
 	"sip_unreachable":   "SIP did not reach NODE",
 	"trunk_unreachable": "NODE did not reach a trunk",
+	"route_lost":        "NODE lost its default route",
 	"address_failed":    "service address of NODE failed",
 	"disk_slow":         "disk of NODE was slow",
 }
