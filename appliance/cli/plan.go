@@ -26,7 +26,8 @@ type consent struct {
 	noWait   bool   // for a removal to complete
 	question string // in place of "Do it?"
 
-	off []string // nodes that the command line confirms to be off
+	off     []string // nodes that the command line confirms to be off
+	discard []string // nodes whose changes it gives up
 }
 
 func (f *consent) flags(c *cobra.Command) {

@@ -23,7 +23,7 @@ func (a *app) recovery() *cobra.Command {
 			"a quorum. On a stopped node it is a rejoin, or the recovery of the cluster from this node's log. If the\n" +
 			"next step is to wait, to start a node or to restore a backup, it says so, and exits with code 1.\n\n" +
 			"A plan that assumes a node to be off runs only when you type that node's name, or give it with --off.\n" +
-			"It is refused while that node answers. If the node is only cut off, two nodes serve the same users.",
+			"It is refused while that node answers. If the node is only cut off, two nodes serve the same users.\n\n" + discardHelp,
 		Example:    "  sudo bellwether recover\n  bellwether recover --dry-run --json\n  bellwether recover --off n1 --yes",
 		SuggestFor: []string{"rescue", "repair", "takeover", "rejoin"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -49,7 +49,16 @@ func (a *app) recovery() *cobra.Command {
 	f.flags(c)
 	c.Flags().StringSliceVar(&f.off, "off", nil, "confirm that these `NODES` are switched off")
 	_ = c.RegisterFlagCompletionFunc("off", a.completed(nodeNames))
+	a.discardFlag(c, &f)
 	return c
+}
+
+const discardHelp = "A plan that discards a node's state, with operators' changes that the cluster lacks, lists these. It runs\n" +
+	"only when you type that node's name, or give it with --discard."
+
+func (a *app) discardFlag(c *cobra.Command, f *consent) {
+	c.Flags().StringSliceVar(&f.discard, "discard", nil, "give up the changes that only these `NODES` have")
+	_ = c.RegisterFlagCompletionFunc("discard", a.completed(nodeNames)) // the flag exists
 }
 
 func (a *app) planRecovery(cmd *cobra.Command) (*api.Client, api.Plan, error) {
@@ -100,14 +109,18 @@ func (a *app) printNext(r *api.Recovery) {
 	}
 }
 
-// agreeTo is agree for a plan that may assume nodes to be off. It returns those that the operator has named.
+// agreeTo is agree for a plan that may want nodes named, as off or as given up. It returns those that the operator has named.
 func (a *app) agreeTo(ctx context.Context, r *api.Recovery, f consent) ([]string, error) {
 	if r == nil {
 		return nil, a.agree(ctx, f)
 	}
-	unconfirmed := plan.Confirmed(*r, f.off)
+	named, meaning := f.off, "confirm that it is switched off"
+	if plan.Discards(*r) {
+		named, meaning = f.discard, "discard the changes that only it has"
+	}
+	unconfirmed := plan.Confirmed(*r, named)
 	if unconfirmed == nil {
-		return f.off, a.agree(ctx, f)
+		return named, a.agree(ctx, f)
 	}
 	if err := a.out.Flush(); err != nil {
 		return nil, fmt.Errorf("write the plan: %w", err)
@@ -118,7 +131,7 @@ func (a *app) agreeTo(ctx context.Context, r *api.Recovery, f consent) ([]string
 	}
 	in := bufio.NewReader(tty)
 	for _, node := range r.Off {
-		_, _ = fmt.Fprintf(a.err, "Type %s to confirm that it is switched off: ", clean(node))
+		_, _ = fmt.Fprintf(a.err, "Type %s to %s: ", clean(node), meaning)
 		line, err := readLine(ctx, in)
 		if err != nil {
 			return nil, fmt.Errorf("ask: %w", err)

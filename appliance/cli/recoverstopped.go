@@ -67,7 +67,7 @@ func (a *app) recoverStopped(cmd *cobra.Command, f consent) error {
 		return nil
 	}
 	off, err := a.agreeTo(ctx, p.Recovery, f)
-	if err == nil && len(off) > 0 {
+	if err == nil && len(off) > 0 && !plan.Discards(*p.Recovery) {
 		err = stillOff(ctx, cfg, id, off)
 	}
 	if err != nil {
@@ -95,7 +95,7 @@ func (a *app) planStopped(ctx context.Context, cfg *config.Config, id *identity.
 	switch p.Recovery.Action {
 	case api.RecoverByRejoin:
 		p.Steps = []api.PlanStep{{Text: fmt.Sprintf("set raft and store in %s aside, so that %s copies everything from the cluster", cfg.Node.DataDir, s.Self)}}
-		p.Effects.Data = []string{"messages, mailboxes and other changes that only " + s.Self + " has; its call records are kept"}
+		p.Effects.Data = []string{s.RejoinLoses() + "; its call records are kept"}
 		p.run = func() ([]string, error) { return backup.Rejoin(cfg) }
 	case api.RecoverFromLog:
 		return p, p.fromLog(cfg, id, log)

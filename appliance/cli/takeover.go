@@ -12,7 +12,7 @@ import (
 	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
-	"bellwether/controller/failover/membership"
+	"bellwether/controller/failover/plan"
 	"bellwether/controller/machine"
 )
 
@@ -40,6 +40,7 @@ func (a *app) checkSuperseded() error {
 // rejoined is the result of cluster rejoin.
 type rejoined struct {
 	Node    string   `json:"node"`
+	Loses   string   `json:"loses"`
 	Aside   []string `json:"set_aside"`
 	Started bool     `json:"started"`
 }
@@ -51,7 +52,7 @@ func (a *app) clusterRejoin() *cobra.Command {
 		Annotations: runs(onNode),
 		Long: "Bring back a stopped node after another one has taken over, or was restored or recovered and runs. Its log\n" +
 			"and its store are set aside, not deleted, and it copies everything from the cluster. A packaged node is\n" +
-			"started at once.",
+			"started at once.\n\n" + discardHelp,
 		Example: "  bellwether cluster rejoin\n  bellwether cluster rejoin --yes -c n1.yaml",
 		PreRunE: a.readsData,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -66,45 +67,44 @@ func (a *app) clusterRejoin() *cobra.Command {
 		},
 	}
 	f.flags(c)
+	a.discardFlag(c, &f)
 	return c
 }
 
-// checkOutdated refuses to set data aside unless the cluster has gone on without it.
-func checkOutdated(ctx context.Context, cfg *config.Config) error {
-	if consensus.Superseded(filepath.Join(cfg.Node.DataDir, "raft")) != nil {
-		return nil
-	}
+// outdated returns the situation of a node without whose data the cluster has gone on. It refuses any other.
+func outdated(ctx context.Context, cfg *config.Config) (plan.Situation, error) {
 	id, err := identity.Load(cfg.Node.DataDir, cfg.Node.Name)
 	if err != nil {
-		return err
+		return plan.Situation{}, err
 	}
 	s, err := backup.PollOthers(ctx, machine.Machine{}, cfg, id)
 	if err != nil {
-		return err
+		return s, err
 	}
-	if verdict, _ := s.Verdict(); verdict == membership.Outdated || verdict == membership.Overruled {
-		return nil
+	if s.MayRejoin() {
+		return backup.WithDifference(ctx, machine.Machine{}, cfg, id, s)
 	}
-	return api.Errorf(api.Conflict, "node %s has not heard of a takeover, a restore or a recovery, so its data may be the only current copy", cfg.Node.Name).
+	return s, api.Errorf(api.Conflict, "node %s has not heard of a takeover, a restore or a recovery, so its data may be the only current copy", cfg.Node.Name).
 		Advise("start the node that has the cluster's state, or see 'bellwether recover'")
 }
 
 func (a *app) rejoin(ctx context.Context, cfg *config.Config, f consent) error {
-	if err := checkOutdated(ctx, cfg); err != nil {
+	s, err := outdated(ctx, cfg)
+	if err != nil {
 		return err
 	}
-	out := rejoined{Node: cfg.Node.Name, Aside: []string{}}
+	out := rejoined{Node: cfg.Node.Name, Loses: s.RejoinLoses(), Aside: []string{}}
 	if !a.json {
 		_, _ = fmt.Fprintf(a.out, "Plan: node %s sets raft and store in %s aside, and copies everything from the cluster\n", out.Node, clean(cfg.Node.DataDir))
 		a.printItem("Keeps", "this node's call records")
-		a.printItem("Loses", "messages, mailboxes and other changes that only this node has")
+		a.printItem("Loses", clean(out.Loses))
 	}
 	if !f.dry {
 		held, err := stopped(cfg)
 		if err != nil {
 			return err
 		}
-		if err = a.agree(ctx, f); err == nil {
+		if _, err = a.agreeTo(ctx, new(s.Rejoin("")), f); err == nil {
 			out.Aside, err = backup.Rejoin(cfg)
 		}
 		if _ = held.Close(); err != nil { // it is only a lock

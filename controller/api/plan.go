@@ -217,7 +217,7 @@ type PlanLine struct {
 type PlanRun struct {
 	Request PlanRequest       `json:"request"`
 	Basis   map[string]string `json:"basis"` // of the plan as it was shown
-	// Off are the nodes that the operator confirms to be switched off. It must have all of Recovery.Off.
+	// Off are the nodes that the operator has named to confirm a recovery. It must have all of Recovery.Off.
 	Off []string `json:"off,omitempty"`
 }
 

@@ -7,7 +7,7 @@ type Recovery struct {
 	Action string `json:"action"`
 	// Reason is what was found.
 	Reason string `json:"reason"`
-	// Off are the nodes that the plan assumes to be switched off. It runs only with their names.
+	// Off are the nodes that the plan assumes to be switched off or, in keep-state and rejoin, whose changes it discards. It runs only with their names.
 	Off []string `json:"off,omitempty"`
 	// Next is what the operator has to do, after the steps if there are any.
 	Next []string `json:"next,omitempty"`

@@ -83,6 +83,7 @@ func (c *Controller) serveAPI() {
 	c.mux.HandleFunc("POST "+spacePath, c.onlyMembers(c.answerSpace))
 	c.mux.HandleFunc("POST "+committedPath, c.onlyMembers(c.answerCommitted))
 	c.mux.HandleFunc("POST "+comparePath, c.answerCompare)
+	c.mux.HandleFunc("POST "+auditPath, c.answerAudit)
 	c.mux.HandleFunc("POST "+entriesPath, c.onlyMembers(c.answerEntries))
 	c.mux.HandleFunc("POST "+snapshotPath, c.onlyMembers(c.answerSnapshot))
 	calls := c.cfg.Mesh.Handle(unaryProtocol)

@@ -222,15 +222,3 @@ func (c *Controller) Differences() ([]membership.Difference, error) {
 	}
 	return all, nil
 }
-
-// loggedAudit returns the audit log after the last entry of the Raft log, without its details.
-func (c *Controller) loggedAudit() (entries []state.AuditEntry, err error) {
-	st, err := c.LoggedState()
-	if err != nil {
-		return nil, err
-	}
-	for e := range st.Audit() {
-		entries = append(entries, state.AuditEntry{Seq: e.Seq, At: e.At, Who: e.Who, What: e.What, Target: fmt.Sprintf("%.80s", e.Target)})
-	}
-	return entries, nil
-}

@@ -74,28 +74,34 @@ func Poll(ctx context.Context, m *mesh.Mesh, dir, node string, members state.Mem
 }
 
 func query(ctx context.Context, m *mesh.Mesh, to Member, question foundingMsg) (a foundingMsg, err error) {
+	_, err = askOnce(ctx, m, to, foundingPath, question, &a) // a refusal shows that the node is up, too
+	a.Node = to.Name
+	return a, err
+}
+
+// askOnce asks a member on a connection of its own, and reports whether the request was served.
+func askOnce(ctx context.Context, m *mesh.Mesh, to Member, path string, question, into any) (served bool, err error) {
 	body, err := cbor.Marshal(question)
 	if err != nil {
-		return a, err
+		return false, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+to.Name+foundingPath, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+to.Name+path, bytes.NewReader(body))
 	if err != nil {
-		return a, err
+		return false, err
 	}
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
 		return m.Dial(ctx, to.Addr, to.Name, APIProtocol)
 	}}
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
-		return a, err
+		return false, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	reply, err := io.ReadAll(io.LimitReader(resp.Body, maxReply))
-	if err == nil && resp.StatusCode == http.StatusOK { // a refusal shows that the node is up, too
-		err = replyMode.Unmarshal(reply, &a)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		return false, err
 	}
-	a.Node = to.Name
-	return a, err
+	return true, replyMode.Unmarshal(reply, into)
 }
 
 // verdict is what would become of a stopped member that started and got this answer.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 )
 
@@ -48,7 +49,7 @@ func (c *Controller) setOldPeers(reasons map[string]string) {
 // unlessRefused lets a refused node do nothing but ask how this member stands.
 func (c *Controller) unlessRefused(h http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if reason := c.cfg.Mesh.Refused()[PeerNode(r)]; reason != "" && r.URL.Path != comparePath && r.URL.Path != foundingPath {
+		if reason := c.cfg.Mesh.Refused()[PeerNode(r)]; reason != "" && !slices.Contains([]string{comparePath, auditPath, foundingPath}, r.URL.Path) {
 			http.Error(w, reason, http.StatusForbidden)
 			return
 		}

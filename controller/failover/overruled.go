@@ -13,6 +13,9 @@ func Restored(node string, at time.Time) state.Command {
 	return state.Command{PutAudit: &state.PutAudit{Entry: state.AuditEntry{At: at.UnixMilli(), Who: node, What: auditRestore, Result: "done"}}}
 }
 
+// IsRestore reports whether an entry is that of Restored.
+func IsRestore(e state.AuditEntry) bool { return e.What == auditRestore }
+
 // Overruled reports whether an operator has given up a copy of a group, by a later restore
 // or forced failover. The copy's last server began at since, in the given epoch.
 func Overruled(st *state.State, group state.GroupID, epoch uint64, since time.Time) bool {

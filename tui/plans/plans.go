@@ -65,7 +65,7 @@ func (d Dialog) grave() bool {
 	return d.request.Target != "" && (e.Lost+e.Exposed+len(e.Data) > 0 || d.request.Force || slices.Contains(removes, d.request.Kind))
 }
 
-// off are the nodes that the plan assumes to be off.
+// off are the nodes that the plan assumes to be off, or whose changes it discards.
 func (d Dialog) off() []string {
 	if d.plan.Recovery == nil {
 		return nil

@@ -1,6 +1,8 @@
 package plans
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"bellwether/controller/api"
@@ -19,6 +21,20 @@ func TestATakeoverWantsTheNameOfTheNodeThatIsOff(t *testing.T) {
 	}
 	if _, asks = viewtest.Fold(t, s, &c, viewtest.Press("n"), viewtest.Press("1"), viewtest.Press("enter")); asked(asks) != "run" {
 		t.Errorf("the name asks for %+v, want the takeover", asks)
+	}
+}
+
+func TestKeepingAStateWantsTheNameOfTheSideThatIsGivenUp(t *testing.T) {
+	c, p := viewtest.Small(), api.Plan{
+		Steps: []api.PlanStep{{Text: "keep the state of a"}}, Recovery: &api.Recovery{Action: api.RecoverByKeeping, Off: []string{"b"}},
+	}
+	s, _ := viewtest.Fold(t, New(api.PlanRequest{Kind: api.Recover}), &c, view.Opened{}, planned(p))
+	s, asks := viewtest.Fold(t, s, &c, viewtest.Press("y"))
+	if foot := fmt.Sprint(s.View(&c, c.Width, c.Height)); asked(asks) != "" || !strings.Contains(foot, "to discard those changes") {
+		t.Fatalf("the dialog does not ask for the name:\n%s", foot)
+	}
+	if _, asks = viewtest.Fold(t, s, &c, viewtest.Press("b"), viewtest.Press("enter")); asked(asks) != "run" {
+		t.Errorf("the name asks for %+v, want the recovery", asks)
 	}
 }
 

@@ -245,7 +245,9 @@ func (d Dialog) foot(c *view.Context, w int) []string {
 	lines := []string{"", d.buttons(c).Line()}
 	if d.Typing() {
 		ask := "Type " + draw.Strong.In(draw.Clean(d.wanted())) + " to confirm: "
-		if len(d.off()) > 1 {
+		if r := d.plan.Recovery; r != nil && r.Action == api.RecoverByKeeping {
+			ask = strings.TrimSuffix(ask, "confirm: ") + "discard those changes: "
+		} else if len(d.off()) > 1 {
 			ask = strings.TrimSuffix(ask, ": ") + " that they are off: "
 		} else if d.request.Kind == api.ClusterTakeover || len(d.off()) == 1 {
 			ask = strings.TrimSuffix(ask, ": ") + " that it is off: "

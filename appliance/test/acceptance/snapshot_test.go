@@ -121,13 +121,13 @@ func TestTheVoterOfTwoMachinesGoesBackToASnapshot(t *testing.T) {
 			t.Errorf("the plan of %s does not say what each choice loses", n.Name)
 		}
 	}
-	does(t, "", "recover", "--yes", "-c", n1.ConfigFile())
+	does(t, "", "recover", "--discard", "n2", "--yes", "-c", n1.ConfigFile())
 	select {
 	case <-n2.Done():
 	case <-time.After(time.Minute):
 		t.Fatal("n2 keeps running with its own state")
 	}
-	does(t, "", "recover", "--yes", "-c", n2.ConfigFile())
+	does(t, "", "recover", "--discard", "n2", "--yes", "-c", n2.ConfigFile())
 	startNode(t, n2)
 	synced(t, n1)
 	if settings := does(t, "", "settings", "list", "-c", n2.ConfigFile()); !strings.Contains(settings, "77") {

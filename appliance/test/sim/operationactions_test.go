@@ -16,6 +16,7 @@ import (
 	"bellwether/appliance/trust/joining"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
+	"bellwether/controller/failover/plan"
 	"bellwether/controller/link/rpc"
 )
 
@@ -60,7 +61,9 @@ func (o *operation) confirm(at *node, request api.PlanRequest) (p api.Plan, err 
 	run := api.PlanRun{Request: p.Request, Basis: p.Basis}
 	if p.Recovery != nil {
 		run.Off = p.Recovery.Off
-		o.switchOff(run.Off)
+		if !plan.Discards(*p.Recovery) {
+			o.switchOff(run.Off)
+		}
 	}
 	o.ledger.confirm(p)
 	if request.Kind != api.NodeResume {

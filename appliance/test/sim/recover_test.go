@@ -46,8 +46,8 @@ func (c *cluster) recoverBy(n *node, action, off string) {
 	}
 }
 
-// recoverStopped is bellwether recover on the machine of a node that is off.
-func (c *cluster) recoverStopped(n *node, action, off string) {
+// recoverStopped is bellwether recover on the machine of a node that is off. It returns what it has found.
+func (c *cluster) recoverStopped(n *node, action, off string) plan.Situation {
 	c.t.Helper()
 	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
 	shell := n.host.Start("shell")
@@ -64,6 +64,7 @@ func (c *cluster) recoverStopped(n *node, action, off string) {
 		_, err = consensus.Recover(filepath.Join(n.cfg.Node.DataDir, raftLog), n.name, n.id.ClusterID)
 	}
 	c.must(err)
+	return s
 }
 
 func (c *cluster) awaitRegistrations() {

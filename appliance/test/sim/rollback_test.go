@@ -109,16 +109,16 @@ func (c *cluster) awaitExit(n *node) {
 // keepLeadersState follows bellwether recover at a node that has a leader.
 func (c *cluster) keepLeadersState(at, differs *node) {
 	c.t.Helper()
-	p := c.awaitRecovery(at, api.RecoverByKeeping, "")
+	p := c.awaitRecovery(at, api.RecoverByKeeping, differs.name)
 	if lost := fmt.Sprint(p.Effects.Data); !strings.Contains(lost, "newcomer") || !strings.Contains(lost, "leaver") || strings.Contains(lost, "latecomer") {
 		c.t.Fatalf("the plan loses %s", lost)
 	}
 	if other := fmt.Sprint(p.Warnings); !strings.Contains(other, "latecomer") || strings.Contains(other, "newcomer") {
 		c.t.Fatalf("the other choice loses %s", other)
 	}
-	c.must(at.carryOut(api.Recover, ""))
+	c.recoverBy(at, api.RecoverByKeeping, differs.name)
 	c.awaitExit(differs)
-	c.recoverStopped(differs, api.RecoverByRejoin, "")
+	c.recoverStopped(differs, api.RecoverByRejoin, differs.name)
 	differs.boot()
 }
 
@@ -195,9 +195,49 @@ func TestAnOperatorChoosesBetweenTheStatesOfTwoMachines(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.recoverBy(other, api.RecoverByTakeover, voter.name)
 		c.awaitRegistrations()
-		c.recoverStopped(voter, api.RecoverByRejoin, "")
+		c.recoverStopped(voter, api.RecoverByRejoin, voter.name)
 		voter.boot()
 		c.agreesOn("newcomer")
+	})
+}
+
+//test:long
+func TestARejoinNamesTheChangesThatATakeoverFromASnapshotLacks(t *testing.T) {
+	onTwoMachines(t, "takeover", func(c *cluster, voter, other *node) {
+		var older snapshot
+		voter.changeUsersAfter(func() { older = voter.snapshot() })
+		other.powerOff()
+		voter.goBackTo(older)
+		voter.boot()
+		time.Sleep(5 * time.Second)
+		c.recoverBy(voter, api.RecoverByTakeover, other.name)
+		other.boot()
+		c.awaitExit(other)
+		s := c.recoverStopped(other, api.RecoverByRejoin, other.name)
+		if lost := s.RejoinLoses(); !strings.Contains(lost, "subscriber remove (leaver") || !strings.Contains(lost, "newcomer") {
+			c.t.Fatalf("the rejoin loses %s", lost)
+		}
+		other.boot()
+		c.agreesOn("leaver")
+	})
+}
+
+//test:long
+func TestARejoinAfterARestoreListsTheLaterChangesAndNeedsNoName(t *testing.T) {
+	onTwoMachines(t, "restore", func(c *cluster, voter, other *node) {
+		made, err := voter.admin.Backup(c.t.Context(), "")
+		c.must(err)
+		voter.addUser("newcomer")
+		time.Sleep(time.Second)
+		voter.powerOff()
+		other.powerOff()
+		voter.restoreWith(made, true)
+		voter.boot()
+		time.Sleep(5 * time.Second)
+		s := c.recoverStopped(other, api.RecoverByRejoin, "")
+		if lost := s.RejoinLoses(); !strings.Contains(lost, "newcomer") {
+			c.t.Fatalf("the rejoin loses %s", lost)
+		}
 	})
 }
 
@@ -227,7 +267,7 @@ func TestAnOperatorChoosesWhenTheLastHolderOfAChangeReturns(t *testing.T) {
 	three := setup{number(t, "SIM_SEED", 1), 3, methods[0]}
 	simulate(t, "the majority's stays", three, func(c *cluster) {
 		n1, n2, n3 := c.divergeThree()
-		c.awaitRecovery(n1, api.RecoverByKeeping, "")
+		c.awaitRecovery(n1, api.RecoverByKeeping, n3.name)
 		c.keepLeadersState(n2, n3)
 		c.agreesOn("leaver latecomer")
 	})
@@ -241,7 +281,7 @@ func TestAnOperatorChoosesWhenTheLastHolderOfAChangeReturns(t *testing.T) {
 		n3.boot()
 		time.Sleep(5 * time.Second)
 		for _, n := range []*node{n1, n2} {
-			c.recoverStopped(n, api.RecoverByRejoin, "")
+			c.recoverStopped(n, api.RecoverByRejoin, n.name)
 			n.boot()
 		}
 		c.agreesOn("newcomer")

@@ -36,7 +36,9 @@ func (s Situation) withDifferences() api.Recovery {
 	keepOurs, keepTheirs := stopAndRecover(s.Self), stopAndRecover(other.Node)
 	switch {
 	case s.Leader != "" && len(strangers) == 0:
-		return advise(api.RecoverByKeeping, reason, "run 'sudo bellwether recover' on "+list(nodes))
+		r := advise(api.RecoverByKeeping, reason, "run 'sudo bellwether recover' on "+list(nodes))
+		r.Off = sorted(nodes)
+		return r
 	case s.Leader != "":
 		keepOurs = fmt.Sprintf("stop %s, empty node.data_dir there, and join with a new token", list(strangers))
 	case other.Leads:
@@ -66,7 +68,7 @@ func changesOf(node string, entries []state.AuditEntry, known bool) string {
 	text := "the changes that only " + node + " has"
 	switch {
 	case !known:
-		return text + ", which cannot be listed while a node is down"
+		return text + ", which cannot be listed without an answer from the other side"
 	case len(entries) == 0:
 		return text + ", none of them an operator's"
 	}

@@ -180,11 +180,21 @@ func (s Situation) CheckNames(off []string) error {
 	return nil
 }
 
-// Confirmed refuses a recovery unless off has each node that it assumes to be off.
-func Confirmed(r api.Recovery, off []string) error {
-	missing := slices.DeleteFunc(slices.Clone(r.Off), func(node string) bool { return slices.Contains(off, node) })
-	if len(missing) == 0 {
+// Discards reports whether the nodes that a recovery wants named are those whose changes it gives
+// up. Otherwise it assumes them to be off.
+func Discards(r api.Recovery) bool {
+	return r.Action == api.RecoverByKeeping || r.Action == api.RecoverByRejoin
+}
+
+// Confirmed refuses a recovery unless the operator has named each node of its Off.
+func Confirmed(r api.Recovery, named []string) error {
+	missing := slices.DeleteFunc(slices.Clone(r.Off), func(node string) bool { return slices.Contains(named, node) })
+	switch {
+	case len(missing) == 0:
 		return nil
+	case Discards(r):
+		return api.Errorf(api.Invalid, "the plan discards the changes that only %s, and that is not confirmed", are(missing, "has", "have")).
+			Advise("read what it loses, then give --discard " + strings.Join(r.Off, ","))
 	}
 	return api.Errorf(api.Invalid, "the plan assumes that %s off, and that is not confirmed", are(missing, "is", "are")).
 		Advise("make sure of it, then give --off " + strings.Join(r.Off, ","))

@@ -18,7 +18,7 @@ type Situation struct {
 	Process Process
 	Log     Log
 
-	Differences []membership.Difference // of a running node
+	Differences []membership.Difference // of a stopped node only that from its cluster, if it has to rejoin
 
 	// Of a node that does not run.
 	Superseded bool // it has heard that the other node of two has taken over
@@ -99,12 +99,12 @@ func (s Situation) stopped() api.Recovery {
 		return advise(api.RecoverByJoin, fmt.Sprintf("node %s was removed or replaced, according to %s", s.Self, by),
 			fmt.Sprintf("to use this machine again, empty its node.data_dir, run 'bellwether cluster token %s' on a voter, and join with that token", s.Self))
 	case s.Superseded && len(up) == 0:
-		return advise(api.RecoverByRejoin, "the other node has taken over, and does not answer now",
+		return s.Rejoin("the other node has taken over, and does not answer now",
 			"start "+list(down)+"; if it is lost, do not rejoin: 'sudo bellwether cluster recover' serves this node's old state")
 	case s.Superseded:
-		return advise(api.RecoverByRejoin, fmt.Sprintf("node %s has taken over", list(up)))
+		return s.Rejoin(fmt.Sprintf("node %s has taken over", list(up)))
 	case verdict == membership.Outdated:
-		return advise(api.RecoverByRejoin, fmt.Sprintf("the cluster has gone on without the data of node %s, according to %s", s.Self, by))
+		return s.Rejoin(fmt.Sprintf("the cluster has gone on without the data of node %s, according to %s", s.Self, by))
 	case verdict == membership.Overruled:
 		return advise(api.RecoverByStart, fmt.Sprintf("node %s was restored or recovered, but %s still runs the earlier state", s.Self, by),
 			"stop all other nodes, then "+start, "or, to abandon the restore, run 'sudo bellwether cluster rejoin' here")

@@ -54,9 +54,9 @@ func TestEachSituationHasItsWayBack(t *testing.T) {
 		{"one does so to the leader", Situation{Others: two, Answers: answers{"n2": up, "n3": {Rejection: "n3's clock"}}, Leader: "n1"}, api.RecoverNothing, "", "n3's clock"},
 
 		{"the node is starting", Situation{Process: Unresponsive}, api.RecoverByWaiting, "", ""},
-		{"it has exited after a takeover", Situation{Process: Stopped, Others: one, Superseded: true, Answers: answers{"n2": led}}, api.RecoverByRejoin, "", "n2 has taken over"},
-		{"and the survivor is down", Situation{Process: Stopped, Others: one, Superseded: true}, api.RecoverByRejoin, "", "do not rejoin"},
-		{"another node was restored", Situation{Process: Stopped, Others: two, Answers: says(membership.Outdated)}, api.RecoverByRejoin, "", ""},
+		{"it has exited after a takeover", Situation{Process: Stopped, Others: one, Superseded: true, Answers: answers{"n2": led}, Differences: nothingOnlyHere}, api.RecoverByRejoin, "", "n2 has taken over"},
+		{"and the survivor is down", Situation{Process: Stopped, Others: one, Superseded: true}, api.RecoverByRejoin, "n1", "do not rejoin"},
+		{"another node was recovered", Situation{Process: Stopped, Others: two, Answers: says(membership.Outdated), Differences: nothingOnlyHere}, api.RecoverByRejoin, "", ""},
 		{"it was restored beside the old cluster", Situation{Process: Stopped, Others: two, Answers: says(membership.Overruled)}, api.RecoverByStart, "", "stop all other"},
 		{"it was replaced", Situation{Process: Stopped, Others: two, Answers: says(membership.Revoked)}, api.RecoverByJoin, "", "cluster token n1"},
 		{"it is only stopped", Situation{Process: Stopped, Others: two, Answers: answers{"n2": led}}, api.RecoverByStart, "", "start node n1"},
