@@ -60,6 +60,7 @@ type Probe struct {
 	Node string `cbor:"1,keyasint"` // that should answer
 	Port Port   `cbor:"2,keyasint"`
 	Loss Loss   `cbor:"3,keyasint,omitempty"`
+	Ever bool   `cbor:"4,keyasint,omitempty"` // it has answered this prober
 }
 
 // Reach is a node's verdict on whether SIP gets through to it.
@@ -107,6 +108,7 @@ type AddressWatch struct {
 	holds       bool
 	since       time.Duration // when holds changed
 	othersSince time.Duration // since when another node answers
+	probed      time.Duration // when it last had a prober
 
 	answered bool // since holds changed
 	failed   bool
@@ -118,6 +120,9 @@ type AddressWatch struct {
 func (w *AddressWatch) See(s AddressSight) Reach {
 	if !s.OthersAnswer {
 		w.othersSince = s.Now
+	}
+	if s.Probed {
+		w.probed = s.Now
 	}
 	if s.Holds != w.holds {
 		w.holds, w.since, w.answered, w.blocked = s.Holds, s.Now, false, false
@@ -137,6 +142,8 @@ func (w *AddressWatch) holding(s AddressSight) Reach {
 	switch {
 	case s.Probed && s.Loss.Answers():
 		w.answered, w.failed, w.trial = true, false, 0
+	case s.Now-max(w.probed, w.since) >= handoverFor: // it is judged as a lone node is
+		w.failed = false
 	case losing && settled && s.Loss >= unanswered && s.Now-w.othersSince >= othersAnswerFor:
 		w.failed = true
 		return Unreached

@@ -33,7 +33,7 @@ func TestAnAddressIsGivenUpOnlyForANodeThatAnswers(t *testing.T) {
 			{fine, 9, Reached}, {lost, 1, Unreached}, {open, 59, Unproven}, {open, 2, Reached}, {lost, 1, Unreached}, {open, 239, Unproven}, {open, 2, Reached},
 			{fine, 1, Reached}, {lost, 1, Unreached}, {open, 61, Reached},
 		},
-		"a fault does not end with the nodes that saw it": {{fine, 9, Reached}, {lost, 1, Unreached}, {AddressSight{Holds: true}, 99, Unproven}},
+		"the last node is judged as a lone one": {{fine, 9, Reached}, {lost, 1, Unreached}, {AddressSight{Holds: true}, 9, Unproven}, {AddressSight{Holds: true}, 1, Reached}},
 	} {
 		var w AddressWatch
 		var now time.Duration

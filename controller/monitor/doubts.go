@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -35,15 +36,17 @@ func (mon *Monitor) Doubts(now time.Time) []api.Doubt {
 
 // FreshDoubts is Doubts after a new probe of each trunk. It waits for the probes that are under way.
 func (mon *Monitor) FreshDoubts(ctx context.Context) []api.Doubt {
-	mon.probeTrunks(ctx, trunkstatus.All)
+	report := mon.probeTrunks(ctx, trunkstatus.All)
 	ctx, cancel := context.WithTimeout(ctx, provenWithin)
 	defer cancel()
+	maybeSlow := func(t trunkstatus.Trunk) bool { return t.Silent && t.State == trunkstatus.Up }
 	for {
 		doubts := mon.Doubts(time.Now())
-		if !slices.ContainsFunc(doubts, func(d api.Doubt) bool { return d.Open }) || !cadence.Sleep(ctx, carrierEvery) {
+		open := slices.ContainsFunc(doubts, func(d api.Doubt) bool { return d.Open }) || slices.ContainsFunc(report.Trunks, maybeSlow)
+		if !open || !cadence.Sleep(ctx, carrierEvery) {
 			return doubts
 		}
-		mon.probeTrunks(ctx, trunkstatus.All)
+		report = mon.probeTrunks(ctx, "")
 	}
 }
 
@@ -64,6 +67,8 @@ func addressDoubts(st *state.State, probes map[string][]fitness.Probe, faults ma
 			switch {
 			case loss.Doubtful(), link.Level >= fitness.Degraded:
 				d.Text = fmt.Sprintf("service address %s at node %s does not answer SIP probes", entry, n.Name)
+			case lostStream(probes, n.Name, entry.Addr()):
+				d.Text = fmt.Sprintf("service address %s at node %s no longer takes connections at all its ports", entry.Addr(), n.Name)
 			case loss == fitness.Unprobed:
 				d.Text, d.Open = fmt.Sprintf("service address %s at node %s has not answered a SIP probe yet", entry, n.Name), true
 			default:
@@ -73,6 +78,20 @@ func addressDoubts(st *state.State, probes map[string][]fitness.Probe, faults ma
 		}
 	}
 	return slices.Compact(doubts)
+}
+
+// lostStream reports whether a TCP port of a service address has answered, and now answers no prober.
+func lostStream(probes map[string][]fitness.Probe, holder string, address netip.Addr) bool {
+	lost, fine := map[fitness.Port]bool{}, map[fitness.Port]bool{}
+	for _, all := range probes {
+		for _, p := range all {
+			if p.Node == holder && p.Port.Stream && p.Port.At.Addr() == address && p.Ever {
+				lost[p.Port], fine[p.Port] = true, fine[p.Port] || !p.Loss.Doubtful()
+			}
+		}
+	}
+	maps.DeleteFunc(lost, func(port fitness.Port, _ bool) bool { return fine[port] })
+	return len(lost) > 0
 }
 
 // lossAt is the worse of a port's losses from inside its node and from outside, where the best prober counts.

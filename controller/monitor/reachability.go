@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -190,7 +191,7 @@ func (r *reachability) probes() (all []fitness.Probe) {
 	}
 	for t, p := range r.paths {
 		if !cutOff[t.At.Addr()] {
-			all = append(all, fitness.Probe{Node: t.holder, Port: t.Port, Loss: p.loss})
+			all = append(all, fitness.Probe{Node: t.holder, Port: t.Port, Loss: p.loss, Ever: p.answered})
 		}
 	}
 	return all
@@ -214,12 +215,14 @@ func (r *reachability) alarms(st *state.State, self string, now time.Time) (out 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for t, p := range r.paths {
-		if t.holder != self && !p.doubted.IsZero() && now.Sub(p.doubted) >= unreachableAfter && slices.Contains(udpPorts(entriesAt(st, t.holder)), t.Port) {
-			text := fmt.Sprintf("service address %s at node %s does not answer SIP OPTIONS from node %s", t.At, t.holder, self)
+		open := !t.Stream || p.answered // or else it is closed on purpose
+		if t.holder != self && open && !p.doubted.IsZero() && now.Sub(p.doubted) >= unreachableAfter && st.IsServiceAddr(t.At.Addr()) {
+			text := fmt.Sprintf("service address %s at node %s does not answer the probes of node %s", t.Port, t.holder, self)
 			out = append(out, alarm.AddressUnreachable.Alarm(t.At.Addr().String(), t.holder, text))
 		}
 	}
-	return out
+	slices.SortFunc(out, func(a, b api.Alarm) int { return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(b.Text, a.Text)) })
+	return slices.CompactFunc(out, func(a, b api.Alarm) bool { return a.Code == b.Code })
 }
 
 // unreachable leaves out what the fault of a link explains: the own one's, or the holder's.

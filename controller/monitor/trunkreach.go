@@ -67,7 +67,7 @@ func (mon *Monitor) lookUpRoutes(ctx context.Context) {
 }
 
 // probeTrunks has the trunks probed that have not just answered, and waits a second for the answers.
-// name is that of one trunk, or trunkstatus.All.
+// name is that of one trunk, trunkstatus.All, or "" for none.
 func (mon *Monitor) probeTrunks(ctx context.Context, name string) (report trunkstatus.Report) {
 	ctx, cancel := context.WithTimeout(ctx, trunkstatus.SilentAfter+3*compareEvery)
 	defer cancel()

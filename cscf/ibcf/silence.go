@@ -43,7 +43,7 @@ func (b *IBCF) heard(trunk, method string) {
 func (b *IBCF) unheard(trunk string, server netip.AddrPort, method string) {
 	b.withMonitor(trunk, func(m *monitor) {
 		standby := m.current.State == trunkstatus.Up && m.current.Remote != server
-		ignored := method == "OPTIONS" && m.trunk.Register && !m.takesOptions
+		ignored := method == "OPTIONS" && (m.trunk.Register || m.trunk.ProbeSeconds == 0) && !m.takesOptions
 		if m.awaited = false; standby || ignored || m.silent || time.Since(m.answered) < trunkstatus.SilentAfter {
 			return
 		}

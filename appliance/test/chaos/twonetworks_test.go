@@ -35,7 +35,7 @@ const (
 // site is a cluster with one network between its nodes, and another for its phones and its trunk.
 type site struct {
 	*bed
-	t               *testing.T
+	t               testing.TB
 	phones, between netns.LAN
 	hosts           []netns.Namespace
 	servers         []*localcluster.Node // the nodes but a witness
@@ -53,7 +53,7 @@ type siteOptions struct {
 // sites counts them. Each has subnets of its own, so that several can run at once.
 var sites atomic.Int32
 
-func openSite(t *testing.T, o siteOptions) *site {
+func openSite(t testing.TB, o siteOptions) *site {
 	number := byte(sites.Add(1))
 	s := &site{t: t, bed: &bed{TB: t}, phones: netns.NewLAN(t, [3]byte{10, 90, number}), between: netns.NewLAN(t, [3]byte{10, 91, number})}
 	var own netns.Namespace

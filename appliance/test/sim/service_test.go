@@ -209,8 +209,9 @@ func TestABlockedTCPPortMovesWorkUnlessItIsBlockedEverywhere(t *testing.T) {
 		c.staysStill(func() {
 			openFirst, openSecond = block(n), block(c.all[1])
 			time.Sleep(15 * time.Second)
-			c.wantWell()
-			c.wantRootAlarms()
+			well, _ := c.verdicts()
+			c.blame("no phone can connect", well)
+			c.wantRootAlarms("address_unreachable:192.0.2.11", "address_unreachable:192.0.2.12")
 		})
 		openSecond()
 		c.await("the address has moved", func() error { return c.holds(c.all[1], n) })
