@@ -34,8 +34,8 @@ func (s *silence) describe(t *trunkstatus.Trunk) {
 // heard takes any response of a trunk.
 func (b *IBCF) heard(trunk, method string) {
 	b.withMonitor(trunk, func(m *monitor) {
+		m.takesOptions = method == "OPTIONS" || m.takesOptions && !m.silent
 		m.silent, m.awaited, m.answered = false, false, time.Now()
-		m.takesOptions = m.takesOptions || method == "OPTIONS"
 	})
 }
 

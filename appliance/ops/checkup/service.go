@@ -24,14 +24,21 @@ func service(cfg *config.Config, s api.Status) []Finding {
 	if err != nil {
 		return []Finding{failure("service", err, "try again")}
 	}
-	return []Finding{serviceFinding(*p.Recovery, s)}
+	trunks, err := c.Trunks(ctx)
+	if err != nil {
+		return []Finding{failure("service", err, "try again")}
+	}
+	return []Finding{serviceFinding(*p.Recovery, s, trunks)}
 }
 
-func serviceFinding(r api.Recovery, s api.Status) Finding {
+func serviceFinding(r api.Recovery, s api.Status, trunks []api.Trunk) Finding {
 	switch r.Action {
 	case api.RecoverNothing:
 		text := "each service address answers its probes"
-		if s.Trunks > 0 {
+		unprobed := slices.IndexFunc(trunks, func(t api.Trunk) bool { return t.ProbeSeconds == 0 })
+		if unprobed >= 0 {
+			text += "; trunk " + trunks[unprobed].Name + " has none, so only a call shows whether it works"
+		} else if len(trunks) > 0 {
 			text = "each service address and each trunk answers its probes"
 		}
 		if !slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Name != s.Node && n.Service != "" && !n.Down() }) {
