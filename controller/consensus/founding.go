@@ -476,7 +476,9 @@ func (c *Controller) compare() {
 	}
 	for _, a := range answers {
 		if c.rival(a) {
-			c.meet(own, a)
+			if !c.meet(own, a) && c.hasGoneBack(own, a) {
+				c.oust(laterHistoryAt(a.Node))
+			}
 			continue
 		}
 		if !slices.Equal(a.Members, own.Members) {

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"bellwether/controller/failover/membership"
@@ -55,7 +56,7 @@ func (c *Controller) awaitPeer(peer string, listed bool) (mayLead, answered bool
 		case len(answers) > 0 && answers[0].History < own.History:
 			return true, false
 		case len(answers) > 0:
-			c.oust(fmt.Errorf("%w: node %s has a later history than this node; run 'bellwether recover' on %[2]s", ErrOtherHistory, peer))
+			c.oust(laterHistoryAt(peer))
 			return false, false
 		case !waits:
 			if c.cfg.Restarted || !listed {
@@ -76,6 +77,17 @@ func (c *Controller) awaitPeer(peer string, listed bool) (mayLead, answered bool
 		}
 	}
 	return true, false
+}
+
+// hasGoneBack reports whether this member is the non-voter of two, and has lost the later history
+// in which the other node lists it. Neither could ever lead, or take over while the other runs.
+func (c *Controller) hasGoneBack(own, rival foundingMsg) bool {
+	_, paired := c.activePeer()
+	return paired && !c.Members()[own.Node] && own.History < rival.History && slices.Contains(rival.In, own.Node)
+}
+
+func laterHistoryAt(peer string) error {
+	return fmt.Errorf("%w: node %s has a later history than this node; run 'bellwether recover' on %[2]s", ErrOtherHistory, peer)
 }
 
 func (c *Controller) endAsking() error {

@@ -17,6 +17,7 @@ import (
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/failover/membership"
+	"bellwether/controller/failover/plan"
 )
 
 // onTwoMachines runs a cluster that has grown from its only voter to two nodes.
@@ -238,6 +239,34 @@ func TestARejoinAfterARestoreListsTheLaterChangesAndNeedsNoName(t *testing.T) {
 		if lost := s.RejoinLoses(); !strings.Contains(lost, "newcomer") {
 			c.t.Fatalf("the rejoin loses %s", lost)
 		}
+	})
+}
+
+//test:long
+func TestASurvivorThatGoesBackToBeforeItsTakeoverExits(t *testing.T) {
+	onTwoMachines(t, "survivor", func(c *cluster, first, survivor *node) {
+		var older snapshot
+		first.changeUsersAfter(func() { older = survivor.snapshot() })
+		first.powerOff()
+		time.Sleep(5 * time.Second)
+		c.recoverBy(survivor, api.RecoverByTakeover, first.name)
+		c.awaitRegistrations()
+		c.recoverStopped(first, api.RecoverByRejoin, "")
+		first.boot()
+		c.agreesOn("newcomer")
+
+		survivor.goBackTo(older)
+		survivor.boot()
+		c.awaitExit(survivor)
+		if next := fmt.Sprint(plan.Choose(c.recoverStopped(survivor, api.RecoverByStart, "")).Next); !strings.Contains(next, "recover' on "+first.name) {
+			c.t.Fatalf("the advice is %s", next)
+		}
+		time.Sleep(5 * time.Second)
+		c.recoverBy(first, api.RecoverByTakeover, survivor.name)
+		c.awaitRegistrations()
+		c.recoverStopped(survivor, api.RecoverByRejoin, "")
+		survivor.boot()
+		c.agreesOn("newcomer")
 	})
 }
 

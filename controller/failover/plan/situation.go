@@ -112,7 +112,7 @@ func (s Situation) stopped() api.Recovery {
 		return advise(api.RecoverByStart, stopped+", and the cluster has a leader", start)
 	case len(up) > 0:
 		return advise(api.RecoverByStart, fmt.Sprintf("%s, and %s no leader", stopped, are(up, "has", "have")),
-			start+", and "+again, "to continue from one node's log instead, stop all nodes first")
+			start+", and "+again, "if this node exits again, run 'bellwether recover' on "+up[0], "to continue from one node's log instead, stop all nodes first")
 	case s.Log == LogEmpty && len(down) == 0:
 		return advise(api.RecoverByRestore, stopped+", and has no cluster state", restore, "if the cluster is new, "+start)
 	case s.Log == LogDamaged && len(down) == 0:
