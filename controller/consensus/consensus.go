@@ -274,6 +274,7 @@ func start(cfg Config) (*Controller, error) {
 	c.run(c.keepStanding)
 	c.run(c.followMembership)
 	c.run(c.keepFence)
+	c.run(c.awaitOutdated)
 	c.run(c.refuseOldPeers)
 	if c.elections.asking.Load() {
 		c.run(c.askOthers)

@@ -34,6 +34,8 @@ type owner struct {
 
 	Fenced       string `json:"fenced,omitempty"`        // the node from which this one has taken over
 	SupersededBy string `json:"superseded_by,omitempty"` // the node that has taken over from this one
+
+	Outdated []string `json:"outdated,omitempty"` // the nodes that have not rejoined since a restore or a recovery
 }
 
 // claim makes the directory this member's, or finds that it is. members is nil once the

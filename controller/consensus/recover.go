@@ -73,15 +73,20 @@ func Recover(dir, node, clusterID string) (Recovery, error) {
 
 func recoverAlone(dir, node, clusterID string) (Recovery, error) {
 	// A copy that would fail shows before anything is touched.
-	if _, err := survey(dir, node, clusterID); err != nil {
+	found, err := survey(dir, node, clusterID)
+	if err != nil {
 		return Recovery{}, err
+	}
+	var members []string
+	for _, m := range found.State.Membership().Members {
+		members = append(members, m.Name)
 	}
 	backup := fmt.Sprintf("%s.before-recovery-%s", dir, time.Now().UTC().Format("20060102T150405.000"))
 	if err := locked(dir, func() error { return copyTree(backup, dir) }); err != nil {
 		return Recovery{}, err
 	}
 	reset := func(o *owner) { o.CatchingUp, o.Fenced, o.SupersededBy = false, "", "" }
-	if err := errors.Join(settle(dir, newHistory()), editOwner(dir, reset)); err != nil {
+	if err := errors.Join(settle(dir, newHistory()), editOwner(dir, reset), noteOutdated(dir, members)); err != nil {
 		return Recovery{}, err
 	}
 	r, err := alone(dir, node)

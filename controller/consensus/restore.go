@@ -63,7 +63,7 @@ func seed(dir, node string, members []string, st *state.State) error {
 	if err := claim(dir, st.ClusterID(), node, all); err != nil {
 		return err
 	}
-	if err := settle(dir, newHistory()); err != nil {
+	if err := errors.Join(settle(dir, newHistory()), noteOutdated(dir, members)); err != nil {
 		return err
 	}
 	logger := raftLogger(slog.New(slog.DiscardHandler))

@@ -116,10 +116,11 @@ func (c *Controller) LoggedState() (*state.State, error) {
 // Such a node must get no link: its state and its records are of another history.
 func (c *Controller) Fenced(node string) bool { return node != "" && c.fenced() == node }
 
-// Fenced is Controller.Fenced for another process of the node.
+// Fenced reports whether a node must get no link from the owner of a data directory, because it
+// has not rejoined since a takeover, a restore or a recovery.
 func Fenced(dir, node string) bool {
 	own, err := readOwner(dir)
-	return err == nil && own.Fenced == node
+	return err == nil && (own.Fenced == node || slices.Contains(own.Outdated, node))
 }
 
 func (c *Controller) fenced() string { return *cmp.Or(c.founding.fenced.Load(), new(string)) }

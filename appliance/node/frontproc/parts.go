@@ -47,7 +47,7 @@ func (p *Process) assemble() (err error) {
 	}
 	p.hub = hub.New(hub.Config{
 		Node: node, Version: p.version, Members: p.ctl.Membership(), Direct: cfg.Node.Isolation == config.None,
-		Controller: p.ctl, Mesh: p.mesh, Front: p.front, Log: p.log, PeerCertificate: peerCertificate, Machine: p.os, Fenced: p.ctl.Fenced,
+		Controller: p.ctl, Mesh: p.mesh, Front: p.front, Log: p.log, PeerCertificate: peerCertificate, Machine: p.os, Fenced: Fenced(p.cfg),
 		Starting: func() bool { return !p.coordinator.Replayed() },
 	})
 	p.relay = p.newRelay()

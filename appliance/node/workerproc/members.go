@@ -26,7 +26,7 @@ func (p *Process) setMembers(m state.Membership) {
 	p.members.Set(m)
 }
 
-var errFenced = errors.New("the node has not rejoined since the takeover")
+var errFenced = errors.New("the node has not rejoined since the takeover, restore or recovery")
 
 // refuses reports whether a node must get no link, because its state and records are outdated.
 func (l *links) refuses(node string) bool { return l.fenced != nil && l.fenced(node) }

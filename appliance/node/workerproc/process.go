@@ -90,7 +90,7 @@ type Options struct {
 	Current func() *config.Config
 	Log     *slog.Logger
 	Ready   func() // called once the store is open; the groups follow with the cluster state
-	// Fenced reports whether this node has taken over from another that has not rejoined; may be nil.
+	// Fenced reports whether another node has yet to rejoin after a takeover, a restore or a recovery here; may be nil.
 	Fenced func(node string) bool
 }
 
