@@ -16,32 +16,33 @@ func noteOutdated(dir string, members []string) error {
 	})
 }
 
-// awaitOutdated strikes each outdated node off when it has rejoined or is removed.
-func (c *Controller) awaitOutdated() {
+// strikeOff lets the outdated nodes that are settled have links again, and reports whether none is left.
+func (c *Controller) strikeOff(settled func(node string) bool) (done bool) {
 	own, err := readOwner(c.cfg.DataDir)
-	if err != nil {
-		c.log.Error("read which nodes have yet to rejoin", "err", err)
+	left := slices.DeleteFunc(slices.Clone(own.Outdated), settled)
+	if len(left) < len(own.Outdated) {
+		err = c.editOwner(func(o *owner) {
+			o.Outdated = slices.DeleteFunc(o.Outdated, func(node string) bool { return !slices.Contains(left, node) })
+		})
 	}
-	nodes := own.Outdated
+	if err != nil {
+		c.log.Error("note that a node has rejoined", "err", err)
+	}
+	return err == nil && len(left) == 0
+}
+
+// awaitOutdated strikes off each outdated node that is removed, or that another leader has readmitted.
+func (c *Controller) awaitOutdated() {
 	settled := func(node string) bool {
 		_, led := c.Leader()
 		_, listed := c.Members()[node]
 		return led && (listed || !c.known.Has(node))
 	}
-	for len(nodes) > 0 {
+	for !c.strikeOff(settled) {
 		select {
 		case <-c.ctx.Done():
 			return
 		case <-time.After(askAtMost):
 		}
-		left := slices.DeleteFunc(slices.Clone(nodes), settled)
-		if len(left) == len(nodes) {
-			continue
-		}
-		if err := c.editOwner(func(o *owner) { o.Outdated = left }); err != nil {
-			c.log.Error("note that a node has rejoined", "err", err)
-			continue
-		}
-		nodes = left
 	}
 }

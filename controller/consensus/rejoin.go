@@ -47,6 +47,7 @@ func (c *Controller) readmit(ctx context.Context, node string) error {
 			return fmt.Errorf("demote controller %s to non-voter: %w", node, err)
 		}
 	}
+	c.strikeOff(func(outdated string) bool { return outdated == node }) // awaitOutdated repeats it after a failure
 	if err := await(ctx, c.raft.AddNonvoter(raft.ServerID(node), raft.ServerAddress(m.Addr), 0, attemptTimeout)); err != nil {
 		return fmt.Errorf("add controller %s: %w", node, err)
 	}
