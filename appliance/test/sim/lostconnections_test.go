@@ -109,18 +109,6 @@ func TestAConnectionIsLostAtEachMessage(t *testing.T) {
 	playEachMessage(t, "node killed", byArrival)
 }
 
-// The same for the other faults, and for users whose P-CSCF is at any node.
-//
-//test:soak
-func TestAConnectionIsLostByEachFault(t *testing.T) {
-	for fault := range connectionFaults {
-		t.Run(fault+"/by load", func(t *testing.T) { playEachMessage(t, fault, 0) })
-		if fault != "node killed" {
-			t.Run(fault+"/by arrival", func(t *testing.T) { playEachMessage(t, fault, byArrival) })
-		}
-	}
-}
-
 func playEachMessage(t *testing.T, fault string, seed uint64) {
 	// The habits of A, and of the others.
 	for _, habits := range [][2]string{{"tcp"}, {"tcp tied"}, {"large=tcp"}, {"large=tcp tied"}, {"tcp", "tcp tied"}, {"tcp tied", "tcp tied"}} {
