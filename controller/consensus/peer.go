@@ -14,6 +14,9 @@ import (
 // The survivor of a takeover asks too, but waits for no answer until the other node has rejoined:
 // the operator has taken that one out of service, and it cannot lead by itself.
 
+// findCloneWithin allows for several comparisons of members without a leader.
+const findCloneWithin = 5 * standEvery
+
 // activePeer returns the other node of two, if that one could take over.
 func (c *Controller) activePeer() (string, bool) {
 	peer, ok := membership.Peer(c.known.Get(), c.cfg.Node)
@@ -50,7 +53,7 @@ func (c *Controller) awaitPeer(peer string, listed bool) (mayLead, answered bool
 		own := c.says()
 		switch answers := c.round(own); {
 		case len(answers) > 0 && !c.rival(answers[0]):
-			return true, true
+			return c.outlastNamesake(answers[0]), true
 		case len(answers) > 0 && c.meet(own, answers[0]):
 			return false, false
 		case len(answers) > 0 && answers[0].History < own.History:
@@ -77,6 +80,24 @@ func (c *Controller) awaitPeer(peer string, listed bool) (mayLead, answered bool
 		}
 	}
 	return true, false
+}
+
+// outlastNamesake waits while the peer follows a leader of this member's name, and reports whether
+// this member still runs. That leader is its own last run, which the peer soon misses, or the
+// machine of which it is a clone, which the comparisons find within findCloneWithin.
+func (c *Controller) outlastNamesake(peer foundingMsg) bool {
+	until := time.Now().Add(findCloneWithin)
+	for !c.cfg.Restarted && peer.Leader == c.cfg.Node && time.Now().Before(until) {
+		select {
+		case <-c.ctx.Done():
+			return false
+		case <-time.After(askAgain):
+		}
+		if answers := c.round(c.says()); len(answers) > 0 {
+			peer = answers[0]
+		}
+	}
+	return true
 }
 
 // hasGoneBack reports whether this member is the non-voter of two, and has lost the later history

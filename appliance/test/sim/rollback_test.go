@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"bellwether/appliance/lab/crowd"
+	"bellwether/appliance/trust/identity"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/failover/membership"
@@ -396,6 +397,31 @@ func TestACloneIsRefusedWhileTheOriginalServes(t *testing.T) {
 					c.t.Fatal("the clone does not say why it has stopped")
 				}
 			}})
+		})
+	}
+}
+
+//test:long
+func TestARenumberedCloneOfTheVoterOfTwoNeverLeads(t *testing.T) {
+	for late := 4 * time.Second; late < 5*time.Second; late += 200 * time.Millisecond { // the nodes compare once a second
+		onTwoMachines(t, fmt.Sprint("plugged in after ", late), func(c *cluster, voter, other *node) {
+			twin := voter.clone(true)
+			members, err := identity.Members(twin.cfg)
+			c.must(err)
+			members = members.At(map[string]string{twin.name: twin.cfg.Cluster.Address.String()})
+			c.must(errors.Join(identity.MarkRenumbered(twin.cfg.Node.DataDir, true), identity.SaveMembers(twin.cfg.Node.DataDir, members)))
+			c.cut(twin.host, voter.host)
+			c.cut(twin.host, other.host)
+			time.Sleep(late) // the clone's log is behind
+			twin.boot()
+			time.Sleep(late)
+			c.net.Restore()
+			c.awaitExit(twin)
+			if got := c.differing(); len(got) > 0 {
+				c.t.Fatalf("%v has taken entries of the clone", got)
+			}
+			voter.addUser("newcomer")
+			c.agreesOn("newcomer")
 		})
 	}
 }
