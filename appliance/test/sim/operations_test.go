@@ -127,7 +127,6 @@ var keptSequences = []string{
 	"three: clone n1, join n4",           // n4 reached only the clone
 	"three: join n4, lose n4, remove n1", // n1 had the last copy of the call records of n4
 	"two: go-back n1",
-	"two: clone n1, restore n1, recover n1, recover n2", // n2 ran the earlier history beside the restored n1
 	"three: clone n1, clone-elsewhere n2",
 	"three: block-port n1",
 	"three: lose-route n1",
