@@ -148,7 +148,7 @@ func head(w io.Writer, s api.Status) {
 	printBacklog(w, s.Backlog)
 	for _, d := range s.Doubts {
 		if s.Quorum && !d.Open {
-			fmt.Fprintf(w, "Unanswered   %s\n", clean(d.Text))
+			_, _ = fmt.Fprintf(w, "Unanswered   %s\n", clean(d.Text))
 		}
 	}
 	fmt.Fprintf(w, "Calls        %d\n", s.Calls)

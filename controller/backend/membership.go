@@ -41,14 +41,8 @@ func (s *Backend) members(st *state.State) state.Membership {
 
 func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (*plan.Plan, error) {
 	var answers map[string]membership.Answer
-	var doubts []api.Doubt
 	if r.Kind == api.Recover { // first, since it may take a second
 		answers = s.cfg.Controller.Poll()
-		if _, led := s.cfg.Controller.Leader(); led {
-			doubts = s.cfg.Monitor.FreshDoubts(ctx)
-		} else { // for a leader that comes meanwhile
-			doubts = s.cfg.Monitor.Doubts(time.Now())
-		}
 	}
 	v := s.view(ctx, who)
 	s.noteWebhooks(ctx, &v, r)
@@ -60,7 +54,7 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 		s.countRemaining(ctx, &v, r.Target)
 	}
 	if r.Kind == api.Recover {
-		v.Answers, v.NoLog, v.Doubts = answers, !s.cfg.Controller.HasLog(), doubts
+		v.Answers, v.NoLog = answers, !s.cfg.Controller.HasLog()
 		var err error
 		if v.Differences, err = s.cfg.Controller.Differences(); err != nil {
 			return nil, err
@@ -75,6 +69,10 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 	}
 	s.confirmCopies(ctx, &v, r)
 	made, err := plan.Make(v, r)
+	if err == nil && made.Recovery != nil && made.Recovery.Action == api.RecoverNothing { // only that needs the probes, which may take seconds
+		v.Doubts = s.cfg.Monitor.FreshDoubts(ctx)
+		made, err = plan.Make(v, r)
+	}
 	if err == nil {
 		made.Effects.Reconnect = s.connectedPhones(ctx, made.Effects.Addresses)
 		s.warnOfDeadEnds(ctx, made)

@@ -150,7 +150,8 @@ func (mon *Monitor) observe(st *state.State, now time.Time) {
 			n.noteLinks(seen.Nodes[node.Name], seen.Since[node.Name], now)
 			n.Started, n.fitness = time.Time{}, reports[node.Name]
 			// A takeover, a recovery and a restore leave only one node in the Raft configuration.
-			n.Outdated = led && !n.Up && !replicates && node.Controller
+			// One that rejoins is back there just before it gets its links.
+			n.Outdated = led && !n.Up && (n.Outdated || !replicates) && node.Controller
 			n.Reports = n.Reports || node.Name == mon.cfg.Node
 			t.noteFinding(node.Name, n, findingOf(n.fitness), n.Up && node.Name != mon.cfg.Node && !slices.Contains(fronts, node.Name), now)
 			if r.Uptime > 0 {

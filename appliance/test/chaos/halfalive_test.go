@@ -42,7 +42,7 @@ snd_path %[1]s
 // softphone is a baresip on a host of its own. It answers every call, and sends its own tone.
 type softphone struct {
 	*baresip.Phone
-	t    *testing.T
+	t    testing.TB
 	user string
 	hz   float64
 }
@@ -54,7 +54,7 @@ func (s *site) startSoftphone(i int, at *localcluster.Node) *softphone {
 	return startSoftphone(s.t, s.phones, i, at.P().String())
 }
 
-func startSoftphone(t *testing.T, lan netns.LAN, i int, proxy string) *softphone {
+func startSoftphone(t testing.TB, lan netns.LAN, i int, proxy string) *softphone {
 	p := &softphone{t: t, user: softphoneUser(i), hz: float64(450 + 300*i)}
 	host := lan.NewHost(t, 200+i)
 	host.Run(t, "ip route add default dev eth0") // by which baresip finds its address

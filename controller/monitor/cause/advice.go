@@ -119,10 +119,14 @@ func (f Facts) nodeDown(a api.Alarm) string {
 	return a.WhatToDo
 }
 
-// replace needs force while a node has groups that have not failed over.
+// replace needs force while a node has groups that have not failed over, or the standby of one without service.
 func (f Facts) replace(node string) string {
 	for g := range f.State.Groups() {
-		if last, _ := f.State.Worker(cmp.Or(g.Serving, g.Last)); last.Node == node && g.MayHaveRecords() {
+		unserved := f.Unserved(g)
+		g.Serving = cmp.Or(g.Serving, g.Last)
+		last, _ := f.State.Worker(g.Serving)
+		standby, _ := f.State.Worker(g.Standby())
+		if (last.Node == node || standby.Node == node && unserved) && g.MayHaveRecords() {
 			return "run 'bellwether node replace " + node + " --force'"
 		}
 	}
