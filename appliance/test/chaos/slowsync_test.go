@@ -66,7 +66,7 @@ type slowSyncs struct {
 }
 
 // newSlowSyncs must precede the nodes, so that it ends after them.
-func newSlowSyncs(t *testing.T) *slowSyncs {
+func newSlowSyncs(t testing.TB) *slowSyncs {
 	socket := filepath.Join(e2e.Dir(t), "syncs")
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket})
 	self, selfErr := os.Executable()
