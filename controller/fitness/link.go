@@ -24,6 +24,9 @@ type LinkReading struct {
 	NoGateway netip.Addr // in whose family the node has lost its default route
 	Unbound   string     // why an address that the node holds cannot be brought up
 	Ports     []PortReading
+	// Unconfirmed says that other nodes lose each other's probes too, and that the silence is
+	// young. Where every link loses many packets, each is silent now and then.
+	Unconfirmed bool
 	// Restarted says that the front has just replaced one that has exited. What that one had seen
 	// is lost, and this one may exit as soon, so it does not wait for a silence to last.
 	Restarted bool
@@ -42,7 +45,9 @@ func (r LinkReading) judge(node string) (_ Part, faults []fault) {
 		if r.Restarted {
 			after = 0
 		}
-		return Link, found(Failed, linkSilent, after, linkHold, "nothing answers node %s in the network of its service address %s", node, r.Silent)
+		faults = found(Failed, linkSilent, after, linkHold, "nothing answers node %s in the network of its service address %s", node, r.Silent)
+		faults[0].Ending = r.Unconfirmed
+		return Link, faults
 	}
 	if r.Unbound != "" {
 		faults = found(Warning, addressFailed, unboundAfter, linkHold, unbound, node, r.Unbound)

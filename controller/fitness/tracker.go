@@ -76,8 +76,7 @@ func (t *Tracker) Observe(now time.Duration, r Reading) {
 	next := t.report
 	next.Findings = nil
 	for _, k := range t.faults {
-		// Where every link loses many packets, each is silent only now and then.
-		if !k.absent || !k.Pending || k.Code == linkSilent {
+		if !k.absent || !k.Pending {
 			next.Findings = append(next.Findings, k.Finding)
 		}
 	}

@@ -29,6 +29,7 @@ const (
 	answerWithin  = 500 * time.Millisecond
 	reportFresh   = 1500 * time.Millisecond // a front that has said nothing for longer may be dead
 	restartedFor  = 4 * time.Second         // after an exit, in which the next front first finds a silent link
+	confirmAfter  = 6 * time.Second         // see fitness.LinkReading.Unconfirmed
 	maxNeighbours = 8                       // that a node names
 	discardPort   = 9
 )
@@ -50,7 +51,9 @@ type serviceLink struct {
 	silent atomic.Bool
 	said   atomic.Pointer[rpc.LinkReport] // nil while the other fronts answer
 
-	gateway gateway // of watchLinks
+	// Of watchLinks.
+	gateway  gateway
+	answered time.Time // when it was last not silent
 }
 
 // watchLinks reads the links, and with them the processes, until ctx ends.
@@ -74,7 +77,9 @@ func (mon *Monitor) watchLinks(ctx context.Context) {
 				r.NoGateway = l.addr
 			}
 			if l.silent.Load() {
-				r.Silent = l.addr
+				r.Silent, r.Unconfirmed = l.addr, time.Since(l.answered) < confirmAfter && mon.othersLoseProbes(l)
+			} else {
+				l.answered = time.Now()
 			}
 		}
 		mon.cfg.Fitness.Observe(mon.cfg.Machine.Now(), r)
@@ -85,6 +90,20 @@ func (mon *Monitor) watchLinks(ctx context.Context) {
 		case <-cadence.After(carrierEvery):
 		}
 	}
+}
+
+// othersLoseProbes reports whether a node loses its SIP probes of a third one, in the family of a link.
+func (mon *Monitor) othersLoseProbes(l *serviceLink) bool {
+	st := mon.cfg.Controller.State()
+	for prober, r := range mon.fronts.recent(time.Now()) {
+		for _, p := range r.Probes {
+			third, at := p.Node != prober && p.Node != mon.cfg.Node, p.Port.At.Addr()
+			if third && !p.Port.Stream && at.Is4() == l.addr.Is4() && st.IsServiceAddr(at) && p.Loss > fitness.Unprobed {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // probeLink finds out whether a link is silent, until ctx ends.

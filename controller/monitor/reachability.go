@@ -142,17 +142,24 @@ func (r *reachability) aim(targets []probeTarget) (changed bool) {
 	return changed
 }
 
-// due returns the paths to probe now: all in a round, and between rounds those whose result is open.
+// due returns the paths to probe now. Between rounds that is none, unless a result is open. Then
+// the others keep pace, so that no node looks better off only because it is probed less often.
 func (r *reachability) due(round bool, self string) map[probeTarget]*probedPath {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	due := map[probeTarget]*probedPath{}
+	due, open := map[probeTarget]*probedPath{}, false
 	for t, p := range r.paths {
 		dead := p.loss == fitness.TotalLoss && t.holder != self || errors.Is(p.why, errNoPath)
-		if open := (p.loss > 0 || p.awaited > 0) && !dead; (round || open) && p.awaited < maxAwaited {
-			p.awaited++
+		open = open || !dead && (p.loss > 0 || p.awaited > 0)
+		if (round || !dead) && p.awaited < maxAwaited {
 			due[t] = p
 		}
+	}
+	if !round && !open {
+		return nil
+	}
+	for _, p := range due {
+		p.awaited++
 	}
 	return due
 }

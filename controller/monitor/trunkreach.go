@@ -135,7 +135,8 @@ func (mon *Monitor) trunkSight(st *state.State, trunks []trunkstatus.Trunk) fitn
 			s.OfOthers = append(s.OfOthers, r.Tries...)
 		}
 	}
-	s.Compares = slices.Contains(following(able, holder), self)
+	lossy := mon.unanswered.Load() || mon.cfg.Fitness.Report().Suspected(fitness.Link) >= fitness.Degraded // its answers would be luck
+	s.Compares = !lossy && slices.Contains(following(able, holder), self)
 	mon.trunkReach.mu.Lock()
 	defer mon.trunkReach.mu.Unlock()
 	// A trunk keeps its place while no report has it, as during a failover.
