@@ -533,9 +533,9 @@ func TestHealthTellsWhy(t *testing.T) {
 		{alone, down, "/metrics", "bw_calls 1\n", 200},
 		{alone, down, "/livez", "ok\n", 200},
 		{alone, down, "/readyz", "no quorum\n", 503},
-		{alone, nil, "/readyz/node", "no quorum\n", 503},
+		{alone, nil, "/readyz?node", "no quorum\n", 503},
 		{nil, down, "/readyz", "trunk acme is down\n", 503},
-		{nil, down, "/readyz/node", "ok\n", 200},
+		{nil, down, "/readyz?node", "ok\n", 200},
 		{nil, nil, "/readyz", "ok\n", 200},
 		{nil, nil, "/", "404 page not found\n", 404},
 	} {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 )
@@ -10,13 +9,19 @@ import (
 // live, ready and well return nil, or why not; they are to judge from the data path
 // and to answer at once. A node that is not live should be restarted, one
 // that is not ready should get no new traffic. well is about what all nodes share, so
-// /readyz/node leaves it out.
+// /readyz?node leaves it out.
 func Health(metrics http.Handler, live, ready, well func() error) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", metrics)
 	mux.HandleFunc("GET /livez", verdict(live))
-	mux.HandleFunc("GET /readyz", verdict(func() error { return cmp.Or(ready(), well()) }))
-	mux.HandleFunc("GET /readyz/node", verdict(ready))
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		verdict(func() error {
+			if err := ready(); err != nil || r.URL.Query().Has("node") {
+				return err
+			}
+			return well()
+		})(w, r)
+	})
 	return mux
 }
 

@@ -216,7 +216,7 @@ func (n *Node) readyz(ctx context.Context) error {
 	if len(n.Within) > 0 {
 		return nil
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.HTTP()+"/readyz", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.HTTP()+"/readyz?node", nil)
 	if err != nil {
 		return err
 	}
