@@ -61,8 +61,15 @@ func TestAppliesTheFilesToAnEmptyCluster(t *testing.T) {
 		}
 		n.wantSettings(t, m, m.Settings)
 		for _, path := range m.HTTP {
+			path = strings.Replace(path, "/readyz", "/readyz?node", 1) // the upgrade step of the changelog
 			checkSoon(t, path, func() error { _, err := get(t, n.HTTP()+path); return err })
 		}
+		checkSoon(t, "/readyz names the trunk that has no provider here", func() error {
+			if _, err := get(t, n.HTTP()+"/readyz"); !strings.Contains(fmt.Sprint(err), "trunk acme is down") {
+				return fmt.Errorf("got %w", err)
+			}
+			return nil
+		})
 		m.wantMetrics(t, n.HTTP(), m.Metrics.Node)
 	})
 	for _, name := range []string{"office", "webcalls", "mobile"} {
