@@ -10,7 +10,7 @@ import (
 
 // Probe returns when a path that carries calls has moved on, or when ctx ends. It takes the
 // locks of that path, and waits for the work that the path has in hand. It never waits for a
-// disk or a peer, since a restart mends neither.
+// disk or a peer, since a restart fixes neither.
 type Probe func(ctx context.Context)
 
 // Heart has the probes of a process, which tells its supervisor each time that it has passed

@@ -42,7 +42,7 @@ type Activity struct {
 }
 
 // silence is what a child has done since its heartbeat became overdue. Looks are counted, not
-// timed, so a supervisor that stood still together with its child accuses nobody.
+// timed, so a supervisor that was paused together with its child accuses nobody.
 type silence struct {
 	cpu        time.Duration // at the last look
 	idle, spun time.Duration

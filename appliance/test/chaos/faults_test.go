@@ -13,7 +13,7 @@ import (
 	"bellwether/appliance/lab/localcluster"
 )
 
-// freeze is how long a frozen process stands still. So does its supervisor, which would restart it.
+// freeze is how long a process stays frozen. So does its supervisor, which would restart it.
 const freeze = 5 * time.Second
 
 // fault is something that happens to a cluster. Its parts run one after the

@@ -116,7 +116,7 @@ func (o *operation) repair() {
 			o.t.Fatalf("wrong: the advice does not lead back to a whole cluster: %s", oneLine(err))
 		}
 		o.story.tell("  not whole: %s", oneLine(err))
-		o.mend(round >= lastingRounds)
+		o.visitMachines(round >= lastingRounds)
 		time.Sleep(repairRound)
 	}
 	if !o.whole {
@@ -192,8 +192,8 @@ func (o *operation) nothingToRecover(n *node) error {
 	return err
 }
 
-// mend is one round of an operator through the machines. lasting says that waiting has not helped.
-func (o *operation) mend(lasting bool) {
+// visitMachines is one round of an operator. lasting says that waiting has not helped.
+func (o *operation) visitMachines(lasting bool) {
 	o.retireRemoved()
 	started := false
 	for _, n := range o.all {
@@ -218,7 +218,7 @@ func (o *operation) mend(lasting bool) {
 	}
 	o.leaderless = 0
 	for _, member := range st.Nodes {
-		o.mendMember(at, st, member, lasting)
+		o.repairMember(at, st, member, lasting)
 	}
 }
 
@@ -244,7 +244,7 @@ func (o *operation) regainQuorum() {
 	o.leaderless = 0
 }
 
-func (o *operation) mendMember(at *node, st api.Status, member api.Node, lasting bool) {
+func (o *operation) repairMember(at *node, st api.Status, member api.Node, lasting bool) {
 	n := o.named(member.Name)
 	gone := n == nil || o.lost[n]
 	switch {

@@ -9,7 +9,7 @@ import (
 )
 
 // withRejections adds the nodes that answer with a handshake that fails. They may be serving, so
-// without a leader nothing is recovered until the cause is mended, or they are stopped.
+// without a leader nothing is recovered until the cause is fixed, or they are stopped.
 func (s Situation) withRejections(r api.Recovery) api.Recovery {
 	var reasons []string
 	for _, node := range sorted(s.Others) {
