@@ -137,26 +137,28 @@ func (s *stream) renew() {
 	conn := s.conn
 	s.mu.Unlock()
 	if conn != nil {
+		s.skipPause()
 		abort(conn)
-		select {
-		case s.hurry <- struct{}{}:
-		default:
-		}
+	}
+}
+
+// skipPause holds until the next connection is made.
+func (s *stream) skipPause() {
+	select {
+	case s.hurry <- struct{}{}:
+	default:
 	}
 }
 
 func (s *stream) online(ctx context.Context) error {
 	s.mu.Lock()
-	up := s.up
-	s.mu.Unlock()
-	select {
-	case <-up:
-		return nil
-	default:
+	up, connected := s.up, s.conn != nil
+	if !connected {
+		s.skipPause()
 	}
-	select {
-	case s.hurry <- struct{}{}:
-	default:
+	s.mu.Unlock()
+	if connected {
+		return nil
 	}
 	select {
 	case <-up:
@@ -238,6 +240,10 @@ func (s *stream) connect(pause time.Duration) net.Conn {
 		if err == nil {
 			s.conn, s.err = conn, nil
 			close(s.up)
+			select {
+			case <-s.hurry: // of somebody who has waited for this connection
+			default:
+			}
 			s.mu.Unlock()
 			return conn
 		}
