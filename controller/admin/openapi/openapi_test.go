@@ -183,6 +183,7 @@ func TestTheHandlerReadsTheDescribedParametersAndNoOthers(t *testing.T) {
 func literals(t *testing.T, pattern string) (found []string) {
 	t.Helper()
 	handler, _ := filepath.Glob("../*.go")
+	handler = slices.DeleteFunc(handler, func(file string) bool { return file == "../health.go" }) // of the metrics port
 	types, _ := filepath.Glob("../../api/*.go")
 	re := regexp.MustCompile(pattern)
 	for _, name := range slices.DeleteFunc(append(handler, types...), func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
