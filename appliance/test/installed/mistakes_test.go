@@ -63,9 +63,14 @@ func (l *life) addressTwice(t *testing.T) {
 	l.n3.staysDown(t, "192.0.2.12 is the service address of node n2")
 }
 
+// noHelper costs a node its address, which the other node then serves.
 func (l *life) noHelper(t *testing.T) {
 	l.n1.do(t, "mv /usr/libexec/bellwether/addresses /srv; systemctl kill --signal KILL bellwether-addresses")
 	eventually.Holds(t, time.Minute, "an alarm tells", func() error { return has(l.n2.do(t, "bellwether alarm list"), "address_failed") })
+	eventually.Holds(t, time.Minute, "the address has moved", func() error { return has(l.n2.do(t, "ip address"), "192.0.2.11") })
 	l.n1.do(t, "mv /srv/addresses /usr/libexec/bellwether")
-	eventually.Holds(t, time.Minute, "the address is back", func() error { return has(l.n1.do(t, "ip address"), "192.0.2.11") })
+	eventually.Holds(t, time.Minute, "the address is back", func() error {
+		_, _ = l.n2.try("bellwether node giveback n1 --force --yes") // refused until the groups have followed the address
+		return has(l.n1.do(t, "ip address"), "192.0.2.11")
+	})
 }
