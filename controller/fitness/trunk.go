@@ -8,13 +8,15 @@ import (
 	"time"
 )
 
+const trunkUnreachable = "trunk_unreachable"
+
 const (
 	// A comparison sends a provider four probes a second.
 	tryEvery       = time.Second
 	comparisonFor  = 6 * time.Second
 	comparisonGap  = 10 * time.Second
 	decisiveStreak = 3
-	// retryEvery is how often a node that has lost a comparison tries again.
+	// retryEvery is how often a node that has lost a comparison tries again, if that can show a repair.
 	retryEvery = 10 * time.Second
 	// routeSettles is longer than the nodes take to see a change of all their routes.
 	routeSettles = 3 * time.Second
@@ -130,7 +132,7 @@ func (t *trunkWatch) begin(s TrunkSight, p TrunkPath) {
 // due reports whether to probe now, and notes that.
 func (t *trunkWatch) due(now time.Duration, compared bool) bool {
 	switch {
-	case compared && now >= t.nextTry, t.outdone && now >= t.nextTry+retryEvery:
+	case compared && now >= t.nextTry, t.outdone && t.blocked && now >= t.nextTry+retryEvery:
 		t.nextTry = now + tryEvery
 		return true
 	}
@@ -214,7 +216,7 @@ func (r TrunkReading) judge(node string) (Part, []fault) {
 	case r.Trunk == "":
 		return Trunk, nil
 	}
-	return Trunk, []fault{{Finding: Finding{Level: Warning, Code: "trunk_unreachable", Text: text}}}
+	return Trunk, []fault{{Finding: Finding{Level: Warning, Code: trunkUnreachable, Text: text}}}
 }
 
 // ShedsTrunks reports whether the node of r is to give the trunks' address to the node of to.

@@ -15,6 +15,7 @@ import (
 	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
+	"bellwether/cscf/role"
 )
 
 // provenWithin is how long the probes need for an address that has just moved, or a trunk that is new.
@@ -36,17 +37,16 @@ func (mon *Monitor) Doubts(now time.Time) []api.Doubt {
 
 // FreshDoubts is Doubts after a new probe of each trunk. It waits for the probes that are under way.
 func (mon *Monitor) FreshDoubts(ctx context.Context) []api.Doubt {
-	report := mon.probeTrunks(ctx, trunkstatus.All)
+	mon.probeTrunks(ctx, trunkstatus.All, trunkstatus.SlowAnswer)
 	ctx, cancel := context.WithTimeout(ctx, provenWithin)
 	defer cancel()
-	maybeSlow := func(t trunkstatus.Trunk) bool { return t.Silent && t.State == trunkstatus.Up }
 	for {
 		doubts := mon.Doubts(time.Now())
-		open := slices.ContainsFunc(doubts, func(d api.Doubt) bool { return d.Open }) || slices.ContainsFunc(report.Trunks, maybeSlow)
+		open := slices.ContainsFunc(doubts, func(d api.Doubt) bool { return d.Open })
 		if !open || !cadence.Sleep(ctx, carrierEvery) {
 			return doubts
 		}
-		report = mon.probeTrunks(ctx, "")
+		_, _ = mon.queryTrunks(ctx, role.AskOnce, trunkstatus.Query{}) // or else the last report stands
 	}
 }
 

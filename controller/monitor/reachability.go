@@ -288,10 +288,10 @@ func (mon *Monitor) probe(ctx context.Context, t probeTarget) error {
 		return mon.knock(ctx, t.At)
 	}
 	if t.holder != mon.cfg.Node {
-		_, err := sendOptions(ctx, mon.cfg.Machine, nil, t.At, probeWithin)
+		_, err := sipProbe{to: t.At, pause: probeWithin}.send(ctx, mon.cfg.Machine)
 		return err
 	}
-	line, err := sendOptions(ctx, mon.cfg.Machine, &net.UDPAddr{IP: t.At.Addr().AsSlice()}, t.At, probeWithin)
+	line, err := sipProbe{from: &net.UDPAddr{IP: t.At.Addr().AsSlice()}, to: t.At, pause: probeWithin}.send(ctx, mon.cfg.Machine)
 	switch {
 	case errors.Is(err, errNoPath):
 		return fmt.Errorf("the service address %s is not up on this node, or its firewall lets no probe leave", t.At.Addr())

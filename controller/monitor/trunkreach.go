@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"bellwether/controller/fitness"
-	"bellwether/controller/machine/cadence"
 	"bellwether/controller/state"
 	"bellwether/cscf/ibcf/trunkstatus"
 	"bellwether/cscf/role"
@@ -61,23 +60,17 @@ func (mon *Monitor) lookUpRoutes(ctx context.Context) {
 	t.noRoute = noRoute
 	t.mu.Unlock()
 	if st := mon.cfg.Controller.State(); unnoticed && st.Holder(st.TrunkNode()) == mon.cfg.Node {
-		mon.probeTrunks(ctx, trunkstatus.All)
+		mon.probeTrunks(ctx, trunkstatus.All, 0)
 	}
 	t.look()
 }
 
-// probeTrunks has the trunks probed that have not just answered, and waits a second for the answers.
-// name is that of one trunk, trunkstatus.All, or "" for none.
-func (mon *Monitor) probeTrunks(ctx context.Context, name string) (report trunkstatus.Report) {
-	ctx, cancel := context.WithTimeout(ctx, trunkstatus.SilentAfter+3*compareEvery)
-	defer cancel()
-	awaited := func(t trunkstatus.Trunk) bool { return t.Awaited && (name == trunkstatus.All || name == t.Name) }
-	for q := (trunkstatus.Query{Probe: name}); ; q.Probe = "" {
-		report, _ = mon.queryTrunks(ctx, role.AskOnce, q) // an empty one shows no trunk to work
-		if !slices.ContainsFunc(report.Trunks, awaited) || !cadence.Sleep(ctx, compareEvery/2) {
-			return report
-		}
+// probeTrunks is trunkstatus.Probe at the worker that runs the trunks.
+func (mon *Monitor) probeTrunks(ctx context.Context, name string, patience time.Duration) trunkstatus.Report {
+	ask := func(ctx context.Context, q trunkstatus.Query) (trunkstatus.Report, error) {
+		return mon.queryTrunks(ctx, role.AskOnce, q)
 	}
+	return trunkstatus.Probe(ctx, ask, name, patience)
 }
 
 // watchTrunks judges this node's way to the trunks until ctx ends.
@@ -159,7 +152,7 @@ func (mon *Monitor) tryTrunk(ctx context.Context, trunk trunkstatus.Trunk, holds
 	asCalls, byCalls := holds && trunk.Silent && trunk.Transport == "udp" && !mon.unanswered.Load(), false
 	if asCalls {
 		answers := func(t trunkstatus.Trunk) bool { return t.Name == trunk.Name && !t.Silent }
-		byCalls = slices.ContainsFunc(mon.probeTrunks(ctx, trunk.Name).Trunks, answers)
+		byCalls = slices.ContainsFunc(mon.probeTrunks(ctx, trunk.Name, 0).Trunks, answers)
 	}
 	reached := <-own
 	t := &mon.trunkReach
@@ -170,10 +163,11 @@ func (mon *Monitor) tryTrunk(ctx context.Context, trunk trunkstatus.Trunk, holds
 	mon.publishSoon()
 }
 
-// reaches probes a trunk's server from this machine's own address.
+// reaches probes a trunk's server from this machine's own address. Many a registrar ignores a
+// stranger's OPTIONS, but none a REGISTER.
 func (mon *Monitor) reaches(ctx context.Context, trunk trunkstatus.Trunk) bool {
 	if trunk.Transport == "udp" {
-		_, err := sendOptions(ctx, mon.cfg.Machine, nil, trunk.Remote, retransmitAfter)
+		_, err := sipProbe{to: trunk.Remote, account: trunk.Account, pause: retransmitAfter}.send(ctx, mon.cfg.Machine)
 		return err == nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)

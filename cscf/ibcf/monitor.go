@@ -42,7 +42,7 @@ type monitor struct {
 // checkNow is called with mu held.
 func (m *monitor) checkNow(renew bool) {
 	if m.checked = time.Now(); renew {
-		m.renew, m.current.Testing = true, true
+		m.renew = true
 		if m.interrupt != nil {
 			m.interrupt()
 		}
@@ -164,7 +164,7 @@ func (m *monitor) report(s status, err error) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s.State, s.Cause, s.Testing, s.RegisteredUntil = next, cause, m.renew, m.registration.until
+	s.State, s.Cause, s.Testing, s.RegisteredUntil = next, cause, m.renew && m.current.Testing, m.registration.until
 	s.Incoming, s.Outgoing, s.Failed = m.current.Incoming, m.current.Outgoing, m.current.Failed
 	m.current, m.checked = s, time.Now()
 }

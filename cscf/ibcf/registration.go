@@ -76,14 +76,13 @@ func (r *registration) refresh(ctx context.Context, b *IBCF, flow sipmsg.Flow, i
 // send runs one registration with its challenges, and returns the time that was granted.
 func (r *registration) send(ctx context.Context, b *IBCF, flow sipmsg.Flow, expires time.Duration) (answer, time.Duration, error) {
 	t, g := r.trunk, b.accountLeg(r.trunk, flow, r.callID)
-	aor, _ := sipmsg.ParseURI(sipURI(t.User, domainOf(t))) // the shard of a REGISTER is that of its To
 	var auth credentials
 	for raised := false; ; {
 		r.cseq++
 		m := g.NewRequest("REGISTER", r.cseq, g.Contact)
 		m.Add(sipmsg.Expires, strconv.Itoa(int(expires/time.Second)))
 		auth.authorize(t, m)
-		a, err := b.exchange(ctx, t.Name, aor.AOR(), m, flow)
+		a, err := b.exchange(ctx, t.Name, shardOfRegister(t), m, flow)
 		switch {
 		case err != nil:
 			return a, 0, err
@@ -98,6 +97,22 @@ func (r *registration) send(ctx context.Context, b *IBCF, flow sipmsg.Flow, expi
 			return a, 0, fmt.Errorf("%s refuses REGISTER with %v", flow.Remote, a)
 		}
 	}
+}
+
+// accountOf is the URI that a trunk registers.
+func accountOf(t *state.Trunk) string { return sipURI(t.User, domainOf(t)) }
+
+// shardOfRegister is that of the request's To.
+func shardOfRegister(t *state.Trunk) string {
+	aor, _ := sipmsg.ParseURI(accountOf(t))
+	return aor.AOR()
+}
+
+// queryBindings probes a registrar by a REGISTER without Contact, which changes nothing (RFC 3261 §10.2.3).
+func (b *IBCF) queryBindings(ctx context.Context, t *state.Trunk, flow sipmsg.Flow) (answer, error) {
+	m := b.accountLeg(t, flow, rand.Text()).NewRequest("REGISTER", 1, "")
+	m.Remove(sipmsg.Contact)
+	return b.exchange(ctx, t.Name, shardOfRegister(t), m, flow)
 }
 
 // grantedTo reads the expiry of our Contact, whose address a NAT's ALG may have changed; 0 if none is given.

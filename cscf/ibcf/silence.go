@@ -53,16 +53,19 @@ func (b *IBCF) unheard(trunk string, server netip.AddrPort, method string) {
 	})
 }
 
-// probeAside sends one OPTIONS beside the checks, whose state it leaves to them. It is called with mu held.
+// probeAside sends one probe beside the checks, whose state it leaves to them. It is called with mu held.
 func (m *monitor) probeAside() {
 	t, server, wasUp := m.trunk, m.current.Remote, m.current.State == trunkstatus.Up
 	if !server.IsValid() || time.Since(m.probed) < probeFresh {
 		return
 	}
 	m.awaited, m.probed = true, time.Now()
-	flow := m.flowTo(m.destination.transport, server)
+	flow, probe := m.flowTo(m.destination.transport, server), m.probe
+	if t.Register && !m.takesOptions {
+		probe = m.queryBindings
+	}
 	go func() {
-		if _, err := m.probe(m.ctx, t, flow); t.ProbeSeconds > 0 && (err == nil) != wasUp {
+		if _, err := probe(m.ctx, t, flow); t.ProbeSeconds > 0 && (err == nil) != wasUp {
 			m.withMonitor(t.Name, func(m *monitor) { m.checkNow(false) })
 		}
 	}()

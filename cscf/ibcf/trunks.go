@@ -109,7 +109,10 @@ func (b *IBCF) Queries() role.Handlers {
 // Report returns the state of the trunks that run here.
 func (b *IBCF) Report(q trunkstatus.Query) trunkstatus.Report {
 	b.reconcile(nil)
-	b.withMonitor(q.Test, func(m *monitor) { m.checkNow(true) })
+	b.withMonitor(q.Test, func(m *monitor) {
+		m.current.Testing = true
+		m.checkNow(true)
+	})
 	b.probeNow(b.env.State().Trunks(), q.Probe)
 	b.endCallbacks(q.EndCallbacks)
 	report := trunkstatus.Report{International: b.international.sum(time.Now()), Callbacks: b.callbacks.open(time.Now())}
@@ -122,6 +125,9 @@ func (b *IBCF) Report(q trunkstatus.Query) trunkstatus.Report {
 		s.Calls, s.Transport = b.calls.count(t.Name), strings.ToLower(s.transport.String())
 		s.Local = b.env.State().Advertised(b.flowTo(s.transport, s.Remote).Local, s.Remote.Addr())
 		s.Testing = s.Testing || s.State == trunkstatus.Starting
+		if t.Register {
+			s.Account = accountOf(t)
+		}
 		report.Trunks = append(report.Trunks, s.Trunk)
 	}
 	return report

@@ -17,7 +17,7 @@ const maxNumbers = 4
 // emergency reports each site's way to the emergency services, and its problems. It has no
 // finding if the node or PN does not run, or has never had a trunk.
 func emergency(ctx context.Context, c *api.Client) []Finding {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
 	access, _ := c.EmergencyAccess(ctx)
 	all := emergencyFindings(access)

@@ -23,12 +23,13 @@ func (a *Admin) sites(ctx context.Context) dialplan.Network {
 }
 
 // EmergencyAccess says whether, and by which numbers, each site reaches the emergency services.
+// It probes the trunks first.
 func (a *Admin) EmergencyAccess(ctx context.Context) (api.EmergencyAccess, error) {
 	access, out := a.sites(ctx).Access(a.State), api.EmergencyAccess{Sites: []api.EmergencySite{}}
-	report, _ := a.Status(ctx, trunkstatus.Query{}) // without one, no trunk is known to be down
+	report := trunkstatus.Probe(ctx, a.Status, trunkstatus.All, trunkstatus.SlowAnswer) // in an empty one, no trunk is down
 	down := func(trunk string) bool {
 		status, _ := statusOf(report, trunk)
-		return status.State == trunkstatus.Down || status.State == trunkstatus.Unknown
+		return status.State == trunkstatus.Down || status.State == trunkstatus.Unknown || status.Silent
 	}
 	for _, s := range access.Sites {
 		site := api.EmergencySite{PN: s.PN, Numbers: s.Numbers, Cluster: s.Decision.Cluster, Elsewhere: s.Decision.Cluster}

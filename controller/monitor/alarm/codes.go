@@ -11,7 +11,7 @@ var (
 		Do:    "give all nodes with a P-CSCF the same address families (sip.address, sip.address6)"})
 	AddressFailed = define(Definition{Code: "address_failed", About: "node", Severity: Critical,
 		Means: "for 3 s a node could not bring up a service address: it cannot be configured, or it or its ports are in use",
-		Do:    "on node NODE, free the address or its ports, fix sip.address or sip.interface, or grant CAP_NET_ADMIN and CAP_NET_RAW"})
+		Do:    "on node NODE, free the address or its ports, fix sip.address or sip.interface, or grant CAP_NET_ADMIN and CAP_NET_RAW; an address that has moved returns by itself"})
 	AddressHookFailed = define(Definition{Code: "address_hook_failed", About: "node", Severity: Critical, After: 3 * time.Second,
 		Means: "a node's address hook failed, timed out or is not safe to run, so a service address may be routed to the wrong node; the hook is retried",
 		Do:    "fix /etc/bellwether-address-hook on node NODE; 'journalctl -u bellwether-addresses' shows its errors"})
@@ -184,7 +184,7 @@ var (
 		Do:    "start the nodes that are down, or add a node with 'bellwether cluster token NAME' on a voter"})
 	TrunkDown = define(Definition{Code: "trunk_down", About: "trunk", Severity: Critical,
 		Means: "a trunk cannot be resolved, does not answer probes, or refuses the registration",
-		Do:    "find the failing step with 'bellwether trunk test SUBJECT'"})
+		Do:    "find the failing step with 'bellwether trunk test SUBJECT'; a provider that takes calls but ignores OPTIONS needs '--probe 0'"})
 	EmergencyCall = define(Definition{Code: "emergency_call", About: "call", Severity: Critical, Updates: true,
 		Means: "a subscriber or a PBX has dialled an emergency number; the alarm is sent again with the result, and clears 10 minutes later",
 		Do:    "send help to the caller; if the call failed, call the emergency services by another line, and check 'bellwether trunk list'"})

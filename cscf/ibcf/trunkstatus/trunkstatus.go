@@ -18,8 +18,8 @@ type Query struct {
 	// Test, if set, names a trunk that is to be resolved, probed and registered now. The reply
 	// does not wait for that: ask again, without Test, until Trunk.Testing is false (at most 30 s).
 	Test string `json:"test,omitempty"`
-	// Probe names a trunk, or All, that is to get an OPTIONS unless it has just answered. The reply
-	// does not wait for that either: ask again until no trunk is Awaited.
+	// Probe names a trunk, or All, that is to be probed unless it has just answered. The reply
+	// does not wait for that either: see the function Probe.
 	Probe string `json:"probe,omitempty"`
 	// EndCallbacks are numbers whose callbacks end now.
 	EndCallbacks []string `json:"end_callbacks,omitempty"`
@@ -68,6 +68,7 @@ type Trunk struct {
 	Remote          netip.AddrPort `json:"remote"` // the server in use
 	Transport       string         `json:"transport"`
 	RegisteredUntil time.Time      `json:"registered_until,omitzero"`
+	Account         string         `json:"account,omitempty"` // the URI that it registers, if it does
 
 	Calls    int    `json:"calls"` // ringing or established
 	Incoming uint64 `json:"incoming"`
