@@ -61,7 +61,7 @@ func (x *exits) run(ctx context.Context) {
 func (x *exits) tell(ctx context.Context, e supervisor.Exit) {
 	within, cancel := context.WithTimeout(ctx, tellWithin)
 	defer cancel()
-	msg := rpc.Encode(rpc.ChildExitMsg{Child: e.Child, Reason: e.Cause(), Restarts: e.Restarts, At: e.At, PID: e.PID})
+	msg := rpc.Encode(rpc.ChildExitMsg{Child: e.Child, Reason: e.Cause(), Restarts: e.Restarts, At: e.At, PID: e.PID, Hung: e.Hung})
 	for {
 		err := x.send(within, msg)
 		if err == nil {

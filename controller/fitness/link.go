@@ -8,7 +8,13 @@ import (
 	"time"
 )
 
-const linkDown, linkSilent, sipUnreachable, addressFailed = "link_down", "link_silent", "sip_unreachable", "address_failed"
+const (
+	linkDown       = "link_down"
+	linkSilent     = "link_silent"
+	sipUnreachable = "sip_unreachable"
+	routeLost      = "route_lost"
+	addressFailed  = "address_failed"
+)
 
 const (
 	carrierAfter = 300 * time.Millisecond // longer than the change of a bond to its other port
@@ -54,7 +60,7 @@ func (r LinkReading) judge(node string) (_ Part, faults []fault) {
 	}
 	if r.NoGateway.IsValid() {
 		const text = "node %s has lost its default route, so phones in other networks get no answer at %s"
-		faults = append(faults, found(Degraded, "route_lost", silentAfter, linkHold, text, node, r.NoGateway)...)
+		faults = append(faults, found(Degraded, routeLost, silentAfter, linkHold, text, node, r.NoGateway)...)
 	}
 	worstFirst := func(a, b PortReading) int { return cmp.Compare(b.Reach, a.Reach) }
 	for _, p := range slices.SortedStableFunc(slices.Values(r.Ports), worstFirst) {
@@ -98,6 +104,16 @@ func (r Report) Deaf() bool { return r.has(linkSilent) }
 
 // Unreached reports whether SIP did not get through to the node, and nothing shows that it does now.
 func (r Report) Unreached() bool { return r.Worst(Link).Code == sipUnreachable }
+
+// ProbesNeed is about how long the probes take to find a fault.
+const ProbesNeed = 4 * time.Second
+
+// FailsProbes reports whether the probes have found that calls fail at the node's service addresses.
+func (r Report) FailsProbes() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool {
+		return !f.Pending && !f.Ending && slices.Contains([]string{sipUnreachable, routeLost, trunkUnreachable}, f.Code)
+	})
+}
 
 // has includes the findings that are pending.
 func (r Report) has(codes ...string) bool {

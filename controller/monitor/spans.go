@@ -58,6 +58,7 @@ func (t *timeline) noteExit(from hub.Peer, m rpc.ChildExitMsg) {
 	if from.Local && m.At.Before(now) { // the clock of another node may differ
 		exit.Start = machine.Monotonic(m.At)
 	}
+	exit.Start = exit.Start.Add(-m.Hung)
 	t.note(from.Node, func(n *nodeEvents) {
 		if n.crashed = now; exit.Subject == incident.WorkerCrashed {
 			n.WorkerExit = now

@@ -52,7 +52,7 @@ func RunCommand(ctx context.Context, c Command) (code int, err error) {
 			child.Args = c.Again
 		}
 		child.Env = []string{lastExit + "=" + e.Cause()}
-		e.Restarts, e.Pause = restarts, b.pause(e.Ran, e.Hung)
+		e.Restarts, e.Pause = restarts, b.pause(e.Ran, e.Hung > 0)
 		c.Log.Error("process exited; restarting", "exit", e)
 		wait(ctx, e.Pause)
 	}
@@ -64,5 +64,5 @@ const panicCode = 2
 
 // inOrder reports whether a command has ended because it was done, or could not go on.
 func (e Exit) inOrder(wasReady bool) bool {
-	return !e.Hung && e.Signal == 0 && (e.Code != panicCode || !wasReady)
+	return e.Hung == 0 && e.Signal == 0 && (e.Code != panicCode || !wasReady)
 }

@@ -16,7 +16,7 @@ type Exit struct {
 	PID      int
 	Code     int            // exit code; -1 if a signal ended it
 	Signal   syscall.Signal // 0 if it exited by itself
-	Hung     bool           // the supervisor ended it for that reason
+	Hung     time.Duration  // since its last heartbeat, if the supervisor ended it for that reason
 	At       time.Time
 	Ran      time.Duration
 	Output   []string      // the last lines that it wrote, at most 20
@@ -37,7 +37,7 @@ const HungCause = "restarted because it hung"
 
 // Cause is how it ended, such as "exit code 1" or "signal SIGKILL".
 func (e Exit) Cause() string {
-	if e.Hung {
+	if e.Hung > 0 {
 		return HungCause
 	}
 	if e.Signal != 0 {

@@ -63,22 +63,23 @@ func (s *silence) look(a Activity) (hangs bool) {
 	return s.idle >= idleLimit || s.spun >= spinLimit
 }
 
-// AwaitHang returns true when a child hangs, and false when ctx ends. beats has the child's
-// heartbeats. look is called only while one is overdue.
-func AwaitHang(ctx context.Context, beats <-chan struct{}, look func() Activity) bool {
+// AwaitHang returns when a child hangs or ctx ends. beats has the child's heartbeats. look is
+// called only while one is overdue.
+func AwaitHang(ctx context.Context, beats <-chan struct{}, look func() Activity) (lastBeat time.Time, hangs bool) {
 	var s silence
+	lastBeat = time.Now()
 	timer := time.NewTimer(overdueAfter)
 	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			return false
+			return lastBeat, false
 		case <-beats:
-			s = silence{}
+			s, lastBeat = silence{}, time.Now()
 			timer.Reset(overdueAfter)
 		case <-timer.C:
 			if s.look(look()) {
-				return true
+				return lastBeat, true
 			}
 			timer.Reset(lookEvery)
 		}

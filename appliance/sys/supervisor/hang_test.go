@@ -57,7 +57,7 @@ func TestOnlyAProcessThatHangsIsRestarted(t *testing.T) {
 				heart.Watch(ctx, func(ctx context.Context) { wait(ctx, tt.stands-time.Since(began)) })
 				wg.Go(func() { Beat(ctx, heart, (&watch{beats: beats}).beat) })
 				looks := 0
-				hung := AwaitHang(ctx, beats, func() Activity {
+				_, hung := AwaitHang(ctx, beats, func() Activity {
 					looks++
 					return tt.activity(time.Since(began), looks)
 				})

@@ -167,10 +167,10 @@ func (s *supervisor) keep(ctx context.Context, c Child) error {
 			}
 			return Unfit{fmt.Errorf("%w: %s cannot run with this configuration; see the error above", ErrStart, c.Name)}
 		}
-		if e.Signal == 0 && !e.Hung && !c.Spare && !s.isUp() {
+		if e.Signal == 0 && e.Hung == 0 && !c.Spare && !s.isUp() {
 			return fmt.Errorf("%w: %s exited with %s before it was ready; see the error above", ErrStart, c.Name, e.Cause())
 		}
-		e.Pause = b.pause(e.Ran, e.Hung)
+		e.Pause = b.pause(e.Ran, e.Hung > 0)
 		if s.cfg.Exited != nil {
 			s.cfg.Exited(e)
 		}
@@ -230,7 +230,7 @@ func (s *supervisor) run(ctx context.Context, c Child) (Exit, error) {
 	s.remember(c, w)
 	watching, stopWatching := context.WithCancel(ctx)
 	var watchers sync.WaitGroup
-	hung := false
+	var hung time.Duration
 	watchers.Go(func() { s.listen(c, w, said) })
 	watchers.Go(func() { hung = s.endIfHung(watching, c, w) })
 	err = cmd.Wait()

@@ -37,10 +37,13 @@ func (w *watch) look() Activity {
 	return a
 }
 
-// endIfHung ends a child that hangs, and reports at the end of ctx whether it has.
-func (s *supervisor) endIfHung(ctx context.Context, c Child, w *watch) (hung bool) {
-	for AwaitHang(ctx, w.beats, w.look) {
-		hung = true
+// endIfHung ends a child that hangs. At the end of ctx it returns for how long that has hung, or 0.
+func (s *supervisor) endIfHung(ctx context.Context, c Child, w *watch) time.Duration {
+	since, hung := AwaitHang(ctx, w.beats, w.look)
+	if !hung {
+		return 0
+	}
+	for ; hung; _, hung = AwaitHang(ctx, w.beats, w.look) {
 		_, stopped := activityOf(w.process.Pid)
 		s.cfg.Log.Error("process hangs; ending it", "child", c.Name, "pid", w.process.Pid, "stopped", stopped)
 		if !stopped {
@@ -49,7 +52,7 @@ func (s *supervisor) endIfHung(ctx context.Context, c Child, w *watch) (hung boo
 		}
 		_ = w.process.Kill() // likewise
 	}
-	return hung
+	return time.Since(since)
 }
 
 // accounted reports whether each running child has made progress since the last call, or is

@@ -41,20 +41,21 @@ func (n *node) runWatched(p *virtual.Process, log *slog.Logger, beats chan<- str
 // endIfHung returns when a process has ended, and reports whether that was the real supervisor's
 // decision. A simulated process takes no time to compute, and is not excused by its disk. So
 // every test shows that no probe waits for a disk, a peer or a queue.
-func (n *node) endIfHung(name string, p *virtual.Process, beats <-chan struct{}) bool {
+func (n *node) endIfHung(name string, p *virtual.Process, beats <-chan struct{}) time.Duration {
 	look := func() realsupervisor.Activity {
 		n.process(supervisor).AwaitThaw()
 		return realsupervisor.Activity{}
 	}
-	if !realsupervisor.AwaitHang(p.Context(), beats, look) {
-		return false
+	since, hangs := realsupervisor.AwaitHang(p.Context(), beats, look)
+	if !hangs {
+		return 0
 	}
 	n.c.story.tell("%s of %v hangs, and is ended", name, n)
 	if !p.Frozen() && n.hangs.deadlocked.Load() != p {
 		n.c.t.Errorf("the %s process of %v was taken for hung, but is neither frozen nor deadlocked", name, n)
 	}
 	n.end(name)
-	return true
+	return time.Since(since)
 }
 
 // TestADeadlockCostsALoneNodeTenSeconds has handlers of a live worker process wait for ever.
@@ -81,5 +82,24 @@ func TestADeadlockCostsALoneNodeTenSeconds(t *testing.T) {
 			calls.Close()
 			d.wantNothingLost()
 		})
+	}
+}
+
+// The hang begins seconds before the exit by which the cluster learns of it.
+//
+//test:long
+func TestAHangIsOneIncidentOfItsLength(t *testing.T) {
+	for _, shape := range []string{"lone", "three"} {
+		for _, process := range []string{front, worker} {
+			simulateShape(t, process, shape, number(t, "SIM_SEED", 1), func(c *cluster) {
+				calls := testcall.New(c.t.Context(), c.openDesks().paths)
+				defer calls.Close()
+				began := time.Now()
+				frozen(process)(c.all[0])
+				calls.Dial(quickPace, hangGoal)
+				time.Sleep(promptly)
+				c.wantRecordedFor(calls, "a hang", began)
+			})
+		}
 	}
 }

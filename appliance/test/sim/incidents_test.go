@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"bellwether/appliance/test/e2e/testcall"
 	"bellwether/appliance/trust/pki"
 	"bellwether/controller/api"
 	"bellwether/controller/machine/virtual"
@@ -56,6 +57,13 @@ func (c *cluster) wantRecorded() {
 			c.t.Errorf("%s: the phones had an outage of %v, and the incidents are %q", o.name, o.outage, found)
 		}
 	}
+}
+
+// wantRecordedFor is wantRecorded for the outage that some calls have met.
+func (c *cluster) wantRecordedFor(calls *testcall.Calls, fault string, began time.Time) {
+	outage, _ := calls.Outage()
+	c.outages = append(c.outages, suffered{fault, began, outage})
+	c.wantRecorded()
 }
 
 // pause freezes processes of every node, and the supervisors, which would restart them.

@@ -147,8 +147,8 @@ func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual
 			}
 			p.Exit(1)
 		})
-		reason := "killed"
-		if n.endIfHung(name, p, beats) {
+		reason, hung := "killed", n.endIfHung(name, p, beats)
+		if hung > 0 {
 			reason, pause = realsupervisor.HungCause, firstPause
 		}
 		if time.Since(began) >= healthyRun {
@@ -157,7 +157,7 @@ func (n *node) supervise(parent *virtual.Process, name string, run func(*virtual
 		n.mu.Lock()
 		held := time.Until(n.heldUntil)
 		n.mu.Unlock()
-		exit := rpc.ChildExitMsg{Child: name, Reason: reason, Restarts: restarts, At: time.Now(), PID: p.PID()}
+		exit := rpc.ChildExitMsg{Child: name, Reason: reason, Restarts: restarts, At: time.Now(), PID: p.PID(), Hung: hung}
 		sleep(ctx, held)
 		n.c.running.Go(func() {
 			for ctx.Err() == nil && n.askFront(ctx, rpc.ChildExit, rpc.Encode(exit)) != nil {

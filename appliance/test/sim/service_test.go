@@ -160,7 +160,10 @@ func TestWorkMovesToTheNodeThatCanDoIt(t *testing.T) {
 			if testing.Short() {
 				return
 			}
-			c.staysStill(func() { time.Sleep(80 * time.Second) })
+			if row.goal != lossyLinkGoal { // through which some calls pass at any time
+				c.wantRecordedFor(calls, row.name, began)
+			}
+			c.staysStill(func() { time.Sleep(70 * time.Second) })
 			repair()
 			time.Sleep(85 * time.Second)
 			c.blame("after the repair", c.home())
@@ -331,6 +334,21 @@ func TestRecoverProbesTheTrunksBeforeItAnswers(t *testing.T) {
 		c.must(err)
 		if r := p.Recovery; r.Action != api.RecoverByRepair || !strings.HasPrefix(r.Reason, "trunk acme is down: ") {
 			c.t.Errorf("recover says %+v", r)
+		}
+	})
+}
+
+//test:long
+func TestCheckProbesTheWayOfEmergencyCalls(t *testing.T) {
+	simulateShape(t, "unnoticed", "lone", 1, func(c *cluster) {
+		c.openDesks()
+		c.trunkNode(state.DefaultProbeSeconds)
+		time.Sleep(5 * time.Second)
+		deadRouter(c.all[0])
+		access, err := c.all[0].admin.EmergencyAccess(c.t.Context())
+		c.must(err)
+		if !slices.ContainsFunc(access.Problems, func(p api.EmergencyProblem) bool { return p.Kind == "trunks_down" }) {
+			c.t.Errorf("the way is said to be %+v", access)
 		}
 	})
 }

@@ -463,6 +463,8 @@ type ChildExitMsg struct {
 	Restarts int       `cbor:"3,keyasint"` // since the node started
 	At       time.Time `cbor:"4,keyasint"`
 	PID      int       `cbor:"5,keyasint,omitempty"` // as a worker process says in its HelloMsg; 0: not known
+	// Hung is the time from its last heartbeat to At, if it was ended for making no progress.
+	Hung time.Duration `cbor:"6,keyasint,omitempty"`
 }
 
 // FitnessMsg is what a front has measured of its node. It is said each second.

@@ -82,6 +82,8 @@ func (p *Past) Forget(now time.Time) {
 	})
 }
 
+func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
+
 // Reading is the state of a front at one moment.
 type Reading struct {
 	Now     time.Time
@@ -117,6 +119,9 @@ func (f *Front) Step(r Reading, past *Past) (changed bool) {
 	}
 	if r.Fitness.Level(fitness.Link) == fitness.Failed { // no phone has reached it since the first sign of that
 		r.Holds, end = nil, f.healthy
+	}
+	if r.Fitness.FailsProbes() {
+		r.Holds, end = nil, earliest(end, r.Now.Add(-fitness.ProbesNeed))
 	}
 	open := map[string]uint64{}
 	for owner, id := range f.open {
