@@ -60,6 +60,9 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 			return nil, err
 		}
 	}
+	if r.Kind == api.ClusterTakeover {
+		v.Answers = s.cfg.Controller.Rejections()
+	}
 	_, two := membership.Peer(v.Membership, v.Self)
 	if (r.Kind == api.ClusterTakeover || r.Kind == api.Recover && two) && v.Leader == "" {
 		var err error
@@ -69,7 +72,7 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 	}
 	s.confirmCopies(ctx, &v, r)
 	made, err := plan.Make(v, r)
-	if err == nil && made.Recovery != nil && made.Recovery.Action == api.RecoverNothing { // only that needs the probes, which may take seconds
+	if err == nil && made.AllServed() { // only then are the probes needed, which may take seconds
 		v.Doubts = s.cfg.Monitor.FreshDoubts(ctx)
 		made, err = plan.Make(v, r)
 	}

@@ -27,6 +27,11 @@ func (c *Controller) Poll() map[string]membership.Answer {
 	return withRejections(answers, c.cfg.Mesh, c.members())
 }
 
+// Rejections is what Poll would say, without asking, of the members whose handshake fails.
+func (c *Controller) Rejections() map[string]membership.Answer {
+	return withRejections(map[string]membership.Answer{}, c.cfg.Mesh, c.members())
+}
+
 // withRejections adds the members that have answered with a handshake that failed.
 func withRejections(answers map[string]membership.Answer, m *mesh.Mesh, members []Member) map[string]membership.Answer {
 	for _, other := range members {

@@ -26,26 +26,35 @@ func (m *Mesh) DialVia(ctx context.Context, via, node, alpn string) (net.Conn, e
 	return m.dialVia(ctx, via, node, alpn)
 }
 
-// CheckClone returns an ErrCloned if a machine with this node's certificate answers at the address
-// that the members have for it, or at the node's former address, which may be "". The node's own
-// port must not be open yet.
+// CheckClone returns an ErrCloned if Twin finds a machine. The node's own port must not be open yet.
 func CheckClone(ctx context.Context, cfg Config, former string) error {
 	m, err := Dialer(cfg)
 	if err != nil {
 		return fmt.Errorf("look for another machine of this node: %w", err)
 	}
 	defer func() { _ = m.Close() }() // it has no port
+	if where := m.Twin(ctx, former); where != "" {
+		return Cloned(cfg.NodeName, where)
+	}
+	return nil
+}
+
+// Twin says where a machine with this node's certificate answers: at the address that the members
+// have for it, or at the node's former address, which may be "". It returns "" if none does. m is a Dialer.
+func (m *Mesh) Twin(ctx context.Context, former string) string {
+	type result struct {
+		where string
+		err   error
+	}
 	ctx, cancel := context.WithTimeout(ctx, cloneTimeout)
 	defer cancel()
-	results, tries, self := make(chan error, len(cfg.Members)+1), 0, cfg.NodeName
+	cfg := m.cfg
+	results, tries, self := make(chan result, len(cfg.Members)+1), 0, cfg.NodeName
 	try := func(where string, dial func() (net.Conn, error)) {
 		tries++
 		m.wg.Go(func() {
 			_, err := dial() // the connection ends with m
-			if err == nil {
-				err = Cloned(self, where)
-			}
-			results <- err
+			results <- result{where, err}
 		})
 	}
 	moved := false
@@ -59,12 +68,12 @@ func CheckClone(ctx context.Context, cfg Config, former string) error {
 		}
 	}
 	for range tries {
-		switch err := <-results; {
-		case errors.Is(err, ErrCloned):
-			return err
-		case errors.Is(err, errNoWay) && !moved: // a member has found nobody
-			return nil
+		switch r := <-results; {
+		case r.err == nil:
+			return r.where
+		case errors.Is(r.err, errNoWay) && !moved: // a member has found nobody
+			return ""
 		}
 	}
-	return nil
+	return ""
 }

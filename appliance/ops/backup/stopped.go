@@ -30,6 +30,9 @@ func PollOthers(ctx context.Context, on machine.Machine, cfg *config.Config, id 
 		}
 	}
 	s.Answers = consensus.Poll(ctx, m, dir, s.Self, members)
+	if len(s.Answers) > 0 {
+		s.Twin = m.Twin(ctx, "")
+	}
 	return s, m.Close()
 }
 

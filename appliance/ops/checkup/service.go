@@ -41,10 +41,12 @@ func serviceFinding(r api.Recovery, s api.Status, trunks []api.Trunk) Finding {
 		} else if len(trunks) > 0 {
 			text = "each service address and each trunk answers its probes"
 		}
-		if !slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Name != s.Node && n.Service != "" && !n.Down() }) {
+		if !slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Name != s.Node && n.Service != "" }) {
 			text += "; no other node can probe this one's firewall"
 		}
 		return Finding{What: "service", Result: OK, Text: text}
+	case api.RecoverUnconfirmed:
+		return Finding{"service", Warning, r.Reason, strings.Join(r.Next, "; ")}
 	case api.RecoverByRepair:
 		return Finding{"service", Failed, r.Reason, strings.Join(r.Next, "; ")}
 	}

@@ -22,6 +22,7 @@ func TestTheServiceFindingClaimsOnlyWhatWasProbed(t *testing.T) {
 		{well, pair, 0, OK, "trunk acme has none, so only a call shows whether it works"},
 		{well, lone, 30, OK, "no other node can probe this one's firewall"},
 		{api.Recovery{Action: api.RecoverByRepair, Reason: "trunk acme is down", Next: []string{"test it"}}, pair, 30, Failed, "trunk acme is down; test it"},
+		{api.Recovery{Action: api.RecoverUnconfirmed, Reason: "nobody confirms it", Next: []string{"start n2"}}, pair, 30, Warning, "nobody confirms it; start n2"},
 		{api.Recovery{Action: api.RecoverByFailover, Reason: "n2 is down"}, pair, 30, Failed, "n2 is down; run 'bellwether recover'"},
 	} {
 		f := serviceFinding(tt.recovery, tt.status, []api.Trunk{{TrunkSettings: api.TrunkSettings{Name: "acme", ProbeSeconds: tt.probe}}})

@@ -301,17 +301,17 @@ func (o *operation) tryPhones() {
 	o.t.Fatalf("wrong: all is well, according to %s, but %s", strings.Join(claims, " and "), oneLine(err))
 }
 
-// beyondProbes names the two cases in which the only running server cannot know better, since no
+// beyondProbes names the two cases in which the only server of a cluster cannot know better, since no
 // other machine probes it; "" in any other. It does not see that its link loses packets. It learns
 // of a port that is blocked only for others from its trunk's probe, which recover sends at once.
 func (o *operation) beyondProbes(claims []string, asked time.Time) string {
-	running := slices.DeleteFunc(o.servers(), func(n *node) bool { return !n.runs() })
+	servers := o.servers()
 	byRecover := slices.ContainsFunc(claims, func(claim string) bool { return strings.HasPrefix(claim, "recover") })
 	switch {
-	case len(running) != 1:
-	case o.lossy[running[0]]:
+	case len(servers) != 1:
+	case o.lossy[servers[0]]:
 		return "packet loss at the only server"
-	case !byRecover && asked.Sub(o.blockedOutside[running[0]]) < (state.DefaultProbeSeconds+2)*time.Second:
+	case !byRecover && asked.Sub(o.blockedOutside[servers[0]]) < (state.DefaultProbeSeconds+2)*time.Second:
 		return "a blocked port at the only server, before its trunk's next probe"
 	}
 	return ""

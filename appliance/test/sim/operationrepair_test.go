@@ -16,7 +16,6 @@ import (
 	"bellwether/controller/api"
 	"bellwether/controller/consensus"
 	"bellwether/controller/failover/plan"
-	"bellwether/controller/machine"
 )
 
 const (
@@ -47,12 +46,8 @@ func (o *operation) recover(n *node) {
 
 func (o *operation) recoverOff(n *node) {
 	n.powerOff() // a node that has exited by itself leaves nothing behind
-	dir := filepath.Join(n.cfg.Node.DataDir, raftLog)
-	n.detach(filepath.Join(dir, "raft.db"))
-	shell := n.host.Start("shell")
-	s, _, err := backup.Examine(shell.Context(), machine.Machine{Virtual: shell}, n.cfg, n.id)
-	shell.Exit(0)
-	o.must(err)
+	var err error
+	s, dir := n.examine(), filepath.Join(n.cfg.Node.DataDir, raftLog)
 	r := plan.Choose(s)
 	o.story.tell("  at %v, which is stopped, recover: %+v", n, r)
 	switch r.Action {

@@ -130,7 +130,9 @@ var keptSequences = []string{
 	"three: clone n1, clone-elsewhere n2",
 	"three: block-port n1",
 	"three: lose-route n1",
-	"witness: power-off n2, go-back n1, replace n2", // n2 had the last copy of a voice message
+	"witness: power-off n2, go-back n1, replace n2",     // n2 had the last copy of a voice message
+	"two: clone n1, restore n1, recover n1, recover n2", // n2 went on with the clone
+	"two: drain n2, lose-packets n1",                    // n1 took n2 for down
 }
 
 // TestKeptSequences plays those, or the one in SIM_SCRIPT.

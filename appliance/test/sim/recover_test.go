@@ -46,15 +46,23 @@ func (c *cluster) recoverBy(n *node, action, off string) {
 	}
 }
 
+// examine is what 'bellwether recover' finds on a machine whose node is stopped.
+func (n *node) examine() plan.Situation {
+	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
+	shell := n.host.Start("shell")
+	defer shell.Exit(0)
+	s, _, err := backup.Examine(shell.Context(), machine.Machine{Virtual: shell}, n.cfg, n.id)
+	n.c.must(err)
+	return s
+}
+
 // recoverStopped is bellwether recover on the machine of a node that is off. It returns what it has found.
 func (c *cluster) recoverStopped(n *node, action, off string) plan.Situation {
 	c.t.Helper()
-	n.detach(filepath.Join(n.cfg.Node.DataDir, raftLog, "raft.db"))
-	shell := n.host.Start("shell")
-	s, _, err := backup.Examine(shell.Context(), machine.Machine{Virtual: shell}, n.cfg, n.id)
-	shell.Exit(0)
-	if r := plan.Choose(s); err != nil || r.Action != action || strings.Join(r.Off, " ") != off {
-		c.t.Fatalf("at %v recover picks %+v, %v; want %s with %q off", n, r, err, action, off)
+	var err error
+	s := n.examine()
+	if r := plan.Choose(s); r.Action != action || strings.Join(r.Off, " ") != off {
+		c.t.Fatalf("at %v recover picks %+v; want %s with %q off", n, r, action, off)
 	}
 	switch action {
 	case api.RecoverByRejoin:

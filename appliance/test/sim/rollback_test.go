@@ -396,6 +396,10 @@ func TestACloneIsRefusedWhileTheOriginalServes(t *testing.T) {
 				if !c.story.logged("this machine is a clone") {
 					c.t.Fatal("the clone does not say why it has stopped")
 				}
+				twin.powerOff()
+				if r := plan.Choose(twin.examine()); nodes > 1 && !strings.Contains(r.Reason, "another machine runs as node") {
+					c.t.Errorf("recover at the clone says %+v", r)
+				}
 			}})
 		})
 	}

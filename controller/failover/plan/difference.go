@@ -38,6 +38,9 @@ func (s Situation) withDifferences() api.Recovery {
 	case s.Leader != "" && len(strangers) == 0:
 		r := advise(api.RecoverByKeeping, reason, "run 'sudo bellwether recover' on "+list(nodes))
 		r.Off = sorted(nodes)
+		if len(s.Outages) > 0 {
+			r.Next = append(r.Next, fmt.Sprintf("until then %s; if that has to end sooner, %s here", withoutService(groupsOf(s.Outages)), again))
+		}
 		return r
 	case s.Leader != "":
 		keepOurs = fmt.Sprintf("stop %s, empty node.data_dir there, and join with a new token", list(strangers))
@@ -47,6 +50,13 @@ func (s Situation) withDifferences() api.Recovery {
 	return advise(api.RecoverByChoice, reason,
 		fmt.Sprintf("to keep the state of %s, %s; that loses %s", s.Self, keepOurs, changesOf(other.Node, other.Theirs, other.Answers)),
 		fmt.Sprintf("to keep the state of %s, %s; that loses %s", other.Node, keepTheirs, changesOf(s.Self, other.Ours, other.Answers)))
+}
+
+func groupsOf(outages []Outage) (groups []string) {
+	for _, o := range outages {
+		groups = append(groups, o.Group)
+	}
+	return groups
 }
 
 func stopAndRecover(node string) string {

@@ -25,6 +25,7 @@ func TestRecoverSaysWhatEachStateLacks(t *testing.T) {
 		action, next string
 	}{
 		{"the leader's state can be kept", Situation{Others: n2, Leader: "n1", Differences: follower}, api.RecoverByKeeping, "recover' on n2"},
+		{"its groups wait for that", Situation{Others: n2, Leader: "n1", Differences: follower, Outages: []Outage{{Group: "p2"}}}, api.RecoverByKeeping, "p2 has no service"},
 		{"that has been chosen", Situation{Others: n2, Leader: "n1", Outdated: n2, Differences: follower}, api.RecoverNothing, "n2 is down"},
 		{"the other node leads", Situation{Others: n2, Differences: leader}, api.RecoverByChoice,
 			"run 'bellwether recover' on n2; that loses the changes that only n1 has: subscriber remove (u1)"},

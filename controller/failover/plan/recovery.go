@@ -46,6 +46,12 @@ func (m *maker) recovery() error {
 	return nil
 }
 
+// AllServed reports whether this is a recovery that has found a leader, one state, and each group in service.
+func (p *Plan) AllServed() bool {
+	s := p.situation
+	return s.Leader != "" && len(s.Outages)+len(s.undecided()) == 0
+}
+
 func (m *maker) situation() Situation {
 	v := m.v
 	s := Situation{Self: v.Self, Answers: map[string]membership.Answer{}, Leader: v.Leader, NeverLed: v.NeverLed, Doubts: v.Doubts, Differences: v.Differences}
@@ -69,6 +75,16 @@ func (m *maker) situation() Situation {
 			s.Outdated = append(s.Outdated, node)
 		}
 	}
+	servers, up := 0, 0
+	for n := range v.State.Nodes() {
+		if n.Fronts() {
+			servers++
+		}
+		if n.Fronts() && s.isUp(n.Name) {
+			up++
+		}
+	}
+	s.Unprobed = servers > 1 && up == 1
 	if v.NoLog {
 		s.Log = LogEmpty
 	}

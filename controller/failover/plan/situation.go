@@ -23,6 +23,7 @@ type Situation struct {
 	// Of a node that does not run.
 	Superseded bool // it has heard that the other node of two has taken over
 	OnlyVoter  bool
+	Twin       string // where another machine runs as this node; "": none was found
 
 	// Of a running node.
 	Leader   string
@@ -32,6 +33,7 @@ type Situation struct {
 	Alone    bool        // all of them serve alone
 	Outages  []Outage    // with a leader
 	Doubts   []api.Doubt // with a leader
+	Unprobed bool        // with a leader: one server is up, of several
 	Outdated []string    // with a leader: the nodes without which the cluster has gone on, so they would not start
 }
 
@@ -95,6 +97,9 @@ func (s Situation) stopped() api.Recovery {
 	down, up := s.down(), slices.Sorted(maps.Keys(s.Answers))
 	stopped, start := fmt.Sprintf("node %s is stopped", s.Self), "start node "+s.Self
 	switch {
+	case s.Twin != "":
+		return advise(api.RecoverByChoice, fmt.Sprintf("another machine runs as node %s, %s", s.Self, s.Twin),
+			"to move the node to this machine, stop that one first", "to add this machine, empty its node.data_dir and join under a new name")
 	case verdict == membership.Revoked:
 		return advise(api.RecoverByJoin, fmt.Sprintf("node %s was removed or replaced, according to %s", s.Self, by),
 			fmt.Sprintf("to use this machine again, empty its node.data_dir, run 'bellwether cluster token %s' on a voter, and join with that token", s.Self))
@@ -157,6 +162,8 @@ func (s Situation) withLeader() api.Recovery {
 		r = advise(api.RecoverByWaiting, withoutService(slices.Concat(resuming, lost)))
 	case len(s.Doubts) > 0:
 		r = doubted(s.Doubts)
+	case s.Unprobed: // the others may be up, and this one behind a link that loses packets
+		r = advise(api.RecoverUnconfirmed, "each group is served, but no second server is up to confirm that calls arrive")
 	default:
 		r = advise(api.RecoverNothing, "the cluster has a leader, and all users have service")
 	}

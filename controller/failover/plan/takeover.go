@@ -7,6 +7,7 @@ import (
 
 	"bellwether/controller/api"
 	"bellwether/controller/failover/membership"
+	"bellwether/controller/monitor/alarm"
 	"bellwether/controller/state"
 )
 
@@ -81,6 +82,9 @@ func (m *maker) lostPeer(target string) (string, error) {
 	case m.v.Up[peer.Name] || m.v.Leader == peer.Name:
 		return "", api.Errorf(api.Conflict, "node %s is up, so a takeover would leave two active nodes", peer.Name).
 			Advise("use 'bellwether node drain " + peer.Name + "', or switch that machine off first")
+	case m.v.Answers[peer.Name].Rejection != "":
+		return "", api.Errorf(api.Conflict, "%s, so a takeover may leave two active nodes", m.v.Answers[peer.Name].Rejection).
+			Advise(alarm.HandshakeAdvice + "; or switch that machine off first")
 	case !registered || !m.v.Membership.Admits(self) || len(m.on(self)) == 0:
 		return "", api.Errorf(api.Conflict, "node %s has no workers in service", self).Advise("start node " + peer.Name + ", or restore a backup")
 	case !m.v.Workers[self]:
