@@ -73,7 +73,7 @@ func (s *Backend) makePlan(ctx context.Context, who string, r api.PlanRequest) (
 	s.confirmCopies(ctx, &v, r)
 	made, err := plan.Make(v, r)
 	if err == nil && made.AllServed() { // only then are the probes needed, which may take seconds
-		v.Doubts = s.cfg.Monitor.FreshDoubts(ctx)
+		v.Doubts, v.Unconfirmed = s.cfg.Monitor.FreshDoubts(ctx)
 		made, err = plan.Make(v, r)
 	}
 	if err == nil {

@@ -61,6 +61,8 @@ type Probe struct {
 	Port Port   `cbor:"2,keyasint"`
 	Loss Loss   `cbor:"3,keyasint,omitempty"`
 	Ever bool   `cbor:"4,keyasint,omitempty"` // it has answered this prober
+	// Steady says that it has answered more probes in a row than a lossy link lets through by luck.
+	Steady bool `cbor:"5,keyasint,omitempty"`
 }
 
 // Reach is a node's verdict on whether SIP gets through to it.

@@ -36,18 +36,43 @@ func (mon *Monitor) Doubts(now time.Time) []api.Doubt {
 }
 
 // FreshDoubts is Doubts after a new probe of each trunk. It waits for the probes that are under way.
-func (mon *Monitor) FreshDoubts(ctx context.Context) []api.Doubt {
+// It also returns the servers whose service no other server confirms.
+func (mon *Monitor) FreshDoubts(ctx context.Context) (doubts []api.Doubt, unconfirmed []string) {
 	mon.probeTrunks(ctx, trunkstatus.All, trunkstatus.SlowAnswer)
 	ctx, cancel := context.WithTimeout(ctx, provenWithin)
 	defer cancel()
 	for {
-		doubts := mon.Doubts(time.Now())
-		open := slices.ContainsFunc(doubts, func(d api.Doubt) bool { return d.Open })
+		probes := mon.allProbes(time.Now())
+		doubts, unconfirmed = mon.Doubts(time.Now()), unconfirmedHolders(mon.cfg.Controller.State(), probes)
+		mayConfirm := len(unconfirmed) > 0 && len(doubts) == 0 && len(probes) > 1
+		open := mayConfirm || slices.ContainsFunc(doubts, func(d api.Doubt) bool { return d.Open })
 		if !open || !cadence.Sleep(ctx, carrierEvery) {
-			return doubts
+			return doubts, unconfirmed
 		}
 		_, _ = mon.queryTrunks(ctx, role.AskOnce, trunkstatus.Query{}) // or else the last report stands
 	}
+}
+
+// unconfirmedHolders returns the nodes, of a cluster with several servers, that hold service
+// addresses and steadily answer no other node at any of them.
+func unconfirmedHolders(st *state.State, probes map[string][]fitness.Probe) (holders []string) {
+	servers := slices.DeleteFunc(slices.Collect(st.Nodes()), func(n state.Node) bool { return !n.Fronts() })
+	if len(servers) < 2 || withoutSIPEntries(st) {
+		return nil
+	}
+	confirmed := map[string]bool{}
+	for prober, all := range probes {
+		for _, p := range all {
+			serves := !p.Port.Stream && slices.Contains(entriesAt(st, p.Node), p.Port.At)
+			confirmed[p.Node] = confirmed[p.Node] || p.Node != prober && serves && p.Steady
+		}
+	}
+	for _, n := range servers {
+		if !confirmed[n.Name] && slices.ContainsFunc(entriesAt(st, n.Name), onANetwork) {
+			holders = append(holders, n.Name)
+		}
+	}
+	return holders
 }
 
 // explained puts a node's own finding in the place of what a probe has seen.

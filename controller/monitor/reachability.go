@@ -34,6 +34,7 @@ const (
 	// heartbeats, but not at that of the load reports, which count the probe.
 	probeOffset = 3 * carrierEvery
 	probedPeers = 2 // by each node, whatever the size of the cluster
+	steadyFrom  = 5 // answers in a row
 	maxAwaited  = int(probeWithin/carrierEvery) + 1
 	// unreachableAfter leaves the time to move an address, and to find what else is wrong.
 	unreachableAfter = 8 * time.Second
@@ -100,7 +101,7 @@ func peerTargets(st *state.State, seen hub.Picture, fronts map[string]frontRepor
 	}
 	for _, holder := range following(peers, self) {
 		for _, port := range append(udpPorts(entriesAt(st, holder)), fronts[holder].Ports...) {
-			if port.At.Addr().IsGlobalUnicast() { // no network leads to a loopback address
+			if onANetwork(port.At) {
 				targets = append(targets, probeTarget{port, holder})
 			}
 		}
@@ -108,14 +109,20 @@ func peerTargets(st *state.State, seen hub.Picture, fronts map[string]frontRepor
 	return targets
 }
 
+// onANetwork is false for a loopback address, which no other machine can probe.
+func onANetwork(at netip.AddrPort) bool { return at.Addr().IsGlobalUnicast() }
+
 // probedPath is the way to a target.
 type probedPath struct {
 	loss     fitness.Loss
 	answered bool // ever
+	inRow    int  // answers, up to steadyFrom
 	awaited  int
 	why      error     // of the last loss
 	doubted  time.Time // since when; zero while it is not
 }
+
+func (p *probedPath) steady() bool { return p.inRow == steadyFrom }
 
 // reachability keeps the results of this node's probes.
 type reachability struct {
@@ -150,7 +157,7 @@ func (r *reachability) due(round bool, self string) map[probeTarget]*probedPath 
 	due, open := map[probeTarget]*probedPath{}, false
 	for t, p := range r.paths {
 		dead := p.loss == fitness.TotalLoss && t.holder != self || errors.Is(p.why, errNoPath)
-		open = open || !dead && (p.loss > 0 || p.awaited > 0)
+		open = open || !dead && (p.loss > 0 || p.awaited > 0 || p.inRow < steadyFrom)
 		if (round || !dead) && p.awaited < maxAwaited {
 			due[t] = p
 		}
@@ -168,8 +175,11 @@ func (r *reachability) due(round bool, self string) map[probeTarget]*probedPath 
 func (r *reachability) note(p *probedPath, err error, now time.Time) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	before := p.loss
+	before, wasSteady := p.loss, p.steady()
 	p.awaited--
+	if p.inRow = min(p.inRow+1, steadyFrom); err != nil {
+		p.inRow = 0
+	}
 	switch {
 	case errors.Is(err, errNoPath):
 		p.loss, p.why = fitness.Unprobed, err
@@ -185,7 +195,7 @@ func (r *reachability) note(p *probedPath, err error, now time.Time) (changed bo
 	} else if p.doubted.IsZero() {
 		p.doubted = now
 	}
-	return !p.loss.Alike(before)
+	return !p.loss.Alike(before) || p.steady() != wasSteady
 }
 
 // probes returns the results for the other nodes.
@@ -198,7 +208,7 @@ func (r *reachability) probes() (all []fitness.Probe) {
 	}
 	for t, p := range r.paths {
 		if !cutOff[t.At.Addr()] {
-			all = append(all, fitness.Probe{Node: t.holder, Port: t.Port, Loss: p.loss, Ever: p.answered})
+			all = append(all, fitness.Probe{Node: t.holder, Port: t.Port, Loss: p.loss, Ever: p.answered, Steady: p.steady()})
 		}
 	}
 	return all

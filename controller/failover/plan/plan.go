@@ -40,7 +40,9 @@ type View struct {
 	// Only for a recovery.
 	Answers map[string]membership.Answer // of the other members that answer a poll
 	Doubts  []api.Doubt                  // by fresh probes
-	NoLog   bool                         // this node lacks the cluster state
+	// Unconfirmed are the servers of several that no other server's probes show to answer.
+	Unconfirmed []string
+	NoLog       bool // this node lacks the cluster state
 
 	Differences []membership.Difference // only for a recovery
 

@@ -54,7 +54,7 @@ func (p *Plan) AllServed() bool {
 
 func (m *maker) situation() Situation {
 	v := m.v
-	s := Situation{Self: v.Self, Answers: map[string]membership.Answer{}, Leader: v.Leader, NeverLed: v.NeverLed, Doubts: v.Doubts, Differences: v.Differences}
+	s := Situation{Self: v.Self, Answers: map[string]membership.Answer{}, Leader: v.Leader, NeverLed: v.NeverLed, Doubts: v.Doubts, Unconfirmed: v.Unconfirmed, Differences: v.Differences}
 	for _, o := range v.Membership.Members {
 		if o.Name == v.Self {
 			continue
@@ -75,16 +75,6 @@ func (m *maker) situation() Situation {
 			s.Outdated = append(s.Outdated, node)
 		}
 	}
-	servers, up := 0, 0
-	for n := range v.State.Nodes() {
-		if n.Fronts() {
-			servers++
-		}
-		if n.Fronts() && s.isUp(n.Name) {
-			up++
-		}
-	}
-	s.Unprobed = servers > 1 && up == 1
 	if v.NoLog {
 		s.Log = LogEmpty
 	}

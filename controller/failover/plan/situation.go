@@ -26,15 +26,15 @@ type Situation struct {
 	Twin       string // where another machine runs as this node; "": none was found
 
 	// Of a running node.
-	Leader   string
-	Voters   []string
-	NeverLed bool        // it has had no leader since its start
-	Active   bool        // it has active workers
-	Alone    bool        // all of them serve alone
-	Outages  []Outage    // with a leader
-	Doubts   []api.Doubt // with a leader
-	Unprobed bool        // with a leader: one server is up, of several
-	Outdated []string    // with a leader: the nodes without which the cluster has gone on, so they would not start
+	Leader      string
+	Voters      []string
+	NeverLed    bool        // it has had no leader since its start
+	Active      bool        // it has active workers
+	Alone       bool        // all of them serve alone
+	Outages     []Outage    // with a leader
+	Doubts      []api.Doubt // with a leader
+	Unconfirmed []string    // with a leader; see View
+	Outdated    []string    // with a leader: the nodes without which the cluster has gone on, so they would not start
 }
 
 // Process is the state of a node's processes.
@@ -162,8 +162,11 @@ func (s Situation) withLeader() api.Recovery {
 		r = advise(api.RecoverByWaiting, withoutService(slices.Concat(resuming, lost)))
 	case len(s.Doubts) > 0:
 		r = doubted(s.Doubts)
-	case s.Unprobed: // the others may be up, and this one behind a link that loses packets
-		r = advise(api.RecoverUnconfirmed, "each group is served, but no second server is up to confirm that calls arrive")
+	case len(s.Unconfirmed) > 0: // a leader that hears nobody may be the one whose link is bad
+		r = advise(api.RecoverUnconfirmed, "each group is served, but no other server confirms that calls reach "+list(s.Unconfirmed))
+		if len(s.down()) == 0 {
+			r.Next = []string{"check that the servers reach each other's service addresses without loss, and " + again}
+		}
 	default:
 		r = advise(api.RecoverNothing, "the cluster has a leader, and all users have service")
 	}

@@ -22,7 +22,7 @@ func TestEachSituationHasItsWayBack(t *testing.T) {
 	}{
 		{"all is well", Situation{Others: two, Answers: answers{"n2": up, "n3": up}, Leader: "n1"}, api.RecoverNothing, "", "all users have service"},
 		{"a node is down, and has failed over", Situation{Others: two, Answers: answers{"n2": up}, Leader: "n1"}, api.RecoverNothing, "", "n3 is down"},
-		{"no other server can probe this one", Situation{Others: one, Leader: "n1", Unprobed: true}, api.RecoverUnconfirmed, "", "n2 is down"},
+		{"no other server can probe this one", Situation{Others: one, Leader: "n1", Unconfirmed: []string{"n1"}}, api.RecoverUnconfirmed, "", "n2 is down"},
 		{"a clone runs", Situation{Process: Stopped, Others: one, Answers: answers{"n2": led}, Twin: "at 192.0.2.1:7400"}, api.RecoverByChoice, "", "stop that one first"},
 		{"standbys were not promoted", Situation{Others: two, Leader: "n1", Outages: []Outage{{"p3", "n3", true, false}, {"s2", "n2", true, false}, {"s3", "n3", true, false}}},
 			api.RecoverByFailover, "n2 n3", "p3, s2 and s3 have no service"},
