@@ -37,6 +37,8 @@ type entry struct {
 	twice bool
 	// excused says that a plan has named its loss, or that a fault may have destroyed its only copy.
 	excused bool
+	// handedOver are the machines that left while a member had this call record too.
+	handedOver []*node
 }
 
 // ledger is the rule that nothing acknowledged is gone unless a plan has said so. It reads the
@@ -89,7 +91,19 @@ func (l *ledger) onlyAt(name string) func(*entry) bool {
 		if e.kind != callRecord {
 			return !e.twice
 		}
-		return !slices.ContainsFunc(l.disks, func(n *node) bool { return n.name != name && n.hasRecord(e.id) })
+		return !slices.ContainsFunc(l.disks, func(n *node) bool {
+			return n.name != name && !slices.Contains(e.handedOver, n) && n.hasRecord(e.id)
+		})
+	}
+}
+
+// left takes a machine that is no member any more. Its disk goes on counting for the call records
+// that no member has, so that no later plan excuses their loss.
+func (l *ledger) left(n *node, members []*node) {
+	for _, e := range l.entries {
+		if e.kind == callRecord && slices.ContainsFunc(members, func(m *node) bool { return m.hasRecord(e.id) }) {
+			e.handedOver = append(e.handedOver, n)
+		}
 	}
 }
 

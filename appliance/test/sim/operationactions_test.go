@@ -115,6 +115,7 @@ func (o *operation) switchOff(names []string) {
 func (o *operation) retire(n *node) {
 	n.powerOff()
 	o.all = o.others(n)
+	o.ledger.left(n, o.all)
 	o.keepers = slices.DeleteFunc(o.keepers, func(k *node) bool { return k == n })
 }
 
