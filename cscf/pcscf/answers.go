@@ -40,6 +40,8 @@ type answer struct {
 	raw             string
 
 	repeated atomic.Bool // the retransmissions of the 2xx have begun
+	// reopened is the connection over which the phone has repeated the 2xx, without registering there.
+	reopened atomic.Pointer[sipmsg.Flow]
 }
 
 func (a *answer) isACK() bool { return strings.HasPrefix(a.raw, "ACK ") }
@@ -52,6 +54,7 @@ type answers struct {
 
 	mu        sync.Mutex
 	byBinding map[uint64]map[uint64]*answer // and by dialog
+	byDialog  map[uint64]*answer
 }
 
 // volatileStore writes without waiting for the disk. No phone waits for an ACK after a power cut.
@@ -66,6 +69,12 @@ func (as *answers) find(binding, dialog uint64) *answer {
 	return as.byBinding[binding][dialog]
 }
 
+func (as *answers) ofDialog(dialog uint64) *answer {
+	as.mu.Lock()
+	defer as.mu.Unlock()
+	return as.byDialog[dialog]
+}
+
 // add replaces the answer of a dialog, and reports whether there is room.
 func (as *answers) add(a *answer) bool {
 	if !as.bytes.take(int64(len(a.raw))) {
@@ -74,12 +83,12 @@ func (as *answers) add(a *answer) bool {
 	as.mu.Lock()
 	defer as.mu.Unlock()
 	if as.byBinding == nil {
-		as.byBinding = map[uint64]map[uint64]*answer{}
+		as.byBinding, as.byDialog = map[uint64]map[uint64]*answer{}, map[uint64]*answer{}
 	}
 	if as.byBinding[a.binding] == nil {
 		as.byBinding[a.binding] = map[uint64]*answer{}
 	}
-	as.byBinding[a.binding][a.dialog] = a
+	as.byBinding[a.binding][a.dialog], as.byDialog[a.dialog] = a, a
 	return true
 }
 
@@ -90,6 +99,9 @@ func (as *answers) remove(a *answer) {
 	dialogs := as.byBinding[a.binding]
 	if dialogs[a.dialog] == a {
 		delete(dialogs, a.dialog)
+	}
+	if as.byDialog[a.dialog] == a {
+		delete(as.byDialog, a.dialog)
 	}
 	if len(dialogs) == 0 {
 		delete(as.byBinding, a.binding)
@@ -119,14 +131,34 @@ func (c *CSCF) keepAnswer(l *transaction.Layer, b *binding, m *sipmsg.Message) {
 	}
 }
 
-// keepACK takes an ACK on its way to a phone.
-func (c *CSCF) keepACK(l *transaction.Layer, b *binding, m *sipmsg.Message, cseq uint32) {
-	if !b.Flow.Transport.Reliable() {
+// SuccessCame implements transaction.SuccessWatcher. A phone may open a connection only to repeat its
+// 2xx, and register a minute later. The ACK then takes that connection, but nothing else does, since
+// nobody has authenticated it.
+func (c *CSCF) SuccessCame(callID, toTag string, over sipmsg.Flow) {
+	a := c.answers.ofDialog(idOf(callID, toTag))
+	if a == nil {
 		return
 	}
-	if last := c.answers.find(b.ID, idOf(m.CallID(), m.ToTag())); last != nil && last.cseq == cseq && !last.isACK() {
-		c.storeAnswer(l, b, m, cseq)
+	switch b := c.table.binding(a.binding); {
+	case b == nil || b.Flow == over || !b.sameHost(over):
+	case a.isACK():
+		c.repeatACK(a, over)
+	default:
+		a.reopened.Store(new(over))
 	}
+}
+
+// keepACK takes an ACK on its way to a phone over a flow, and returns the flow that it is to take.
+func (c *CSCF) keepACK(l *transaction.Layer, b *binding, m *sipmsg.Message, cseq uint32, flow sipmsg.Flow) sipmsg.Flow {
+	if !b.Flow.Transport.Reliable() {
+		return flow
+	}
+	last := c.answers.find(b.ID, idOf(m.CallID(), m.ToTag()))
+	if last == nil || last.cseq != cseq || last.isACK() {
+		return flow
+	}
+	c.storeAnswer(l, b, m, cseq)
+	return *cmp.Or(last.reopened.Load(), &flow)
 }
 
 // storeAnswer has a message leave when the standby has it.

@@ -3,6 +3,7 @@ package pcscf
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,10 +28,35 @@ func (c *CSCF) outlastConnection(r *transaction.Request, b *binding) {
 	}
 	if r.Message.Method() == "INVITE" && !c.dialsEmergency(r.Message) {
 		r.CheckCaller(release.ConnectionLost)
+		if r.Message.ToTag() == "" {
+			r.OnLoss(func(lost transaction.Peer) { c.awaitCaller(r, lost) })
+		}
 	}
 	if b.Flow.Transport == sipmsg.UDP && b.sameHost(came) && !downgrades(came, b.Flow) { // as for a large request
 		r.FallBack(func() transaction.Peer { return transaction.Peer{Flow: c.table.latest(b).Flow} })
 	}
+}
+
+// awaitCaller ends a ringing call whose caller neither replaces its lost connection in time, nor
+// takes one at its Contact, as the responses would need.
+func (c *CSCF) awaitCaller(r *transaction.Request, lost transaction.Peer) {
+	l, listens := r.Layer(), false
+	l.Env().After(comesBackWithin, func() {
+		if !r.WaitsAt(lost) {
+			return
+		}
+		contact, _ := contactOf(r.Message)
+		m := c.newOptions(contact.URI, r.Message.CallID(), rand.Text()) // the Call-ID leads the response to this shard
+		m.SetBody("", nil)
+		if flow, ok := reconnect(m, contact.URI, lost.Flow); ok {
+			l.Exchange(m, transaction.Peer{Flow: flow}, func(response *sipmsg.Message, _ transaction.Peer) { listens = response != nil })
+		}
+	})
+	l.Env().After(reconnectsWithin, func() {
+		if !listens && r.WaitsAt(lost) {
+			r.Cancel(release.ConnectionLost)
+		}
+	})
 }
 
 // awaitedACKs are those of the 2xx that have gone over another flow than their INVITE. The zero value is empty.

@@ -145,16 +145,22 @@ func (t *table) nextKeepAlive(id uint64, now time.Time) *binding {
 	return b
 }
 
+// newOptions returns a request to a phone outside any dialog, without a Via.
+func (c *CSCF) newOptions(contact, callID, tag string) *sipmsg.Message {
+	m := sipmsg.NewRequest("OPTIONS", contact)
+	m.Add(sipmsg.MaxForwards, "70")
+	m.Add(sipmsg.From, "<sip:"+c.cfg.Domain+">;tag="+tag)
+	m.Add(sipmsg.To, "<"+contact+">")
+	m.Add(sipmsg.CallID, callID)
+	m.Add(sipmsg.CSeq, "1 OPTIONS")
+	return m
+}
+
 // sendKeepAlive sends one OPTIONS without a transaction.
 func (c *CSCF) sendKeepAlive(b *binding, id string) {
 	branch := token.Branch(c.cfg.Sealer.Seal(token.Token{Mode: token.Via, Group: c.cfg.Group}), id)
-	m := sipmsg.NewRequest("OPTIONS", b.Contacts[0])
-	m.Add(sipmsg.ViaHeader, "SIP/2.0/UDP "+c.advertised(b.Flow).String()+";branch="+branch)
-	m.Add(sipmsg.MaxForwards, "70")
-	m.Add(sipmsg.From, "<sip:"+c.cfg.Domain+">;tag="+id[:8])
-	m.Add(sipmsg.To, "<"+b.Contacts[0]+">")
-	m.Add(sipmsg.CallID, sipmsg.KeepAliveCallID+id)
-	m.Add(sipmsg.CSeq, "1 OPTIONS")
+	m := c.newOptions(b.Contacts[0], sipmsg.KeepAliveCallID+id, id[:8])
+	m.Push(sipmsg.ViaHeader, "SIP/2.0/UDP "+c.advertised(b.Flow).String()+";branch="+branch)
 	c.cfg.Do(m.CallID(), func(l *transaction.Layer, err error) {
 		if err == nil { // otherwise another worker serves the group, and sends the next one
 			l.Env().Send(transaction.Peer{Flow: b.Flow}, m.Bytes())

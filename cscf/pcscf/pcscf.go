@@ -250,8 +250,8 @@ func (c *CSCF) Ack(l *transaction.Layer, m *sipmsg.Message, from transaction.Pee
 		if b, refused := c.towardsPhone(m, from, false); refused == 0 {
 			cseq, _ := m.CSeq() // as in the 2xx; the ALG may lower it
 			c.passSDP(l, m, alg.FromCore, b.edge(b.Flow))
-			c.keepACK(l, b, m, cseq)
-			l.Relay(m, transaction.Peer{Flow: c.table.reach(c.addressee(b, m))})
+			flow := c.keepACK(l, b, m, cseq, c.table.reach(c.addressee(b, m)))
+			l.Relay(m, transaction.Peer{Flow: flow})
 			c.askSuccessor(b, nil) // for its repeat, should that flow be gone
 		}
 		return

@@ -11,11 +11,14 @@ import (
 // a caller whose responses take a new way is asked, by an OPTIONS in the early dialog. An INFO would
 // not do: a phone that keeps its transaction, but no early dialogs, answers that with 481 too.
 
-// ways is what a server transaction has for a peer whose connection may be lost. Each field may be nil.
+// ways is what a server transaction has for a peer whose connection may be lost. Each function may be nil.
 type ways struct {
 	back  func(Peer) Peer // see Request.Follow
 	spare func() Peer     // see Request.FallBack
 	check *callerCheck
+
+	onLoss func(Peer) // see Request.OnLoss
+	lost   Peer       // of its last call
 }
 
 func (s *server) otherWays() *ways {
@@ -49,6 +52,17 @@ func (r *Request) FallBack(spare func() Peer) {
 	}
 }
 
+// OnLoss has fn called when the connection for the responses is [Layer.Unreachable], and they have
+// no other way yet. It is called once for each connection.
+func (r *Request) OnLoss(fn func(lost Peer)) {
+	if !r.Finished() {
+		r.tx.otherWays().onLoss = fn
+	}
+}
+
+// WaitsAt reports whether the request has no final response yet, and its responses go to a peer.
+func (r *Request) WaitsAt(p Peer) bool { return !r.Finished() && r.tx.peer == p }
+
 // Rerouted reports whether the responses take a way over which the client has not repeated its request.
 func (r *Request) Rerouted() bool { return r.tx.rerouted }
 
@@ -63,7 +77,12 @@ func (r *Request) CheckCaller(reason string) {
 // fallBack takes the news that the peer's connection is gone.
 func (s *server) fallBack() {
 	switch {
-	case s.ways == nil || s.ways.spare == nil || !s.reroute(s.ways.spare()):
+	case s.ways == nil:
+	case s.ways.spare == nil || !s.reroute(s.ways.spare()):
+		if s.ways.onLoss != nil && s.ways.lost != s.peer {
+			s.ways.lost = s.peer
+			s.ways.onLoss(s.peer)
+		}
 	case s.invite() && s.state == completed:
 		s.moved() // its Timer G has not run
 	default:

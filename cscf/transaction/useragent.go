@@ -16,6 +16,12 @@ type KeepAliveSender interface {
 	KeepAliveAnswered(callID string)
 }
 
+// SuccessWatcher is a User that learns over which connection a phone's 2xx to an INVITE has come,
+// after that has been passed on. It may be another than that of the INVITE.
+type SuccessWatcher interface {
+	SuccessCame(callID, toTag string, over sipmsg.Flow)
+}
+
 // rport asks for responses at the source port, which a NAT may have changed (RFC 3581).
 const rport = ";rport"
 

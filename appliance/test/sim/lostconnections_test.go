@@ -133,6 +133,18 @@ func TestAConnectionIsLostInAnOutsideCall(t *testing.T) {
 	})
 }
 
+// The phone registers again only after the last timer, as the program pjsua does by default.
+//
+//test:long
+func TestAConnectionIsLostAndItsPhoneStaysAway(t *testing.T) {
+	lazy := func(actions string, messages, lost int) *lossCase {
+		return &lossCase{flow: callFlow{actions: actions, messages: messages}, habits: "tcp tied lazy", message: lost, names: map[string]string{}}
+	}
+	playLostConnections(t, "node killed", byArrival, []*lossCase{
+		lazy("B dial A, A answer", 2, 1), lazy("B dial A, A answer", 2, 2), lazy("A dial B", 3, 3), lazy("A dial B", 3, 4),
+	})
+}
+
 // playLostConnections plays some cases at once, with one fault for all.
 func playLostConnections(t *testing.T, fault string, seed uint64, cases []*lossCase) {
 	inBubble(t, func(t *testing.T, story *story) {

@@ -146,6 +146,7 @@ var (
 		"own-music",        // plays its tone to a party whom it holds
 		"large",            // =tcp: sends each INVITE by TCP, although it has registered by UDP (RFC 3261 §18.1.1)
 		"tied",             // ends a transaction with its connection, and responds over no other
+		"lazy",             // with "tied": registers a minute after its connection has ended, and meanwhile opens one to repeat a 2xx once
 		"pbx",              // the handset behind it does not know of a transfer, and is hung up if that fails
 	}
 	providerHabits = append([]habit{

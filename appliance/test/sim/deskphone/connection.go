@@ -21,6 +21,7 @@ type connection struct {
 	conn   net.Conn // nil while it is being opened
 	unsent []byte   // waits for that
 	dead   bool     // it carries nothing any more, and the phone does not know
+	ended  bool     // the phone knows
 }
 
 // LoseAt has the phone's connection lose the first message, in either direction, for which loses is
@@ -72,6 +73,11 @@ func (a *Agent) writeResponse(s *server, m *sipmsg.Message, to netip.AddrPort) {
 	switch {
 	case s.over == nil:
 		a.writeDatagram(m, to)
+	case a.habits.Has("lazy") && s.over.ended && m.Status()/100 == 2 && s.request.Method() == "INVITE":
+		s.over = &connection{dead: true}
+		once := &connection{}
+		a.writeStream(m, once)
+		go a.connectOnce(once)
 	case a.habits.Has("tied"):
 		a.writeStream(m, s.over)
 	default:
@@ -127,7 +133,9 @@ func (a *Agent) connect() {
 		})
 		a.readStream(c)
 		a.locked(func() { a.disconnect(c) })
-		time.Sleep(100 * time.Millisecond)
+		if time.Sleep(100 * time.Millisecond); a.habits.Has("lazy") {
+			time.Sleep(time.Minute)
+		}
 	}
 }
 
@@ -157,7 +165,9 @@ func (a *Agent) connectOnce(c *connection) {
 // sent over it, and the calls that ring there.
 func (a *Agent) disconnect(c *connection) {
 	_ = c.conn.Close() // it has broken
-	a.tcp, c.dead = nil, true
+	if c.dead, c.ended = true, true; a.tcp == c {
+		a.tcp = nil
+	}
 	if !a.habits.Has("tied") {
 		return
 	}
