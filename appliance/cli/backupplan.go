@@ -10,6 +10,7 @@ import (
 
 	"bellwether/appliance/config"
 	"bellwether/appliance/ops/backup"
+	"bellwether/appliance/trust/identity"
 	"bellwether/controller/api"
 	"bellwether/controller/state"
 	"bellwether/cscf/service"
@@ -75,6 +76,9 @@ func (a *app) printRestorePlan(b backup.Backup, kept backup.Kept, cfg *config.Co
 		a.printItem("Loads", "mailboxes and attendants "+when+";", "'bellwether status' shows the progress")
 	}
 	keeps, loses := keptVoicemail(b, kept, node)
+	if members, _ := identity.Members(cfg); kept.Later && len(kept.Voicemail.Records) > 0 && len(members.Members) > 1 { // without the file it has had no others
+		loses = append(loses, "messages that other nodes have taken while "+node+" was down or cut off")
+	}
 	if kept.Phones > 0 {
 		keeps = append(keeps, counted(kept.Phones, "registration"))
 	}

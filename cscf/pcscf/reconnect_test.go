@@ -179,6 +179,31 @@ func TestACallerWhoseConnectionBreaks(t *testing.T) {
 		b.s.Send(b.e, out.Response(486, "", "y"))
 		p.Expect(486, "INVITE")
 	})
+	for name, listens := range map[string]bool{
+		"it stays away: the callee stops ringing after 12 s": false, "it listens at its contact: the callee rings on": true,
+	} {
+		run(t, name, func(t *testing.T, b *bench) {
+			p := b.phone()
+			p.Reconnect("192.0.2.1:40000")
+			p.Contact = "<sip:alice@192.0.2.1:5070;transport=tcp>"
+			b.register(p)
+			p.Call("INVITE", "sip:bob@ims.test")
+			b.s.Send(b.e, b.s.Next().Response(180, "", "y"))
+			listener := b.NewPhone("a", "192.0.2.1:5070", "alice", aliceURI)
+			b.gone(p.Flow)
+			b.Sleep(6 * time.Second)
+			if asked := listener.Expect(0, "OPTIONS"); listens {
+				listener.Answer(asked, 200)
+			}
+			if b.Sleep(5 * time.Second); b.s.Pending() > 0 {
+				t.Fatalf("after 11 s the callee gets %s", b.s.Next().Bytes())
+			}
+			b.Sleep(2 * time.Second)
+			if cancelled := b.s.Pending() > 0 && b.s.Next().Method() == "CANCEL"; cancelled == listens {
+				t.Errorf("cancelled: %v", cancelled)
+			}
+		})
+	}
 	run(t, "a refusal that went into the dead connection comes again", func(t *testing.T, b *bench) {
 		p, _, out := calling(b)
 		lose(b, p)

@@ -211,6 +211,7 @@ func (o *operation) restore(n *node) {
 	for _, other := range o.all {
 		other.powerOff()
 	}
+	elsewhere := slices.DeleteFunc(slices.Clone(o.ledger.entries), func(e *entry) bool { return e.twice || len(o.all) == 1 })
 	o.giveUpCopies()
 	for _, later := range o.all {
 		if !slices.Contains(o.saved.members, later) { // it needs an empty data directory
@@ -225,6 +226,8 @@ func (o *operation) restore(n *node) {
 	o.ledger.excuse(o.ledger.onlyAt(""), callRecord) // those of calls in progress, and in other nodes' journals
 	if len(kept.Voicemail.Records) == 0 || !kept.Later {
 		o.ledger.excuse(afterBackup, voiceMessage)
+	} else { // the plan names the messages that others have taken without this node
+		o.ledger.excuse(func(e *entry) bool { return afterBackup(e) && slices.Contains(elsewhere, e) }, voiceMessage)
 	}
 	o.story.tell("  restored, with %d records of voicemail from the disk; they prevail: %v", len(kept.Voicemail.Records), kept.Later)
 	o.keepers = []*node{n}

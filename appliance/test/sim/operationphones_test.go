@@ -248,7 +248,7 @@ func (o *operation) allIsWell() (claims []string, st api.Status) {
 			if planErr == nil && p.Recovery.Action == api.RecoverNothing {
 				claims = append(claims, "recover at "+n.name)
 			}
-			if len(own.Alarms) == 0 {
+			if len(own.Alarms)+len(own.Doubts) == 0 { // as the header of the terminal UI has it
 				claims = append(claims, "the status of "+n.name)
 			}
 			if isReady {
