@@ -123,7 +123,7 @@ func TestAClientThatReachesNobodySaysWhatToDo(t *testing.T) {
 	absent := filepath.Join(dir, "absent.sock")
 	for _, tt := range []struct{ path, want string }{
 		{absent, "no node is running here: there is no " + absent + "; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"},
-		{dead, "no node is running here: nothing listens at " + dead + "; start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"},
+		{dead, "no node is running here: nothing listens at " + dead + "; try again if it has just hung or crashed; otherwise start it (systemctl start bellwether after bellwether setup, else bellwether node -c FILE), or name its socket with --socket"},
 	} {
 		_, err := New(tt.path).Status(t.Context())
 		var e *Error

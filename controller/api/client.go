@@ -425,6 +425,7 @@ func (c *Client) unreachable(ctx context.Context, err error) error {
 		e.Message = "no node is running here: there is no " + c.socket
 	case errors.Is(err, syscall.ECONNREFUSED):
 		e.Message = "no node is running here: nothing listens at " + c.socket
+		e.WhatToDo = "try again if it has just hung or crashed; otherwise " + e.WhatToDo
 	case errors.Is(err, fs.ErrPermission):
 		e.Message = "permission denied for " + c.socket
 		e.WhatToDo = "run this as " + allowed(c.socket)
