@@ -53,9 +53,9 @@ func Poll(ctx context.Context, m *mesh.Mesh, dir, node string, members state.Mem
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 	have, err := readOwner(dir)
-	own := foundingMsg{Node: node, Begun: err == nil && !have.Waiting, History: have.History, Fenced: have.Fenced}
+	own := foundingMsg{Node: node, Begun: err == nil && !have.Waiting, History: have.History, Fenced: have.Fenced, Reconfigured: members.Revision > 0}
 	// The question names no history, so it makes nobody yield.
-	question := foundingMsg{Node: node, Members: MembersOf(members), Reconfigured: members.Revision > 0}
+	question := foundingMsg{Node: node, Members: MembersOf(members), Reconfigured: own.Reconfigured}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	answers := map[string]membership.Answer{}
@@ -112,10 +112,13 @@ func askOnce(ctx context.Context, m *mesh.Mesh, to Member, path string, question
 // verdict is what would become of a stopped member that started and got this answer.
 func verdict(own, other foundingMsg) membership.Verdict {
 	_, member := other.Membership.Member(own.Node)
+	if other.Membership.Revision == 0 { // nobody has joined, and the list of the configuration file has only controllers
+		member = !own.Reconfigured || slices.ContainsFunc(other.Members, func(m Member) bool { return m.Name == own.Node })
+	}
 	rival := other.Begun && other.History != own.History
 	switch {
-	case other.Leader != "" && other.Membership.Revision > 0 && !member:
-		return membership.Revoked
+	case other.Leader != "" && !member:
+		return membership.Stranger
 	case !own.Begun, rival && yields(own, other) == nil:
 		return membership.Accepted
 	case rival && own.History > other.History:

@@ -126,7 +126,7 @@ var (
 	namesRecordsOfANode = regexp.MustCompile(`call records that only (n\d) has`)
 	namesAllMessages    = regexp.MustCompile(`^all mailboxes|ALL CHANGES`)
 	namesSomeMessages   = regexp.MustCompile(`messages|voicemail|recordings`)
-	namesLaterChanges   = regexp.MustCompile(`changes that only|since its last contact|ALL CHANGES`)
+	namesLaterChanges   = regexp.MustCompile(`changes(, .*)? that only|since its last contact|ALL CHANGES`)
 	namesUnreplicated   = regexp.MustCompile(`records that were not replicated`)
 )
 

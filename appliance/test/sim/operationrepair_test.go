@@ -42,6 +42,13 @@ func (o *operation) recover(n *node) {
 	if p.Recovery != nil && p.Recovery.Action == api.RecoverByRestore {
 		o.restore(n)
 	}
+	if p.Recovery != nil && p.Recovery.Action == api.RecoverByChoice { // an operator keeps the state that serves
+		for _, other := range o.others(n) {
+			if strings.Contains(p.Recovery.Next[0], "stop "+other.name+", and") {
+				other.powerOff()
+			}
+		}
+	}
 }
 
 func (o *operation) recoverOff(n *node) {
@@ -52,6 +59,9 @@ func (o *operation) recoverOff(n *node) {
 	o.story.tell("  at %v, which is stopped, recover: %+v", n, r)
 	switch r.Action {
 	case api.RecoverByJoin:
+		if _, loss, named := strings.Cut(r.Next[0], "that loses "); named {
+			o.confirmLoss(loss)
+		}
 		o.retire(n)
 		return
 	case api.RecoverByRestore:

@@ -132,6 +132,7 @@ var keptSequences = []string{
 	"three: lose-route n1",
 	"witness: power-off n2, go-back n1, replace n2",     // n2 had the last copy of a voice message
 	"two: clone n1, restore n1, recover n1, recover n2", // n2 went on with the clone
+	"lone: join n2, power-off n2, go-back n1",           // n2 rejoined a cluster that did not list it
 	"two: drain n2, lose-packets n1",                    // n1 took n2 for down
 }
 

@@ -20,6 +20,8 @@ const (
 	Overruled
 	// Outdated means that the cluster has gone on without the node's log.
 	Outdated
+	// Stranger means that the cluster's state does not list the node, as after a restore from before its join.
+	Stranger
 	// Revoked means that the node was removed or replaced.
 	Revoked
 )

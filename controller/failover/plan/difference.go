@@ -43,7 +43,7 @@ func (s Situation) withDifferences() api.Recovery {
 		}
 		return r
 	case s.Leader != "":
-		keepOurs = fmt.Sprintf("stop %s, empty node.data_dir there, and join with a new token", list(strangers))
+		keepOurs = fmt.Sprintf("stop %s, and run 'sudo bellwether recover' there", list(strangers))
 	case other.Leads:
 		keepTheirs = "run 'bellwether recover' on " + other.Node
 	}

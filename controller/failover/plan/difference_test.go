@@ -32,7 +32,7 @@ func TestRecoverSaysWhatEachStateLacks(t *testing.T) {
 		{"nobody leads", Situation{Others: n2, Differences: follower}, api.RecoverByChoice,
 			"only n2 has: subscriber add (new0, new1, new2, new3, new4 and 2 more)"},
 		{"the other node is down", Situation{Others: n2, Differences: []membership.Difference{{Node: "n2"}}}, api.RecoverByChoice, "cannot be listed"},
-		{"the leader does not know the other node", Situation{Leader: "n1", Differences: follower}, api.RecoverByChoice, "join with a new token"},
+		{"the leader does not know the other node", Situation{Leader: "n1", Differences: follower}, api.RecoverByChoice, "stop n2, and run"},
 	} {
 		tt.s.Self = "n1"
 		if r := Choose(tt.s); r.Action != tt.action || !strings.Contains(fmt.Sprint(r.Next), tt.next) {

@@ -96,13 +96,17 @@ func (s Situation) stopped() api.Recovery {
 	verdict, by := s.Verdict()
 	down, up := s.down(), slices.Sorted(maps.Keys(s.Answers))
 	stopped, start := fmt.Sprintf("node %s is stopped", s.Self), "start node "+s.Self
+	join := fmt.Sprintf("to use this machine again, empty its node.data_dir, run 'bellwether cluster token %s' on a voter, and join with that token", s.Self)
 	switch {
 	case s.Twin != "":
 		return advise(api.RecoverByChoice, fmt.Sprintf("another machine runs as node %s, %s", s.Self, s.Twin),
 			"to move the node to this machine, stop that one first", "to add this machine, empty its node.data_dir and join under a new name")
 	case verdict == membership.Revoked:
-		return advise(api.RecoverByJoin, fmt.Sprintf("node %s was removed or replaced, according to %s", s.Self, by),
-			fmt.Sprintf("to use this machine again, empty its node.data_dir, run 'bellwether cluster token %s' on a voter, and join with that token", s.Self))
+		return advise(api.RecoverByJoin, fmt.Sprintf("node %s was removed or replaced, according to %s", s.Self, by), join)
+	case verdict == membership.Stranger:
+		return advise(api.RecoverByJoin, fmt.Sprintf("node %s was removed, or has joined after the backup or snapshot from which %s runs", s.Self, by),
+			fmt.Sprintf("%s; that loses the changes, messages and call records that only %s has", join, s.Self),
+			"to keep the state of this node instead, "+stopAndRecover(s.Self))
 	case s.Superseded && len(up) == 0:
 		return s.Rejoin("the other node has taken over, and does not answer now",
 			"start "+list(down)+"; if it is lost, do not rejoin: 'sudo bellwether cluster recover' serves this node's old state")

@@ -60,6 +60,7 @@ func TestEachSituationHasItsWayBack(t *testing.T) {
 		{"and the survivor is down", Situation{Process: Stopped, Others: one, Superseded: true}, api.RecoverByRejoin, "n1", "do not rejoin"},
 		{"another node was recovered", Situation{Process: Stopped, Others: two, Answers: says(membership.Outdated), Differences: nothingOnlyHere}, api.RecoverByRejoin, "", ""},
 		{"it was restored beside the old cluster", Situation{Process: Stopped, Others: two, Answers: says(membership.Overruled)}, api.RecoverByStart, "", "stop all other"},
+		{"it has joined after a backup", Situation{Process: Stopped, Others: two, Answers: says(membership.Stranger)}, api.RecoverByJoin, "", "call records that only n1 has"},
 		{"it was replaced", Situation{Process: Stopped, Others: two, Answers: says(membership.Revoked)}, api.RecoverByJoin, "", "cluster token n1"},
 		{"it is only stopped", Situation{Process: Stopped, Others: two, Answers: answers{"n2": led}}, api.RecoverByStart, "", "start node n1"},
 		{"another node waits for it", Situation{Process: Stopped, Others: two, Answers: answers{"n2": up}}, api.RecoverByStart, "", "start node n1"},
