@@ -278,6 +278,7 @@ func open(ctx context.Context, cfg *config.Config, o Options) (*Process, error) 
 	p.restarted = journal.Recovery().LastSeq > 0
 	p.store = ha.NewReplicated(journal, ha.PairOptions{
 		Self: cfg.Node.Name, Process: p.instance, Cluster: o.ClusterID, Send: p.sendPair, Idle: p.partners.idle, Commit: p.commitSynced, Log: o.Log,
+		Deposed:   p.deposed,
 		Overruled: p.overruled, Outdated: p.reconcileSoon,
 	})
 	p.router = eventrouter.New(eventrouter.Config{Window: size.Scale(routerWindow), Elsewhere: p.awaitingStandby, OnPanic: p.broke}, handle)

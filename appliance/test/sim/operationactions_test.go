@@ -52,9 +52,7 @@ func (o *operation) confirm(at *node, request api.PlanRequest) (p api.Plan, err 
 	if p, err = at.admin.Plan(ctx, request); err != nil {
 		return p, err
 	}
-	if p.Effects.Exposed > 0 || p.Recovery != nil && strings.Contains(fmt.Sprint(p.Recovery.Next), "register again") {
-		o.restartPhones()
-	}
+	o.heed(p)
 	if len(p.Steps) == 0 {
 		return p, nil
 	}
@@ -161,6 +159,10 @@ func (o *operation) retireRemoved() {
 	for _, n := range o.all {
 		if !n.runs() && !slices.ContainsFunc(st.Nodes, func(m api.Node) bool { return m.Name == n.name }) {
 			o.story.tell("  %v is no member any more", n)
+			if !o.lost[n] {
+				n.powerOff() // a node that has exited by itself leaves nothing behind
+				o.confirmJoin(plan.Choose(n.examine()))
+			}
 			o.retire(n)
 		}
 	}
@@ -265,5 +267,12 @@ func (o *operation) upgrade(at *node) {
 			o.whole = o.whole && err == nil
 			return
 		}
+	}
+}
+
+// heed restarts the phones if a plan says that they may have to register again.
+func (o *operation) heed(p api.Plan) {
+	if p.Effects.Exposed > 0 || p.Recovery != nil && strings.Contains(fmt.Sprint(p.Recovery.Next), "register again") {
+		o.restartPhones()
 	}
 }

@@ -247,6 +247,7 @@ func (o *operation) allIsWell() (claims []string, st api.Status) {
 			before := len(claims)
 			if planErr == nil && p.Recovery.Action == api.RecoverNothing {
 				claims = append(claims, "recover at "+n.name)
+				o.heed(p)
 			}
 			if len(own.Alarms)+len(own.Doubts) == 0 { // as the header of the terminal UI has it
 				claims = append(claims, "the status of "+n.name)

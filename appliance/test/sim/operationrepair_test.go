@@ -59,9 +59,7 @@ func (o *operation) recoverOff(n *node) {
 	o.story.tell("  at %v, which is stopped, recover: %+v", n, r)
 	switch r.Action {
 	case api.RecoverByJoin:
-		if _, loss, named := strings.Cut(r.Next[0], "that loses "); named {
-			o.confirmLoss(loss)
-		}
+		o.confirmJoin(r)
 		o.retire(n)
 		return
 	case api.RecoverByRestore:
@@ -91,6 +89,13 @@ func (o *operation) recoverOff(n *node) {
 		}
 	}
 	n.boot()
+}
+
+// confirmJoin takes the losses that the advice to join anew names. Any other advice has none.
+func (o *operation) confirmJoin(r api.Recovery) {
+	if _, loss, named := strings.Cut(strings.Join(r.Next, "\n"), "that loses "); named && r.Action == api.RecoverByJoin {
+		o.confirmLoss(loss)
+	}
 }
 
 // confirmLoss is for a plan that the command line words itself.

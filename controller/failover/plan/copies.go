@@ -65,6 +65,17 @@ func (m *maker) backedUpBy(workers []state.Worker) (groups []state.Group) {
 	return groups
 }
 
+// uncomparedGroups returns the groups with users whose active worker has a copy that nobody confirms.
+func (m *maker) uncomparedGroups() (homes []string) {
+	for g := range m.v.State.Groups() {
+		last, standby := m.pair(g)
+		if g.Users > 0 && m.holds(last, g) && m.v.Copies.Uncompared[g.ID] && standby.Node != "" && !m.v.Workers[standby.Node] {
+			homes = append(homes, g.Home)
+		}
+	}
+	return homes
+}
+
 // checkStandbys names what may be lost with the standbys among some workers that go. It refuses
 // to give up what may be the last copy of a group, unless by force.
 func (m *maker) checkStandbys(force bool, gone ...state.Worker) error {

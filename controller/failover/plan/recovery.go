@@ -31,6 +31,10 @@ func (m *maker) recovery() error {
 	if r.Action == api.RecoverNothing {
 		r.Next = append(r.Next, m.faultsToRepair()...)
 	}
+	if groups := m.uncomparedGroups(); len(groups) > 0 && s.Leader != "" {
+		r.Next = append(r.Next, fmt.Sprintf("the standbys of %s have been down since their active workers started; "+
+			"if those had an empty or an older disk, phones get no calls until they register again", list(groups)))
+	}
 	m.p.Recovery, m.p.situation = &r, s
 	m.p.Request.Target, m.p.Basis[actionFact] = strings.Join(r.Off, " "), r.Action
 	switch r.Action {
