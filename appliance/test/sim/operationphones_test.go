@@ -295,7 +295,7 @@ func (o *operation) tryPhones() {
 	if len(claims) == 0 || err == nil {
 		return
 	}
-	if limit := o.beyondProbes(claims, asked); limit != "" {
+	if limit := o.beyondProbes(claims, st, asked); limit != "" {
 		o.t.Logf("beyond the probes: %s", limit)
 		return
 	}
@@ -305,8 +305,10 @@ func (o *operation) tryPhones() {
 // beyondProbes names the two cases in which the only server of a cluster cannot know better, since no
 // other machine probes it; "" in any other. It does not see that its link loses packets. It learns
 // of a port that is blocked only for others from its trunk's probe, which recover sends at once.
-func (o *operation) beyondProbes(claims []string, asked time.Time) string {
-	servers := o.servers()
+func (o *operation) beyondProbes(claims []string, st api.Status, asked time.Time) string {
+	servers := slices.DeleteFunc(o.servers(), func(n *node) bool { // a machine that was removed may still stand in the room
+		return !slices.ContainsFunc(st.Nodes, func(member api.Node) bool { return member.Name == n.name })
+	})
 	byRecover := slices.ContainsFunc(claims, func(claim string) bool { return strings.HasPrefix(claim, "recover") })
 	switch {
 	case len(servers) != 1:
