@@ -239,7 +239,7 @@ func TestRecoverForcesAllGroupsOfALostNodeBesideAWitness(t *testing.T) {
 		c.awaitRecovery(c.all[1], api.RecoverByStart, "")
 		witness.boot()
 		c.recoverBy(witness, api.RecoverByFailover, "n1")
-		c.awaitRecovery(c.all[1], api.RecoverNothing, "")
+		c.awaitRecovery(c.all[1], api.RecoverUnconfirmed, "")
 		c.awaitRegistrations()
 	})
 }
