@@ -119,6 +119,34 @@ func TestAStandbyThatBeganAnewIsNotMadeTheServer(t *testing.T) {
 	})
 }
 
+// A process that starts may get its first cluster state from the node that it has taken over from.
+func TestAServerOfAnEarlierEpochOverwritesNoStandby(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := couple(t)
+		w.awaitSync(1, 2)
+		must(t, put(w.nodes["a"].r, 1, "k", "one", time.Time{}))
+		outdated := w.pairing(1)
+		w.mu.Lock()
+		w.nodes["a"].off, w.nodes["a"].deaf = true, true
+		w.mu.Unlock()
+		if !w.takeover(1, false) {
+			t.Fatal("not in sync")
+		}
+		w.await("takeover", time.Second, func() bool { return w.nodes["b"].r.Ready(1) == nil })
+		must(t, put(w.nodes["b"].r, 1, "k", "two", time.Time{}))
+		w.stop("b")
+
+		present := w.pairing(1)
+		w.change(func() { *w.state[1], w.nodes["a"].off = outdated, false })
+		w.start("b")
+		time.Sleep(2 * time.Second)
+		w.change(func() { *w.state[1], w.nodes["a"].deaf = present, false })
+		w.awaitSync(1)
+		wantContent(t, w.nodes["a"].r, map[string]string{"1/k": "two"}, 1)
+		w.close()
+	})
+}
+
 // A server that was replaced without knowing it promises nothing, and what it
 // alone has is gone when it is back.
 func TestADeposedServerPromisesNothing(t *testing.T) {
