@@ -122,7 +122,9 @@ func (w *TrunkWatch) See(s TrunkSight) (r TrunkReading, probe []string) {
 // begin starts and ends the holder's comparison.
 func (t *trunkWatch) begin(s TrunkSight, p TrunkPath) {
 	switch {
-	case !s.Holds || !p.Silent || t.streak > 0:
+	case !s.Holds: // it begins at once when it has the address again
+		t.until = 0
+	case !p.Silent || t.streak > 0:
 		t.until = min(t.until, s.Now)
 	case t.until == 0 || s.Now >= t.until+comparisonGap:
 		t.until = s.Now + comparisonFor

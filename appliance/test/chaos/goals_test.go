@@ -86,6 +86,15 @@ func (m *meter) outage(least time.Duration, inject func() (repair func())) time.
 	return outage
 }
 
+// late delays a repair until the node's own address has shown the fault. Otherwise that cannot show
+// the repair, and the node waits a minute for its trial.
+func (m *meter) late(repair func()) func() {
+	return func() {
+		m.must(wait(m.Context(), 4*time.Second))
+		repair()
+	}
+}
+
 // goal is a fault with the most that it may cost registered phones and emergency calls.
 type goal struct {
 	name  string
@@ -107,13 +116,13 @@ var goals = []goal{
 	{"silent drop", 5 * time.Second, siteOptions{nodes: 3}, true, func(m *meter) func(int) func() {
 		return func(n int) func() {
 			m.phones.Silence(m.t, 1+n%nodes)
-			return func() { m.phones.Plug(m.t, 1+n%nodes) }
+			return m.late(func() { m.phones.Plug(m.t, 1+n%nodes) })
 		}
 	}},
 	{"blocked port", 5 * time.Second, siteOptions{nodes: 3}, true, func(m *meter) func(int) func() {
 		return func(n int) func() {
 			m.must(wait(m.Context(), 6*time.Second)) // in which the last node that was repaired is seen to answer
-			return m.blockPort(n % nodes)
+			return m.late(m.blockPort(n % nodes))
 		}
 	}},
 	{"lost route", 10 * time.Second, siteOptions{nodes: 3}, true, func(m *meter) func(int) func() {
