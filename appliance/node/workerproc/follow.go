@@ -23,7 +23,8 @@ func (p *Process) follow(ctx context.Context) error {
 	for ctx.Err() == nil {
 		st := p.State()
 		p.tellMoved(last, st)
-		if m := st.Membership(); m.Revision > 0 && m.Revision != p.members.Get().Revision {
+		// After a restore, a revision may be that of other members.
+		if m, known := st.Membership(), p.members.Get(); m.Revision > 0 && (m.Revision != known.Revision || !slices.Equal(m.Members, known.Members)) {
 			p.setMembers(m)
 		}
 		last = st

@@ -133,6 +133,7 @@ var keptSequences = []string{
 	"witness: power-off n2, go-back n1, replace n2",     // n2 had the last copy of a voice message
 	"two: clone n1, restore n1, recover n1, recover n2", // n2 went on with the clone
 	"lone: join n2, power-off n2, go-back n1",           // n2 rejoined a cluster that did not list it
+	"witness: join n4, restore n2, replace n3",          // the worker of n1 kept the members from before the restore
 	"two: drain n2, lose-packets n1",                    // n1 took n2 for down
 }
 
