@@ -116,7 +116,7 @@ func (p *Process) yield(ctx context.Context, m rpc.YieldMsg) (rpc.YieldReply, er
 		}
 	}
 	p.log.Info("group yielded", "group", m.Group, "worker", e.workerID, "epoch", m.Epoch)
-	go p.takeBack(e, m.Epoch, "the group was yielded, but no takeover followed")
+	go p.takeBack(m.Group, e.workerID, m.Epoch, "the group was yielded, but no takeover followed")
 	return rpc.YieldReply{Held: e.holding(), Process: p.instance}, nil
 }
 
@@ -168,30 +168,30 @@ func (p *Process) resume(e *engine) {
 // deposed takes a standby's word that a group has a later epoch. If the cluster state never gets
 // that, the standby has it from another state, as after a snapshot.
 func (p *Process) deposed(group uint32, epoch uint64) {
-	if e := p.engine(group); e != nil {
-		p.takeBack(e, epoch, "the standby has an epoch that the cluster state lacks")
+	if g, _ := p.State().Group(group); g.Epoch == epoch { // its engine may not have started
+		p.takeBack(group, g.Serving, epoch, "the standby has an epoch that the cluster state lacks")
 	}
 }
 
 // takeBack waits for the takeover that a group was given up for. If none is
 // committed, it goes on with the group, in an epoch of its own: whoever still
 // wants to commit that takeover is refused.
-func (p *Process) takeBack(e *engine, epoch uint64, evidence string) {
+func (p *Process) takeBack(group uint32, worker string, epoch uint64, evidence string) {
 	ctx, cancel := context.WithTimeout(p.ctx, resumeAfter)
-	for p.epoch(e.group.ID) == epoch && p.state.await(ctx, p.State().Index()+1) == nil {
+	for p.epoch(group) == epoch && p.state.await(ctx, p.State().Index()+1) == nil {
 	}
 	cancel()
 	id, log := "", rate.Sometimes{Interval: 10 * time.Second}
-	for p.ctx.Err() == nil && p.epoch(e.group.ID) == epoch {
+	for p.ctx.Err() == nil && p.epoch(group) == epoch {
 		ctx, cancel := context.WithTimeout(p.ctx, commitWithin)
 		cmd := state.Command{RequestID: id, Takeover: &state.Takeover{
-			Group: e.group.ID, From: e.workerID, To: e.workerID, Epoch: epoch, Reason: state.Resume,
+			Group: group, From: worker, To: worker, Epoch: epoch, Reason: state.Resume,
 			Evidence: evidence, At: time.Now().UnixMilli(),
 		}}
 		_, err := p.propose(ctx, cmd)
 		cancel()
 		if err != nil && p.ctx.Err() == nil {
-			log.Do(func() { p.log.Warn("resume a group", "group", e.group.ID, "err", err) })
+			log.Do(func() { p.log.Warn("resume a group", "group", group, "err", err) })
 			select {
 			case <-p.ctx.Done():
 			case <-time.After(resumeAgain):
